@@ -72,12 +72,17 @@ type Hold struct {
 	// wasLostLate is true if the deadline had already passed when the loss was signalled.
 	wasLostLate bool
 	onOverrun   func()
+	// extending is done once the deadline must no longer be extended. It is nil unless an extension can still start.
+	extending     context.Context
+	stopExtending context.CancelFunc
 }
 
 // holdOptions configure a hold when its work starts.
 type holdOptions struct {
 	maxHold   time.Duration
 	onOverrun func()
+	// extendsDrain keeps the deadline valid while the work stops in a planned handover.
+	extendsDrain bool
 }
 
 // Token returns the fencing token, which is larger than that of every earlier holder of the lock. Send it with each
@@ -98,7 +103,8 @@ func (h *Hold) Wanted() bool {
 	return h.isWanted
 }
 
-// Deadline returns the earliest time at which another process may acquire the lock. Renewals extend it.
+// Deadline returns the earliest time at which another process may acquire the lock. Renewals extend it. Under [Run]
+// and [Elect], it also advances while the work stops in a planned handover, up to the sidecar's drain timeout.
 func (h *Hold) Deadline() time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -203,8 +209,14 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 	h.ctx, h.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(parent), holdMarker{h}, true))
 	localHolds.Store(lockKey{h.source, h.grant.Name}, h)
 	h.timer = time.AfterFunc(time.Until(h.stopAt()), h.onTimer)
+	if options.extendsDrain {
+		h.extending, h.stopExtending = context.WithCancel(context.Background())
+	}
 	if options.maxHold > 0 {
 		h.maxHoldTimer = time.AfterFunc(options.maxHold, func() {
+			if options.extendsDrain {
+				h.stopExtending()
+			}
 			h.lose(errMaxHold)
 			ticket.Abandon(h.grant)
 		})
@@ -257,6 +269,9 @@ func (h *Hold) finish() {
 	defer h.mu.Unlock()
 	h.timer.Stop()
 	h.timer = nil
+	if h.stopExtending != nil {
+		h.stopExtending()
+	}
 	if h.maxHoldTimer != nil {
 		h.maxHoldTimer.Stop()
 	}
@@ -283,6 +298,10 @@ func (h *Hold) apply(event backend.Event) {
 		}
 		h.isFinal = true
 		h.signalLoss(lossError("the sidecar no longer renews the lock (" + event.Reason + ")"))
+		if h.extending != nil {
+			go h.extendDrain(h.extending)
+			h.extending = nil
+		}
 	}
 }
 

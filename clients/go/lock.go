@@ -6,6 +6,7 @@
 //   - [Lock.TryRun] runs each occurrence of a scheduled job in one process.
 //
 // Each of them provides a [Hold], which has a fencing token and a deadline and is renewed in the background.
+// [WatchLeader] reports which pod leads, and [SetPriority] influences that choice.
 package tenure
 
 import (

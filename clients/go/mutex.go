@@ -122,7 +122,7 @@ func (l *Lock) acquireAny(ctx context.Context, source backend.Backend, specs ...
 
 	for ctx.Err() == nil {
 		for i, r := range requests {
-			hold, err := r.poll(ctx, holdOptions{l.MaxHold, l.OnOverrun})
+			hold, err := r.poll(ctx, l.holdOptions(nil))
 			failed, hasFailed := err.(failure)
 			switch {
 			case err == errDenied && specs[i].Permits > 0 && r.lastStatus().Reason == backend.OldVersion:

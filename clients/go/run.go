@@ -67,9 +67,9 @@ func (l *Lock) validateShare() error {
 
 func (l *Lock) holdOptions(defaultOverrun func()) holdOptions {
 	if l.OnOverrun != nil {
-		return holdOptions{l.MaxHold, l.OnOverrun}
+		return holdOptions{maxHold: l.MaxHold, onOverrun: l.OnOverrun}
 	}
-	return holdOptions{l.MaxHold, defaultOverrun}
+	return holdOptions{maxHold: l.MaxHold, onOverrun: defaultOverrun}
 }
 
 func exitOnOverrun() {
@@ -83,6 +83,7 @@ func (l *Lock) logOverrun() {
 }
 
 func (l *Lock) runLock(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
+	options.extendsDrain = true
 	r := l.submit(source, backend.Request{Name: l.Name, RetryOn: capacityErrors}, nil)
 	defer r.ticket.Close(backend.Unknown, backend.Confirmed)
 	for {
@@ -104,6 +105,7 @@ func (l *Lock) runLock(ctx context.Context, source backend.Backend, options hold
 // runShare runs work for each partition in its own goroutine. The first error or panic stops all of them, and reaches
 // the caller once they have ended.
 func (l *Lock) runShare(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
+	options.extendsDrain = true
 	r := l.submit(source, backend.Request{Name: l.Set, Of: l.Of, RetryOn: capacityErrors}, nil)
 	defer r.ticket.Close(backend.Unknown, backend.Confirmed)
 	running, stop := context.WithCancelCause(ctx)

@@ -20,6 +20,10 @@ export interface DriverEvent {
   readonly keepMs?: number | null;
   readonly outcome?: string | null;
   readonly expiring?: boolean;
+  readonly name?: string;
+  readonly address?: string | null;
+  readonly isSelf?: boolean;
+  readonly priority?: number;
   readonly looksNs?: readonly number[];
   readonly stepsNs?: readonly number[];
 }

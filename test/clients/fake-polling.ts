@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { isLockName } from "../../src/lock-protocol/name.ts";
+import { FakeLeaderRoutes } from "./fake-leader.ts";
 import {
   CLIENT_ID,
   ERRORS,
@@ -46,6 +47,7 @@ export class FakePolling {
   stretchedMs = LEASE_MS;
   /** The query of each poll of the default lock. */
   readonly queries: URLSearchParams[] = [];
+  readonly leaderRoutes: FakeLeaderRoutes;
   readonly #state: FakeState;
   readonly #supportsSessions: boolean;
   /** The open connections on which a client has polled, with the ID of that client. */
@@ -56,6 +58,7 @@ export class FakePolling {
   #queue: Waiter[] = [];
 
   constructor(state: FakeState, supportsSessions: boolean) {
+    this.leaderRoutes = new FakeLeaderRoutes(state);
     this.#state = state;
     this.#supportsSessions = supportsSessions;
   }
@@ -66,6 +69,10 @@ export class FakePolling {
 
   get waiters(): number {
     return this.#queue.filter(({ lock, client }) => lock.owner !== client).length;
+  }
+
+  get #isCurrent(): boolean {
+    return this.#supportsSessions && this.#state.version === "current";
   }
 
   isConnected(client: string): boolean {
@@ -96,6 +103,13 @@ export class FakePolling {
       this.#state.sessionRequests += 1;
       return this.#sendError(response, 404, "not_found", "the path does not exist");
     }
+    const query = new URLSearchParams(search);
+    const body = JSON.parse(json || "{}") as Exchange["body"];
+    if (FakeLeaderRoutes.handles(`${method} ${path}`)) {
+      const longPoll = (): Promise<void> => this.#longPoll(query, () => this.#state.lock(null).index);
+      const reply = await this.leaderRoutes.reply(`${method} ${path}`, body, this.#isCurrent, longPoll);
+      return this.#send(response, ...reply);
+    }
     const route = ROUTE.exec(`${method} ${path}`);
     check(route !== null && (method === "POST") === path.endsWith("/resign"), "there is no such route");
     const { lock, set } = route.groups ?? {};
@@ -104,12 +118,10 @@ export class FakePolling {
     check(name === null || isLockName(name), "the name is invalid");
     // This fails a scenario, but the request is valid and is served.
     if (name !== null && this.#supportsSessions) this.#state.violations.push(`${path} must use the session`);
-    const query = new URLSearchParams(search);
     const client = query.get("client") ?? "";
     check(!query.has("client") || CLIENT_ID.test(client), "the client ID is invalid");
     check(!query.has("try") || !query.has("index"), "try cannot be combined with index");
     check(!query.has("fifo"), "a sidecar without sessions does not support fifo");
-    const body = JSON.parse(json || "{}") as Exchange["body"];
     const exchange = { socket, query, client: this.ignoresClientIds ? "" : client, body, response };
     if (method === "POST") return this.#resign(this.#state.lock(name), exchange);
     if (query.get("try") === "0ms") return this.#leaveQueue(this.#state.lock(name), exchange);
@@ -174,8 +186,7 @@ export class FakePolling {
     const next = this.#queue.find((each) => each.lock === lock)?.client ?? client;
     if (lock.isAvailable && next === client) lock.owner = client;
     const isLeader = lock.reason === "holder" && (client === "" || lock.owner === client);
-    const isCurrent = this.#supportsSessions && this.#state.version === "current";
-    const isStretched = isCurrent && query.get("stretch") === "true";
+    const isStretched = this.#isCurrent && query.get("stretch") === "true";
     const lease = this.#lease(isLeader ? [lock] : [], isStretched ? this.stretchedMs : LEASE_MS);
     if (isLeader && this.#state.withholdGrant()) return;
     this.#send(response, isLeader ? 200 : 503, {
@@ -183,7 +194,7 @@ export class FakePolling {
       name: lock.holder,
       token: isLeader ? lock.token : null,
       ...lease,
-      ...(isCurrent && { leaseMs: LEASE_MS }),
+      ...(this.#isCurrent && { leaseMs: LEASE_MS }),
       reason: lock.reason === "holder" && !isLeader ? "other-process" : lock.reason,
       index: lock.index,
       ...(!this.ignoresClientIds && { client: lock.owner }),

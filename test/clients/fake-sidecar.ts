@@ -31,6 +31,7 @@ const LOCK_ACTIONS = {
   drains: "draining",
   revokes: "revoked",
   "awaits an election": "waiting",
+  "is for locks only": "locks-only",
 } as const;
 
 type LockAction = keyof typeof LOCK_ACTIONS;
@@ -41,6 +42,7 @@ export type Action =
   | "has an old leader"
   | "has a current leader"
   | "is downgraded"
+  | "forgets the priority"
   | "hangs"
   | "fails"
   | "is unreachable"
@@ -67,6 +69,9 @@ export interface Counts {
   readonly sessionRequests: number;
   readonly jobRequests: number;
   readonly renewals: number;
+  /** Requests to extend a drain. */
+  readonly extensions: number;
+  readonly priority: number;
 }
 
 export class FakeSidecar {
@@ -74,6 +79,8 @@ export class FakeSidecar {
   lock: string | null = null;
   /** The set to which `assignShare` applies. */
   set: string | null = null;
+  /** Whether the latest connection was closed because the sidecar is unreachable. */
+  hasRefusedConnection = false;
   readonly #state: FakeState;
   readonly #polling: FakePolling;
   readonly #sessions: FakeSessions;
@@ -95,7 +102,8 @@ export class FakeSidecar {
       this.#sockets.add(socket);
       socket.on("error", () => {}).once("close", () => this.#sockets.delete(socket));
       if (this.#state.health !== "healthy") this.#state.requests += 1;
-      if (this.#state.health === "unreachable") socket.destroy();
+      this.hasRefusedConnection = this.#state.health === "unreachable";
+      if (this.hasRefusedConnection) socket.destroy();
     });
   }
 
@@ -140,6 +148,8 @@ export class FakeSidecar {
       sessionRequests: this.#state.sessionRequests,
       jobRequests: this.jobs.length,
       renewals: this.#sessions.log.renewals,
+      extensions: this.#polling.leaderRoutes.extensions,
+      priority: this.#polling.leaderRoutes.priority,
     };
   }
 
@@ -194,6 +204,11 @@ export class FakeSidecar {
     this.#polling.stretchedMs = remainingMs;
   }
 
+  /** Lets the holder extend a drain of the lock for this long. */
+  allowExtension(timeoutMs: number, name = this.lock): void {
+    this.#state.lock(name).drainEndMs = performance.now() + timeoutMs;
+  }
+
   /** Executes a `sidecar` line of a scenario. */
   play(action: Action, token = 0, name = this.lock): void {
     if (isLockAction(action)) {
@@ -234,6 +249,9 @@ export class FakeSidecar {
       case "is downgraded":
         state.version = "0.6.0";
         return this.#dropConnections();
+      case "forgets the priority":
+        this.#polling.leaderRoutes.priority = 0;
+        return;
       case "hangs":
         return this.#setHealth("hanging");
       case "fails":

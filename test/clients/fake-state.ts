@@ -56,6 +56,8 @@ export class FakeLock {
   jobKeepMs = 0;
   /** The last deadline that was issued, on CLOCK_MONOTONIC. */
   deadlineNs = 0n;
+  /** Until when a drain can be extended, on the clock of `performance.now()`. */
+  drainEndMs = 0;
   /** Increases with each change. */
   index = 1;
 
@@ -70,7 +72,7 @@ export class FakeLock {
   /** The pod that is reported as the holder. */
   get holder(): string | null {
     if (this.reason === "holder") return OWN_POD;
-    return this.reason === "follower" || this.reason === "draining" ? OTHER_POD : null;
+    return ["follower", "draining", "locks-only"].includes(this.reason) ? OTHER_POD : null;
   }
 
   isHeldBy(client: string, token = this.token): boolean {

@@ -18,7 +18,7 @@ import { headerOf, type Line, readFakeScenarios, repetitionsOf } from "./scenari
 
 retryTimeouts();
 
-const FAKE_COMMANDS = new Set(["denies", "grants", "revokes"]);
+const FAKE_COMMANDS = new Set(["denies", "grants", "revokes", "drains"]);
 
 let group: Promise<LocalGroup> | undefined;
 afterAll(async () => (await group)?.stop());

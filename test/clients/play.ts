@@ -71,6 +71,7 @@ class Player {
 
   async #executeOnce(line: Line): Promise<void> {
     const sidecar = this.#sidecar;
+    if (line.drainTimeoutMs !== undefined) sidecar.allowExtension(line.drainTimeoutMs, line.lock);
     if (line.sidecar !== undefined) sidecar.play(line.sidecar, line.token, line.lock);
     else if (line.assigns !== undefined) sidecar.assignShare(line.assigns, line.wanted ?? []);
     else if (line.rejects !== undefined) sidecar.reject(line.rejects, line.once ?? false);
@@ -101,6 +102,7 @@ class Player {
     const sidecar = this.#sidecar;
     if (condition === "grant withheld") return sidecar.hasWithheldGrant;
     if (condition === "response delayed") return sidecar.hasDelayedResponse;
+    if (condition === "failed connection") return sidecar.hasRefusedConnection;
     if (condition === "abandoned") return sidecar.isAbandoned(lock);
     // The margin covers rounding in the client.
     if (condition === "deadline") return sidecar.remainingMs(lock) < -100;

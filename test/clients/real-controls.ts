@@ -1,7 +1,9 @@
 /** The methods of a library's fake, reproduced with a real sidecar: a competing process, and a link that can be cut. */
+import { sendOnce } from "../../clients/typescript/src/http.ts";
 import { transportFor } from "../../clients/typescript/src/sidecar.ts";
 import type { LockRequest } from "../../clients/typescript/src/transport.ts";
 import { Link } from "../support/link.ts";
+import { EVENT_TIMEOUT_MS } from "./driver.ts";
 import type { Line } from "./scenario.ts";
 
 /** Undefined is the default lock. */
@@ -34,17 +36,24 @@ export class RealControls {
     return `http://127.0.0.1:${this.#link.port}`;
   }
 
-  /** Executes `denies`, `grants` or `revokes`. */
+  /** Executes `denies`, `grants`, `drains` or `revokes`. */
   async execute({ program, lock, permits }: Line): Promise<void> {
     const names = permits === undefined ? [lock] : Array.from({ length: permits }, (_, slot) => `${lock}/${slot}`);
     if (program === "denies") await Promise.all(names.map((name) => this.#compete(name).queued));
     else if (program === "grants") await this.#withdraw(names);
+    else if (program === "drains") this.#drain(lock);
     else await this.#revoke(names);
   }
 
   async close(): Promise<void> {
     this.#link.close();
     await this.#withdraw([...this.#competitors.keys()]);
+  }
+
+  /** The response arrives only when the holder has stopped, which later lines of the scenario check. */
+  #drain(name: LockName): void {
+    const request = { method: "POST", path: "/cluster/revoke", body: { name }, timeoutMs: EVENT_TIMEOUT_MS } as const;
+    void sendOnce(`http://127.0.0.1:${this.#sidecar.port}`, request).catch(() => null);
   }
 
   /** Disconnects the driver until another process has the locks, which proves that their deadlines have passed. */

@@ -8,11 +8,13 @@ import type { Job } from "./session-messages.ts";
 
 const DIRECTORY = join(import.meta.dirname, "..", "..", "clients", "scenarios");
 
-export type Condition = "grant withheld" | "response delayed" | "abandoned" | "deadline" | Partial<Counts>;
+export type Condition =
+  "grant withheld" | "response delayed" | "abandoned" | "failed connection" | "deadline" | Partial<Counts>;
 
 /** Other fields of a `program` line are arguments of the command. */
 export interface Line {
-  readonly address?: string;
+  /** In the first line, the address of the sidecar. In any other line, the address of the leader. */
+  readonly address?: string | null;
   readonly lock?: string;
   readonly share?: string;
   readonly transport?: Transport;
@@ -20,6 +22,7 @@ export interface Line {
   readonly times?: number;
 
   readonly sidecar?: Action;
+  readonly drainTimeoutMs?: number;
   readonly assigns?: Share;
   readonly wanted?: readonly string[];
   readonly rejects?: ErrorCode;
@@ -54,6 +57,9 @@ export interface Line {
   readonly keepMs?: number | null;
   readonly outcome?: string | null;
   readonly expiring?: boolean;
+  readonly name?: string;
+  readonly isSelf?: boolean;
+  readonly priority?: number;
 }
 
 export interface Scenario {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	tenure "example.com/tenure/clients/go"
 	"example.com/tenure/clients/go/internal/backend"
 )
 
@@ -16,8 +17,8 @@ const DefaultLock = ""
 // Sidecar is a fake sidecar. It grants every free lock, with rising tokens, and queues competing requests in order. Its
 // locks do not expire. A share receives every free partition of its set. Its methods are safe for concurrent use.
 //
-// Deny, Grant and Revoke also select the slots of a semaphore and the partitions of a set: the name "exports" includes
-// "exports/0". The fake uses only package time, so inside a testing/synctest bubble it follows the bubble's clock.
+// Deny, Grant, Drain and Revoke also select the slots of a semaphore and the partitions of a set: the name "exports"
+// includes "exports/0". The fake uses only package time, so inside a testing/synctest bubble it follows its clock.
 type Sidecar struct {
 	url   string
 	table *lockTable
@@ -55,6 +56,24 @@ func (s *Sidecar) Grant(name string) { s.table.update(func() { s.table.setDenied
 // Revoke takes a lock from its holder as if the deadline had passed, but without calling the overrun handler. The lock
 // is then free, so Run and Elect acquire it again unless Deny was called first.
 func (s *Sidecar) Revoke(name string) { s.table.update(func() { s.table.revokeAll(name) }) }
+
+// Drain starts a planned handover: the holder must stop, and keeps the lock until it has stopped.
+func (s *Sidecar) Drain(name string) { s.table.update(func() { s.table.drainAll(name) }) }
+
+// SetLeader sets the leader that [tenure.WatchLeader] reports, which is initially none. It does not affect any lock.
+func (s *Sidecar) SetLeader(leader tenure.Leader) {
+	s.table.update(func() {
+		close(s.table.leaderChanged)
+		s.table.leader, s.table.leaderChanged = backend.Leader(leader), make(chan struct{})
+	})
+}
+
+// Priority returns the latest value that was passed to [tenure.SetPriority], or 0.
+func (s *Sidecar) Priority() int {
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	return s.table.priority
+}
 
 // IsHeld reports whether the code under test holds a lock.
 func (s *Sidecar) IsHeld(name string) bool { return slices.Contains(s.Held(), name) }

@@ -33,6 +33,10 @@ type lockTable struct {
 	denied    map[string]bool
 	jobs      map[string]jobRecord
 	lastToken int64
+	priority  int
+	leader    backend.Leader
+	// leaderChanged is closed and replaced whenever the leader is set.
+	leaderChanged chan struct{}
 }
 
 type ticket struct {
@@ -50,10 +54,34 @@ type ticket struct {
 }
 
 func newLockTable() *lockTable {
-	return &lockTable{holders: map[string]*ticket{}, denied: map[string]bool{}, jobs: map[string]jobRecord{}}
+	return &lockTable{
+		holders: map[string]*ticket{}, denied: map[string]bool{}, jobs: map[string]jobRecord{},
+		leaderChanged: make(chan struct{}),
+	}
 }
 
 func (l *lockTable) LeaseDuration(context.Context) (time.Duration, error) { return reportedLease, nil }
+
+// Extend has nothing to add, because a grant outlasts the test.
+func (l *lockTable) Extend(context.Context, backend.Grant) (time.Duration, bool) { return 0, true }
+
+func (l *lockTable) WatchLeader(ctx context.Context, notify func(backend.Leader)) {
+	for ctx.Err() == nil {
+		l.mu.Lock()
+		leader, changed := l.leader, l.leaderChanged
+		l.mu.Unlock()
+		notify(leader)
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (l *lockTable) SetPriority(_ context.Context, priority int) error {
+	l.update(func() { l.priority = priority })
+	return nil
+}
 
 func (l *lockTable) Submit(request backend.Request) backend.Ticket {
 	t := &ticket{table: l, request: request, tokens: map[string]int64{}}
@@ -184,6 +212,15 @@ func (l *lockTable) revokeAll(selector string) {
 	for name := range l.holders {
 		if selects(selector, name) {
 			l.revoke(name, "revoked")
+		}
+	}
+}
+
+func (l *lockTable) drainAll(selector string) {
+	for name, t := range l.holders {
+		if selects(selector, name) {
+			grant := backend.Grant{Name: name, Token: t.tokens[name]}
+			t.request.Notify(backend.Event{Kind: backend.Lost, Grant: grant, Reason: "draining"})
 		}
 	}
 }

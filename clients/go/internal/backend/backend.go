@@ -16,6 +16,18 @@ type Backend interface {
 	Submit(request Request) Ticket
 	// LeaseDuration returns the lease duration of the group.
 	LeaseDuration(ctx context.Context) (time.Duration, error)
+	// Extend requests more time for a lost grant whose work is stopping. The time counts from the start of the call, and
+	// is zero after a failure. isFinal is true if a further call cannot extend the deadline.
+	Extend(ctx context.Context, grant Grant) (remaining time.Duration, isFinal bool)
+	// WatchLeader reports the leader, possibly without a change, until ctx is done.
+	WatchLeader(ctx context.Context, notify func(Leader))
+	SetPriority(ctx context.Context, priority int) error
+}
+
+// Leader is the pod that holds the default lock, or the zero value if none is known.
+type Leader struct {
+	Name, Address string
+	IsSelf        bool
 }
 
 // Request asks for a lock or a share.

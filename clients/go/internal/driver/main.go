@@ -32,6 +32,10 @@ type order struct {
 	PeriodMs     int64
 	Blocks       bool
 	RetryFailed  bool
+	Priority     int
+	Name         string
+	Address      string
+	IsSelf       bool
 }
 
 // orders has a channel for the function of each lock, by its name.

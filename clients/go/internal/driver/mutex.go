@@ -24,10 +24,11 @@ type mutexCall struct {
 
 // background executes the commands for mutexes and elections, which do not end the driver.
 type background struct {
-	calls     map[string]mutexCall
-	election  *tenure.Election
-	continues chan struct{}
-	fake      *tenuretest.Sidecar
+	calls        map[string]mutexCall
+	election     *tenure.Election
+	continues    chan struct{}
+	fake         *tenuretest.Sidecar
+	stopWatching context.CancelFunc
 }
 
 // execute reports whether the command was one of its own.
@@ -63,6 +64,8 @@ func (b *background) execute(command order) bool {
 		b.fake.Deny(command.Lock)
 	case program == "grants":
 		b.fake.Grant(command.Lock)
+	case program == "drains":
+		b.fake.Drain(command.Lock)
 	case program == "revokes":
 		b.fake.Revoke(command.Lock)
 	case program == "returns" && isActive:
@@ -85,9 +88,47 @@ func (b *background) execute(command order) bool {
 			say(`{"seen":"closed"}`)
 		}(b.election)
 	default:
+		return b.executeLeaderCommand(command)
+	}
+	return true
+}
+
+func (b *background) executeLeaderCommand(command order) bool {
+	switch command.Program {
+	case "watches":
+		ctx, cancel := context.WithCancel(context.Background())
+		b.stopWatching = cancel
+		go func() {
+			_ = tenure.WatchLeader(ctx, reportLeader) // Only an invalid address is an error.
+			say(`{"seen":"closed"}`)
+		}()
+	case "stops watching":
+		b.stopWatching()
+	case "sets the leader":
+		b.fake.SetLeader(tenure.Leader{Name: command.Name, Address: command.Address, IsSelf: command.IsSelf})
+	case "sets the priority":
+		err := tenure.SetPriority(context.Background(), command.Priority)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		emit(map[string]any{"seen": outcomeOf(err)})
+	case "reads the priority":
+		emit(map[string]any{"seen": "priority", "priority": b.fake.Priority()})
+	default:
 		return false
 	}
 	return true
+}
+
+func reportLeader(leader tenure.Leader) {
+	event := map[string]any{"seen": "leader", "name": leader.Name, "address": nil, "isSelf": leader.IsSelf}
+	if leader.Address != "" {
+		event["address"] = leader.Address
+	}
+	if leader.Name == "" {
+		event = map[string]any{"seen": "no leader"}
+	}
+	emit(event)
 }
 
 func (c mutexCall) run(ctx context.Context, lock tenure.Lock, label string, timeoutMs *int64) error {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,6 +31,8 @@ type Client struct {
 	// address has the form http://HOST:PORT.
 	address string
 	session *session
+	// priority is the latest value that the application has set, or nil.
+	priority atomic.Pointer[int]
 
 	mu          sync.Mutex
 	logOutageAt time.Time

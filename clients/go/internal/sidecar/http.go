@@ -25,6 +25,9 @@ var errUnexpectedResponse = errors.New("the response is not from a tenure sideca
 // oneShot opens a connection for each request. Like every transport in this package, it ignores proxy settings.
 var oneShot = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
+// extensions limits its connections, because all partitions of a share drain at the same time.
+var extensions = &http.Client{Transport: &http.Transport{MaxConnsPerHost: 2, IdleConnTimeout: responseTimeout}}
+
 // pollConnection is the persistent connection of one poller. The sidecar treats its closure as the client's exit.
 type pollConnection struct {
 	http.Client
@@ -161,6 +164,20 @@ func (c *Client) LeaseDuration(ctx context.Context) (time.Duration, error) {
 		c.reportOutage(sentAt, err)
 		sleep(ctx, retryDelay)
 	}
+}
+
+// Extend treats every rejection as final, including that of a sidecar older than 0.7.0, which lacks the route.
+func (c *Client) Extend(ctx context.Context, grant backend.Grant) (time.Duration, bool) {
+	path := "/extend?stretch=true"
+	if grant.Name != "" {
+		path = "/locks/" + escapeName(grant.Name) + "/extend"
+	}
+	call := httpCall{http.MethodPost, c.address + path, map[string]int64{"token": grant.Token}, responseTimeout}
+	var extension struct{ RemainingMs, DrainRemainingMs float64 }
+	if err := call.send(ctx, extensions, &extension); err != nil {
+		return 0, backend.CodeOf(err) != ""
+	}
+	return milliseconds(extension.RemainingMs), extension.RemainingMs >= extension.DrainRemainingMs
 }
 
 func milliseconds(count float64) time.Duration {

@@ -104,6 +104,7 @@ func (p *poller) run(ctx context.Context) {
 		index        int64
 		wait         time.Duration
 		otherProcess string
+		hasFailed    bool
 		tryErr       = fmt.Errorf("the sidecar at %s responded too late", p.client.address)
 		tryUntil     = p.request.TryUntil.Add(firstTryMargin)
 	)
@@ -141,12 +142,16 @@ func (p *poller) run(ctx context.Context) {
 			if !p.handleError(err, overdueSince(sentAt, wait)) {
 				return
 			}
-			tryErr, wait = p.Status().Err, 0
+			tryErr, wait, hasFailed = p.Status().Err, 0, true
 			sleep(ctx, retryDelay)
 			continue
 		}
 
 		p.client.reportResponse()
+		if hasFailed && p.request.Name == "" {
+			go p.client.restorePriority()
+		}
+		hasFailed = false
 		if isDeclining {
 			p.ackDeclined()
 		}
@@ -189,6 +194,9 @@ func (p *poller) poll(
 	err := call.send(ctx, client, &status)
 	if err == nil && status.Reason == "" {
 		err = errUnexpectedResponse
+	}
+	if status.Reason == "locks-only" {
+		err = errLocksOnly
 	}
 	if status.Token != 0 {
 		status.Locks = []partitionStatus{{Name: p.request.Name, Token: status.Token}}
