@@ -3,21 +3,27 @@
  *
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
- * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver and etcd.
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd and Node-RED.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
- * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules.
+ * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules. Node-RED, which a
+ * cluster test runs, comes from npm.
  *
  * Nothing outside .cache is modified, and tools that are already present are not reinstalled.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { folderOf, KUBERNETES_VERSIONS, prepareSchemas, SCHEMAS } from "./schemas.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 export const TOOLS = join(ROOT, ".cache", "tools");
+const NODE_RED_PACKAGE = join(ROOT, "test", "cluster", "support", "node-red");
+const NODE_RED_LOCK = readFileSync(join(NODE_RED_PACKAGE, "package-lock.json"));
+/** The directory that contains the node_modules of Node-RED. */
+export const NODE_RED = join(TOOLS, `node-red-${createHash("sha256").update(NODE_RED_LOCK).digest("hex").slice(0, 12)}`);
 
 interface Tool {
   /** The import path of the Go program. */
@@ -73,9 +79,13 @@ const TABLE = {
 } as const satisfies Readonly<Record<string, Tool>>;
 
 export type ToolName = keyof typeof TABLE;
-export type Requirement = ToolName | "schemas";
+/** The requirements that are not Go programs, and their directories. */
+const DIRECTORIES = { schemas: SCHEMAS, "node-red": NODE_RED };
+export type Requirement = ToolName | keyof typeof DIRECTORIES;
 
-const NAMES = Object.keys(TABLE).filter((name): name is ToolName => name in TABLE);
+const isTool = (name: string): name is ToolName => name in TABLE;
+const NAMES = Object.keys(TABLE).filter(isTool);
+const ALL = [...NAMES, ...Object.keys(DIRECTORIES)];
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const FETCH_TIMEOUT_MS = 300_000;
 
@@ -86,9 +96,9 @@ export function pathOf(name: ToolName): string {
 
 /** Returns the skip reason for a test that needs these tools, or null if all of them are installed. */
 export function toolSkipReason(...names: readonly Requirement[]): string | null {
-  const absent = names.filter((name) => !existsSync(name === "schemas" ? SCHEMAS : pathOf(name)));
+  const absent = names.filter((name) => !existsSync(isTool(name) ? pathOf(name) : DIRECTORIES[name]));
   const tools: Readonly<Record<ToolName, Tool>> = TABLE;
-  const isSlow = absent.some((name) => name !== "schemas" && tools[name].slow === true);
+  const isSlow = absent.some((name) => (isTool(name) ? tools[name].slow === true : name === "node-red"));
   const command = `npm run tools${isSlow ? ` -- ${absent.join(" ")}` : ""}`;
   return absent.length === 0 ? null : `needs ${absent.join(", ")}: ${command}`;
 }
@@ -181,10 +191,26 @@ function install(name: ToolName): boolean {
   return true;
 }
 
+function installNodeRed(): boolean {
+  const startedMs = performance.now();
+  const cwd = join(TOOLS, `.node-red-${process.pid}`);
+  cpSync(NODE_RED_PACKAGE, cwd, { recursive: true });
+  const args = ["ci", `--prefix=${cwd}`, "--omit=optional", "--ignore-scripts", "--no-audit", "--no-fund"];
+  const { status, stderr, error } = spawnSync("npm", args, { cwd, encoding: "utf8", timeout: INSTALL_TIMEOUT_MS });
+  if (status !== 0) {
+    rmSync(cwd, { recursive: true });
+    console.error(`node-red could not be installed: ${error?.message ?? stderr}`);
+    return false;
+  }
+  renameSync(cwd, NODE_RED);
+  console.log(`node-red: ${secondsSince(startedMs)} s`);
+  return true;
+}
+
 function run(wanted: readonly string[]): void {
-  const unknown = wanted.filter((name) => name !== "schemas" && !(name in TABLE));
+  const unknown = wanted.filter((name) => !ALL.includes(name));
   if (unknown.length > 0) {
-    console.error(`unknown tool: ${unknown.join(", ")}; expected one of: ${[...NAMES, "schemas"].join(", ")}`);
+    console.error(`unknown tool: ${unknown.join(", ")}; expected one of: ${ALL.join(", ")}`);
     process.exitCode = 2;
     return;
   }
@@ -194,6 +220,7 @@ function run(wanted: readonly string[]): void {
     (wanted.length === 0 ? tools[name].slow !== true : wanted.includes(name)) && !existsSync(pathOf(name));
   installFromConda(NAMES.filter(isAbsent));
   for (const name of NAMES) if (isAbsent(name) && !install(name)) process.exitCode = 1;
+  if (wanted.includes("node-red") && !existsSync(NODE_RED) && !installNodeRed()) process.exitCode = 1;
   if (wanted.length > 0 && !wanted.includes("schemas")) return;
   try {
     prepareSchemas();
@@ -204,4 +231,4 @@ function run(wanted: readonly string[]): void {
   }
 }
 
-if (import.meta.main) run(process.argv.includes("--all") ? [...NAMES, "schemas"] : process.argv.slice(2));
+if (import.meta.main) run(process.argv.includes("--all") ? ALL : process.argv.slice(2));

@@ -6,8 +6,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CHART, ROOT } from "../chart/support/helm.ts";
+import { CHART } from "../chart/support/helm.ts";
 import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
+import { installInjection } from "./support/injection.ts";
 import { before, CODE, IMAGE, Namespace, faultSkipReason } from "./support/kubernetes.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -15,7 +16,6 @@ import { retryTimeouts } from "../support/safety.ts";
 retryTimeouts();
 
 const reason = faultSkipReason() ?? before(34);
-const INJECT = join(ROOT, "charts", "tenure-inject");
 const VOLUMES = [{ name: "code", configMap: { name: "code" } }, HeartbeatJournal.volume];
 
 describe.skipIf(reason !== null)(
@@ -41,13 +41,12 @@ describe.skipIf(reason !== null)(
     beforeAll(async () => {
       namespace = await Namespace.create("tenure-inject");
       await namespace.helm("create", vendor);
-      await namespace.helm("install", "tenure-inject", INJECT);
+      installInjection();
       heartbeats = await HeartbeatJournal.prepare(namespace);
     });
 
     afterAll(async () => {
       await heartbeats.checkAndRemove();
-      await namespace.helm("uninstall", "tenure-inject");
       await namespace.remove();
       rmSync(directory, { recursive: true });
     });
