@@ -24,6 +24,9 @@ const BIN = join(ROOT, "node_modules", ".bin");
 
 /** The number of files in the list of slowest tests. */
 const SLOWEST_FILE_COUNT = 20;
+/** These limits keep the repeated failures to a few screens. */
+const REPEATED_FAILURE_COUNT = 10;
+const REPEATED_MESSAGE_LENGTH = 600;
 
 interface Step {
   readonly name: string;
@@ -69,6 +72,7 @@ interface Evaluation {
   readonly skipped: readonly SkippedTest[];
   /** The failures that passed when they were retried. */
   readonly retried?: readonly Failure[];
+  readonly failures?: readonly Failure[];
   readonly files?: TestSummary["files"];
 }
 
@@ -168,6 +172,7 @@ async function retryAndEvaluate({ tests, ...first }: FirstRun): Promise<Evaluati
   return {
     ...evaluateRun(summary, { name, succeeded, byName, minTests, seconds }),
     retried,
+    failures: summary?.failures ?? [],
     files: first.summary?.files ?? [],
   };
 }
@@ -197,6 +202,18 @@ function printSlowest(files: TestSummary["files"]): void {
   for (const { file, seconds } of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILE_COUNT)) {
     console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`);
   }
+}
+
+/** Repeats the failures at the end of the output, which may be the only part that a CI system keeps. */
+export function failureLines(failures: readonly Failure[]): readonly string[] {
+  return failures
+    .slice(0, REPEATED_FAILURE_COUNT)
+    .flatMap((failure) => [
+      `\nFAILED: ${nameOf(failure) || "an error outside any test"}`,
+      ...(failure.messages ?? [])
+        .slice(0, 2)
+        .map((message) => message.slice(0, REPEATED_MESSAGE_LENGTH).replaceAll(/^/gmu, "  ")),
+    ]);
 }
 
 function printTable(outcomes: readonly Outcome[], totalSeconds: number): void {
@@ -247,6 +264,7 @@ async function main(options: readonly string[]): Promise<void> {
   if (retried.length > 0) console.log("\ntimed out once and passed when retried; fix the cause of each timeout:");
   for (const failure of retried) console.log(`  ${nameOf(failure)}`);
   if (options.includes("--all")) printSlowest(evaluations.flatMap(({ files = [] }) => files));
+  for (const line of failureLines(evaluations.flatMap(({ failures = [] }) => failures))) console.log(line);
   printTable(outcomes, (performance.now() - startedMs) / 1000);
   console.log(`\n${closingLine(outcomes)}`);
   if (total(outcomes, "failed") > 0) process.exitCode = 1;

@@ -20,6 +20,8 @@ export interface Failure {
    * The titles of the enclosing suites and of the test or suite. Null for a failure of the file or outside any test.
    */
   readonly title: readonly string[] | null;
+  /** The messages of the errors. */
+  readonly messages?: readonly string[];
   /** The file has opted in to retries, and every error of this failure is a timeout (scripts/test/retry.ts). */
   readonly isRetryable?: true;
 }
@@ -55,7 +57,14 @@ function isTimeout({ name }: TestError): boolean {
 
 function failureOf(module: TestModule, title: Failure["title"], errors: readonly TestError[]): Failure {
   const isRetryable = "retryTimeouts" in module.meta() && errors.length > 0 && errors.every(isTimeout);
-  return { project: module.project.name, file: module.relativeModuleId, title, ...(isRetryable && { isRetryable }) };
+  const messages = errors.map(({ message }) => message);
+  return {
+    project: module.project.name,
+    file: module.relativeModuleId,
+    title,
+    messages,
+    ...(isRetryable && { isRetryable }),
+  };
 }
 
 /** Vitest reports a test as skipped when a `beforeAll` above it has failed. That failure is counted instead. */
@@ -64,7 +73,7 @@ function isInFailedSuite({ parent }: TestCase | TestSuite): boolean {
 }
 
 /** Summarizes a finished run. */
-export function summarize(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): TestSummary {
+export function summarize(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): TestSummary {
   let passed = 0;
   const failures: Failure[] = [];
   const skipped: SkippedTest[] = [];
@@ -82,7 +91,7 @@ export function summarize(modules: readonly TestModule[], unhandledErrors: reado
     const isUnexplained = module.state() === "failed" && failures.length === failuresBefore;
     if (module.errors().length > 0 || isUnexplained) failures.push(failureOf(module, null, module.errors()));
   }
-  for (const _ of unhandledErrors) failures.push({ project: "", file: "", title: null });
+  for (const { message } of unhandledErrors) failures.push({ project: "", file: "", title: null, messages: [message] });
   const files = modules.map((module) => ({
     file: module.relativeModuleId,
     seconds: module.diagnostic().duration / 1_000,
@@ -91,7 +100,7 @@ export function summarize(modules: readonly TestModule[], unhandledErrors: reado
 }
 
 export default class SummaryReporter implements Reporter {
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): void {
     const path = process.env["TEST_SUMMARY_FILE"];
     if (path !== undefined) writeFileSync(path, JSON.stringify(summarize(modules, unhandledErrors)));
   }

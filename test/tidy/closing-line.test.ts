@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { countByReason, isAllowedInCi, reasonOf } from "../../scripts/test/skips.ts";
-import { closingLine, evaluateRun } from "../../scripts/test/main.ts";
+import { closingLine, evaluateRun, failureLines } from "../../scripts/test/main.ts";
 import type { Outcome } from "../../scripts/test/main.ts";
 import type { SkippedTest, TestSummary } from "../../scripts/test/reporter.ts";
 import { ROOT } from "./support/tree.ts";
@@ -61,7 +61,14 @@ describe("SummaryReporter", () => {
     expect(summary).toEqual({
       passed: 1,
       failed: 1,
-      failures: [{ project: "", file: "test/mixed.test.mjs", title: ["fails"] }],
+      failures: [
+        {
+          project: "",
+          file: "test/mixed.test.mjs",
+          title: ["fails"],
+          messages: [expect.stringContaining("1 to be 2")],
+        },
+      ],
       skipped: [
         { name: "test/mixed.test.mjs > skips itself", reason: "no nft here" },
         { name: "test/mixed.test.mjs > cuts the wire (needs nft)", reason: null },
@@ -141,5 +148,17 @@ describe("closing line", () => {
 
   it("does not count tests that a name pattern excluded as skipped", () => {
     expect(evaluateRun(summary, { ...info, byName: true }).outcome.skipped).toBe(0);
+  });
+});
+
+describe("the end of the output", () => {
+  it("names each failure with its message", () => {
+    const failures = [
+      { project: "fast", file: "a.test.ts", title: ["a pod", "holds"], messages: ["expected 1\nreceived 2"] },
+      { project: "", file: "", title: null, messages: ["socket hang up"] },
+    ];
+    expect(failureLines(failures).join("\n")).toBe(
+      "\nFAILED: a.test.ts > a pod > holds\n  expected 1\n  received 2\n\nFAILED: an error outside any test\n  socket hang up",
+    );
   });
 });
