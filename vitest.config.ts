@@ -51,6 +51,7 @@ export default defineConfig({
           name: "fast",
           include: ["test/**/*.test.ts", ...contracts],
           exclude: [...PROCESS_TESTS, CLUSTER_TESTS, ...COMPUTING],
+          setupFiles: ["test/support/property-seed.ts"],
           ...SETTINGS,
         },
       },
