@@ -22,7 +22,7 @@ const POLL_INTERVAL_MS = 5;
 /** A worker counts as writing if its last write is more recent than this. */
 export const WRITING_MS = 200;
 /** Node.js usually starts in a fraction of a second, but takes much longer on a busy machine. */
-const START_TIMEOUT_MS = 20_000;
+const START_TIMEOUT_MS = 60_000;
 /** Covers the handover and the full drain timeout, which elapses if the worker is paused. */
 const STOP_TIMEOUT_MS = 15_000;
 

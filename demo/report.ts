@@ -1,7 +1,7 @@
 /** Formats the final report: the tenures, the handover and failover times, the rejected writes and the verdict. */
 import { renderTable } from "../src/cli/format.ts";
 import type { Tenure } from "./history.ts";
-import type { Measurement } from "./script.ts";
+import { type Measurement, noteIfSlow } from "./script.ts";
 
 export interface Outcome {
   /** Ordered by start time. */
@@ -50,7 +50,8 @@ function durations(measurements: readonly Measurement[]): readonly string[] {
     const [first] = found;
     if (first === undefined) return [];
     const list = found.map(({ durationMs }) => Math.round(durationMs)).join(", ");
-    return [`${kind}s  ${list} ms; limit ${first.limitMs} ms`];
+    const slowestMs = Math.max(...found.map(({ durationMs }) => durationMs));
+    return [`${kind}s  ${list} ms${noteIfSlow(slowestMs, first.expectedMs)}`];
   });
   return lines.length === 0 ? [] : ["time from the fault to the next holder's first write:", ...lines];
 }
