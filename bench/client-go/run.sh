@@ -13,6 +13,6 @@ CGO_ENABLED=0 go -C "$here/worker" build -buildvcs=false -trimpath -ldflags='-s 
 
 trap '"$machine/cluster" down; rm -r "$work"' EXIT
 "$machine/cluster" up
-"$machine/image.sh" tenure:test >"$work/sidecar.tar"
+"$machine/dockerfile.sh" tenure:test "$work/sidecar.tar"
 "$machine/cluster" load-image "$work/sidecar.tar" "$work/worker.tar"
 "$machine/cluster" exec "$project/node_modules/node/bin/node" "$here/main.ts" "$@"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints an image as a tar file that containerd loads: that of `image.sh`, in the tar file IMAGE, with another program in
-# it. `variant.sh NAME IMAGE MAIN.JS`. The layer below is not in the file, because every node has it already.
+# Prints an image as a tar file that containerd loads: that of `dockerfile.sh`, in the tar file IMAGE, with another program in
+# it. `variant.sh NAME IMAGE MAIN.JS`. The layers below are not in the file, because every node has them.
 set -euo pipefail
 name=$1 image=$2 program=$3
 work=$(mktemp -d)
@@ -19,16 +19,18 @@ add() { # file, media type: keeps it under its hash, and prints how a manifest r
 
 "${pack[@]}" -C "$work/layer" -cf "$work/layer.tar" app
 oci=application/vnd.oci.image
-tar -xOf "$image" config.json >"$work/config.json"
-below=$(grep -o 'sha256:[0-9a-f]*' "$work/config.json")
-size=$(tar -tvf "$image" layer.tar | awk '{ print $3 }')
+tar -xOf "$image" "$(tar -xOf "$image" manifest.json | jq -r '.[0].Config')" >"$work/below.json"
+below=
+for digest in $(jq -r '.rootfs.diff_ids[]' "$work/below.json"); do
+  size=$(tar -tvf "$image" "${digest#sha256:}.tar" | awk '{ print $3 }')
+  below+="{ \"mediaType\": \"$oci.layer.v1.tar\", \"digest\": \"$digest\", \"size\": $size },"
+done
 layer=$(sha256sum "$work/layer.tar" | cut -d' ' -f1)
-sed -i "s/\"$below\"/\"$below\", \"sha256:$layer\"/" "$work/config.json"
+jq --arg layer "sha256:$layer" '.rootfs.diff_ids += [$layer] | del(.history)' "$work/below.json" >"$work/config.json"
 cat >"$work/manifest.json" <<END
 { "schemaVersion": 2, "mediaType": "$oci.manifest.v1+json",
   "config": $(add "$work/config.json" "$oci.config.v1+json"),
-  "layers": [{ "mediaType": "$oci.layer.v1.tar", "digest": "$below", "size": $size },
-    $(add "$work/layer.tar" "$oci.layer.v1.tar")] }
+  "layers": [$below $(add "$work/layer.tar" "$oci.layer.v1.tar")] }
 END
 entry=$(add "$work/manifest.json" "$oci.manifest.v1+json")
 echo "{ \"schemaVersion\": 2, \"manifests\": [${entry% \}}, \"annotations\": { \"io.containerd.image.name\": \"docker.io/library/$name\" } }] }" \

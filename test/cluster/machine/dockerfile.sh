@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# Builds the project's Dockerfile with buildah, and writes the image to a tar file that containerd can load:
+# `dockerfile.sh NAME FILE`. Needs root, buildah, busybox-static, Go and npm, but no container engine or image registry.
+#
+# The three base images are stand-ins that are assembled from this machine's Node.js, npm and Go. Like the real one, the
+# runtime image has no shell and does not have Node.js on its PATH.
+set -euo pipefail
+name=$1 file=$2
+project=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+path=/usr/local/go/bin:/usr/local/bin:/usr/bin:/bin
+certificates=/etc/ssl/certs/ca-certificates.crt
+
+# The vfs driver and chroot isolation also work inside a container.
+buildah() { BUILDAH_ISOLATION=chroot command buildah --root "$work/images" --runroot "$work/run" --storage-driver vfs "$@"; }
+
+add_node() { # root, directory
+  local node=$project/node_modules/node/bin/node library
+  install -D "$node" "$1$2/node"
+  for library in $(ldd "$node" | grep -o '/[^ ]*'); do install -D "$library" "$1$library"; done
+}
+
+add_shell() { # root
+  mkdir -p "$1"/{bin,root,usr/bin}
+  cp /bin/busybox "$1/bin/"
+  chroot "$1" /bin/busybox --install -s /bin
+  ln -s /bin/env "$1/usr/bin/env"
+}
+
+fill_build() { # root
+  add_node "$1" /usr/local/bin
+  add_shell "$1"
+  mkdir -p "$1/usr/local/lib"
+  cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." "$1/usr/local/lib/npm"
+  ln -s ../lib/npm/bin/npm-cli.js "$1/usr/local/bin/npm"
+  install -D -m 644 "$certificates" "$1$certificates"
+  printf 'registry=%s\nprefer-offline=true\n' "$(npm config get registry)" >"$1/root/.npmrc"
+}
+
+fill_go() { # root
+  add_shell "$1"
+  mkdir -p "$1/usr/local/go"
+  cp -rL "$(go env GOROOT)"/{bin,pkg,src,go.env,VERSION} "$1/usr/local/go/"
+}
+
+fill_runtime() { # root
+  add_node "$1" /nodejs/bin
+}
+
+base_image() { # name, options of `buildah config`
+  local container root
+  container=$(buildah from scratch)
+  root=$(buildah mount "$container")
+  mkdir -p "$root/etc"
+  mkdir -m 1777 "$root/tmp"
+  printf '%s\n' root:x:0:0::/root:/bin/sh nonroot:x:65532:65532::/home/nonroot:/sbin/nologin >"$root/etc/passwd"
+  "fill_$1" "$root"
+  buildah config --env "PATH=$path" "${@:2}" "$container"
+  buildah commit --quiet --rm "$container" "localhost/$1" >/dev/null
+}
+
+base_image build --env "NODE_EXTRA_CA_CERTS=$certificates"
+base_image go --env GOTOOLCHAIN=local
+base_image runtime --user 65532 --entrypoint '["/nodejs/bin/node"]'
+
+# The build shares this machine's caches, so that it downloads and compiles only what has changed.
+npm_cache=$(npm config get cache) go_cache=$(go env GOCACHE)
+mkdir -p "$npm_cache" "$go_cache"
+buildah build --format docker --pull-never --tag "$name" \
+  --volume "$npm_cache:/root/.npm" --volume "$go_cache:/root/.cache/go-build" \
+  --build-arg "TARGETARCH=$(go env GOARCH)" \
+  --build-arg BUILD_IMAGE=localhost/build --build-arg GO_IMAGE=localhost/go --build-arg RUNTIME_IMAGE=localhost/runtime \
+  "$project" >&2
+rm -f "$file"
+buildah push --quiet "$name" "docker-archive:$file:$name"
