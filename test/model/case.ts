@@ -8,6 +8,7 @@ export type Model =
   | "recovery-tickets"
   | "async-writes"
   | "bootstrap-wait"
+  | "drain"
   | "job-retries"
   | "jobs"
   | "long-grants"
@@ -71,6 +72,7 @@ const casesOf =
 export const tickets = casesOf("recovery-tickets", "tickets");
 export const asyncWrites = casesOf("async-writes", "async writes");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
+export const drain = casesOf("drain", "drain");
 export const jobRetries = casesOf("job-retries", "job retries");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");

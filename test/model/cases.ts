@@ -6,6 +6,7 @@ import {
   asyncWrites,
   bootstrapWait,
   type Case,
+  drain,
   groupLease,
   jobRetries,
   jobs,
@@ -91,6 +92,7 @@ const RULES: readonly Case[] = [
     "holds",
     "STRETCH N=2 START=3 CHANGES=1 BOOTS=1 HANDOVER PAIR RELEASE",
   ),
+  sampled(drain("an extension delays every successor", "holds", "LEASE=6 TIMEOUT=20")),
   stretch("a promise backs every deadline", "holds", "LONGEST=3"),
   asyncWrites("three voters", "holds", "STRETCH=2"),
   asyncWrites("three terms", "holds", "TERMS=3 ENTRIES=1"),
@@ -104,7 +106,18 @@ const RULES: readonly Case[] = [
   jobRetries("wrong inferences and a 0.6.0 leader", "holds", "LOSSY"),
 ];
 
+const DRAIN_MUTANTS: readonly Case[] = [
+  sampled(drain("an extension is not recorded", "refuted", "MUTANT_NOT_RECORDED")),
+  drain("an extension shortens the recorded deadline", "refuted", "MUTANT_REPLACES_RECORD"),
+  drain("an extension exceeds the lease", "refuted", "MUTANT_BEYOND_LEASE"),
+  drain("an extension exceeds the timeout", "refuted", "MUTANT_BEYOND_TIMEOUT"),
+  drain("the token of an earlier tenure is extended", "refuted", "MUTANT_ANY_TOKEN"),
+  drain("a deadline that has passed is resumed", "refuted", "MUTANT_RESUMES"),
+  drain("the timeout alone releases the lock", "refuted", "MUTANT_TIMEOUT_RELEASES"),
+];
+
 const MUTANTS: readonly Case[] = [
+  ...DRAIN_MUTANTS,
   sampled(lease("a new leader does not wait", "refuted", ...MEDIUM, "MUTANT_NO_WAIT")),
   lease("a candidate ignores its own promise", "refuted", ...MEDIUM, "MUTANT_OWN_PROMISE_IGNORED"),
   lease("a leader waits for one promise alone", "refuted", ...MEDIUM, "MUTANT_ONE_PROMISE_IS_OVER"),
@@ -289,6 +302,7 @@ const POSSIBLE: readonly Case[] = [
   lease("a tenure in the third term", "refuted", "REACH_THIRD_TERM"),
   lease("a later vote makes the wait shorter", "refuted", ...SMALL, "REACH_SHORTER_WAIT"),
   lease("a leader gets its term back, and holds", "refuted", ...MEDIUM, "REACH_LEADS_AGAIN"),
+  drain("the holder works until the timeout", "refuted", "REACH_WORKS_UNTIL_TIMEOUT"),
   stretch("the longest deadline with three voters", "refuted", "REACH_LONGEST_DEADLINE"),
   asyncWrites("a commit before the leader's sync", "refuted", "REACH_COMMIT_BEFORE_LEADER_SYNC"),
   asyncWrites("a partial reply during a sync", "refuted", "REACH_PARTIAL_REPLY"),

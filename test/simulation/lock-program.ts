@@ -3,6 +3,7 @@
  * separate process from the sidecar's point of view. Otherwise it is one request in the session of its pod's process.
  */
 import { ApiConnection } from "./api-connection.ts";
+import { requestExtension } from "./deadlines.ts";
 import type { Machine } from "./machine.ts";
 import type { Hold } from "./invariants/named-lock-checks.ts";
 import type { Environment } from "./environment.ts";
@@ -104,6 +105,21 @@ export abstract class LockProgram<S extends Session> {
     multiplexed.process.release(multiplexed.request);
     this.end();
     return true;
+  }
+
+  /**
+   * The lock is lost, and the client calls `stop` when its work has finished. During the fault phase it may first extend
+   * its deadline a few times, whatever the reason for the loss.
+   */
+  protected finishWork(session: S, hold: Hold, stop: () => void): void {
+    const { prng, checks, swarm, counters, isFaultPhase } = this.env;
+    const { sidecar, paused, pods } = this.machine;
+    if (!isFaultPhase || sidecar === null || paused || pods !== session.pod || prng.happens(0.15)) return stop();
+    const deadline = requestExtension(sidecar, () => sidecar.locks.extend(hold.lock, hold.token));
+    if (deadline === null) return stop();
+    if (deadline > hold.deadline) counters.namedLockExtended += 1;
+    checks.namedLocks.onExtension(sidecar, { ...hold, deadline });
+    this.later(session, prng.exponential(swarm.unitMs / 3), () => this.finishWork(session, hold, stop));
   }
 
   /** Stops working under a lock, and releases it over a separate connection if the sidecar is reachable. */

@@ -119,7 +119,7 @@ export class LockUser extends LockProgram<Attempt> {
   }
 
   #acquireInSession(attempt: Attempt): void {
-    const { prng, counters } = this.env;
+    const { counters } = this.env;
     this.multiplex(attempt, {
       name: attempt.lock,
       of: null,
@@ -136,7 +136,7 @@ export class LockUser extends LockProgram<Attempt> {
         this.#work(attempt);
       },
       onWanted: () => undefined,
-      onLost: () => this.later(attempt, 0, prng.happens(0.7) ? () => this.finish() : () => this.end()),
+      onLost: (hold) => this.#onLost(attempt, hold),
       onEnded: (why) => {
         if (why !== "deleted") counters[why === "denied" ? "tryLockFailed" : "lockRefused"] += 1;
         this.later(attempt, 0, () => this.end());
@@ -170,8 +170,7 @@ export class LockUser extends LockProgram<Attempt> {
       const { client, lock } = attempt;
       attempt.hold = checks.namedLocks.onGrant({ machine: this.machine, client, lock, token, deadline, of: null });
     } else if (attempt.hold !== null) {
-      // The lock is lost, or the pod is draining.
-      return next(prng.happens(0.7) ? () => this.finish() : () => this.end());
+      return this.#onLost(attempt, attempt.hold);
     } else if (attempt.style === "try") {
       counters.tryLockFailed += 1;
       return next(() => this.end());
@@ -179,6 +178,12 @@ export class LockUser extends LockProgram<Attempt> {
     const waitMs = body.isLeader ? renewalMs(remainingMs, swarm.paceMs) : LONG_POLL_MS;
     if (attempt.style !== "poll") return next(() => this.#acquire(attempt, { tryMs: null, poll: { index, waitMs } }));
     next(() => this.#acquire(attempt, { tryMs: null, poll: null }), prng.exponential(swarm.paceMs / 2));
+  }
+
+  /** The lock has expired, or is being drained. The client may exit without releasing it. */
+  #onLost(attempt: Attempt, hold: Hold): void {
+    const stop = this.env.prng.happens(0.7) ? () => this.finish() : () => this.end();
+    this.later(attempt, 0, () => this.finishWork(attempt, hold, stop));
   }
 
   #work(attempt: Attempt): void {

@@ -4,9 +4,10 @@
  * A crash may occur between any two effects, and only the disk survives it. A pause defers subsequent actions and does
  * not refresh clock readings taken before it.
  */
-import { type HolderMs, holderMs } from "../../src/base/types.ts";
+import type { HolderMs } from "../../src/base/types.ts";
 import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
+import { deadlineOnHolderClock, requestExtension } from "./deadlines.ts";
 import { addressAt } from "./dns.ts";
 import { NodeProcess } from "./node-process.ts";
 import { ApplicationProcesses } from "./processes.ts";
@@ -18,7 +19,6 @@ import type { Environment } from "./environment.ts";
 import type { FaultCounter, NodeSettings } from "./swarm.ts";
 import { Violation } from "./violation.ts";
 
-const NS_PER_MS = 1e6;
 /** Far more than the backlog of the longest pause, which a sidecar handles in one event. */
 const MAX_STEPS_PER_EVENT = 100_000;
 /** How long the kubelet lets containers run after their grace period has ended. */
@@ -266,11 +266,22 @@ export class Machine {
     const { checks } = this.#env;
     process.connect(sidecar.application);
     const terms = { acceptsStretch: this.position % 3 !== 2, isContinuous: false };
-    const { isLeader, token, deadlineMonotonicNs } = sidecar.application.leader(process.name, terms);
+    const { isLeader, token, deadlineMonotonicNs, reason } = sidecar.application.leader(process.name, terms);
     checks.onResponse(sidecar, process, token);
+    // The processes of some pods stand for clients that never extend.
+    if (reason === "draining" && this.position % 4 !== 1) this.#extendAs(sidecar, process, terms.acceptsStretch);
     if (!isLeader || token === null || deadlineMonotonicNs === null) return;
-    const leftMs = Number(deadlineMonotonicNs) / NS_PER_MS - sidecar.clock.monotonic();
-    checks.onGrant(sidecar, process, token, holderMs(this.holderNow() + leftMs));
+    checks.onGrant(sidecar, process, token, deadlineOnHolderClock(deadlineMonotonicNs, sidecar));
+  }
+
+  /** The process sends its latest token however old that is, and acts on any deadline that it receives. */
+  #extendAs(sidecar: NodeProcess, process: Application, acceptsStretch: boolean): void {
+    const { token } = process;
+    if (token === null) return;
+    const deadline = requestExtension(sidecar, () => sidecar.application.extend(token, acceptsStretch));
+    if (deadline === null) return;
+    if (deadline > (process.actsUntil ?? Infinity)) this.#env.counters.leadershipExtended += 1;
+    this.#env.checks.onExtension(sidecar, process, token, deadline);
   }
 
   whenAwake(sidecar: NodeProcess, action: () => void): void {

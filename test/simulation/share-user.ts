@@ -73,7 +73,8 @@ export class ShareUser extends LockProgram<Membership> {
       },
       onWanted: releaseSoon,
       onLost: (hold) => {
-        if (prng.happens(0.7)) releaseSoon(hold);
+        if (prng.happens(0.7))
+          this.later(membership, 0, () => this.finishWork(membership, hold, () => releaseSoon(hold)));
       },
       onEnded: () => this.later(membership, swarm.paceMs / 2, () => this.end()),
     });

@@ -107,6 +107,8 @@ export type FaultCounter = (typeof FAULT_COUNTERS)[number];
 export const COVERAGE_COUNTERS = [
   "lockGranted",
   "lockKept",
+  "leadershipExtended",
+  "namedLockExtended",
   "jobStarted",
   "lockRefused",
   "tryLockGranted",

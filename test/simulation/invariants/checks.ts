@@ -122,6 +122,13 @@ export class InvariantChecker {
     application.onGrant(end, token);
   }
 
+  onExtension(sidecar: NodeProcess, application: Application, token: FencingToken, end: HolderMs): void {
+    this.lease.onDeadline(sidecar, application, token, end);
+    this.#tickets.onGrant(sidecar, end);
+    this.history.onGrant(sidecar.machine, application, token);
+    application.onGrant(end, token);
+  }
+
   onGroupLease(record: GroupRecord | null): void {
     this.groups.onGroupLease(record);
     this.#tickets.onGroupLease(record);

@@ -58,7 +58,6 @@ export class LeaseChecks {
 
   /** Checks a grant before the application acts on it. */
   onGrant(sidecar: NodeProcess, grantee: Application, token: FencingToken, end: HolderMs): void {
-    const { machines } = this.#context;
     const { machine, lastView } = sidecar;
     const self = machine.position;
     check(
@@ -66,6 +65,21 @@ export class LeaseChecks {
       "eligibility",
       () => `n${self} is granted ${token} although its application made it ineligible`,
     );
+    const isEligible = token === this.#lastToken || lastView?.eligible !== false;
+    this.onDeadline(sidecar, grantee, token, end);
+    check(isEligible, "eligibility", () => `n${self} begins to hold ${token} while it is ineligible`);
+    check(
+      this.#stateOf(sidecar).endedToken !== token,
+      "lapse",
+      () => `n${self} holds ${token} again after that tenure ended`,
+    );
+  }
+
+  /** Checks any deadline, including one that is issued during a drain (L10). */
+  onDeadline(sidecar: NodeProcess, grantee: Application, token: FencingToken, end: HolderMs): void {
+    const { machines } = this.#context;
+    const { machine, lastView } = sidecar;
+    const self = machine.position;
     for (const other of machines) {
       for (const application of other.applications) {
         const acts = application !== grantee && application.actsAt(other.holderNow());
@@ -83,8 +97,6 @@ export class LeaseChecks {
       () => `n${self} is granted ${token}, but its core holds ${held?.tenure.token}`,
     );
     if (lastView === null || held === null) return;
-    const begins = token !== this.#lastToken;
-    check(!begins || lastView.eligible, "eligibility", () => `n${self} begins to hold ${token} while it is ineligible`);
     this.#checkToken(sidecar, token);
     const nowHolder = machine.holderNow();
     check(
@@ -92,8 +104,7 @@ export class LeaseChecks {
       "deadline",
       () => `n${self} is given a deadline that passed ${nowHolder - end} ms ago`,
     );
-    const { endedToken, revokedIn } = this.#stateOf(sidecar);
-    check(endedToken !== token, "lapse", () => `n${self} holds ${token} again after that tenure ended`);
+    const { revokedIn } = this.#stateOf(sidecar);
     check(revokedIn !== lastView.term, "revocation", () => `n${self} holds in t${lastView.term}, in which it resigned`);
     const { term } = held.tenure;
     check(term === lastView.term, "tenure", () => `n${self} holds in t${lastView.term} by a claim of t${term}`);

@@ -6,6 +6,7 @@ import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
 import type { LockUpdate } from "../../../src/lock-protocol/message.ts";
 import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";
+import type { NodeProcess } from "../node-process.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
 export interface Hold {
@@ -63,6 +64,18 @@ export class NamedLockChecks {
     const text = (): string => `${client} acquires ${lock} with token ${token} for ${leftMs.toFixed(0)} ms`;
     transcript.add(scheduler.nowMs, grant.machine.position, lock.length, text);
     return grant;
+  }
+
+  /** Checks the record of the deadline (L10), so that a violation does not also need a waiter at the wrong moment. */
+  onExtension({ node, clock }: NodeProcess, extended: Hold): void {
+    const recordedMs = (node.pod.locks.holdOf(extended.lock)?.issuedDeadline ?? -Infinity) - clock.monotonic();
+    const leftMs = extended.deadline - extended.machine.holderNow();
+    check(
+      recordedMs >= leftMs - ROUNDING_MS,
+      "named exclusion",
+      () => `${describe(extended)} is extended by ${leftMs} ms, but may be released in ${recordedMs} ms`,
+    );
+    this.onGrant(extended);
   }
 
   /** An update announces the rest of its leader's grace period (N5). */
