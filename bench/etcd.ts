@@ -1,23 +1,29 @@
 /**
- * Runs a local three-member etcd cluster with real fsync, as a baseline. The handover benchmark uses etcd's election
- * API over HTTP, with two candidates that connect to different members.
+ * Runs a local three-member etcd cluster with TLS and real fsync, as a baseline. The handover benchmark uses etcd's
+ * election API over HTTPS, with two candidates that connect to different members.
  */
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathOf } from "../scripts/tools.ts";
-import { type HttpResponse, prepareRequest, pauseMs } from "./http-client.ts";
+import { type Endpoint, withCertificates, withEndpoints } from "./endpoints.ts";
 import { pidOf } from "./footprint.ts";
+import { type HttpResponse, prepareRequest, pauseMs } from "./http-client.ts";
 
 const ETCD = process.env["BENCH_ETCD"] ?? pathOf("etcd");
-const MEMBERS = [0, 1, 2];
-const CLIENT_PORT = 23_790;
-const PEER_PORT = 23_890;
+const SIZE = 3;
 const LEASE_SECONDS = 600;
+const START_TIMEOUT_MS = 30_000;
 const ELECTION = Buffer.from("bench").toString("base64");
+
+export interface Etcd {
+  readonly pids: readonly number[];
+  /** The client port of each member. */
+  readonly ports: readonly number[];
+  readonly caFile: string;
+}
 
 interface Leader {
   readonly name: string;
@@ -30,30 +36,38 @@ export function hasEtcd(): boolean {
   return existsSync(ETCD);
 }
 
-/** Starts the cluster, calls `run` with the process IDs of its members, and stops the cluster. */
-export async function withEtcd<T>(run: (pids: readonly number[]) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(tmpdir(), "etcd-"));
-  const members = MEMBERS.map((member) => startMember(member, directory));
-  try {
-    return await run(members.map(({ pid }) => pid));
-  } finally {
-    await Promise.all(members.map((member) => member.stop()));
-    await rm(directory, { recursive: true });
-  }
+/** @param delayMs The delay in each direction between two members, and between a client and a member. */
+export function withEtcd<T>(run: (etcd: Etcd) => Promise<T>, delayMs = 0): Promise<T> {
+  return withCertificates((directory) =>
+    withEndpoints(2 * SIZE, delayMs, async (endpoints) => {
+      const [clients, peers] = [endpoints.slice(0, SIZE), endpoints.slice(SIZE)];
+      const members = clients.map((client, member) => startMember(member, client, peers, directory));
+      const exits = members.map((member) => once(member, "exit"));
+      const ports = clients.map(({ dialPort }) => dialPort);
+      const etcd = { pids: members.map(pidOf), ports, caFile: join(directory, "ca.crt") };
+      try {
+        await grantLease(etcd, 0);
+        return await run(etcd);
+      } finally {
+        for (const member of members) member.kill("SIGKILL");
+        await Promise.all(exits);
+      }
+    }),
+  );
 }
 
 /** Measures the milliseconds from a resign request until the other candidate learns that it is the leader. */
 export function measureEtcdHandovers(runs: number): Promise<readonly number[]> {
-  return withEtcd(async () => {
-    const leases = await Promise.all([0, 1].map(grantLease));
-    const campaign = (member: number): Promise<HttpResponse> =>
-      requestEtcd(member, "/v3/election/campaign", { name: ELECTION, lease: leases[member], value: "" });
+  return withEtcd(async (etcd) => {
+    const leases = await Promise.all([0, 1].map((member) => grantLease(etcd, member)));
+    const campaign = async (member: number): Promise<HttpResponse> =>
+      (await prepare(etcd, member, "/v3/election/campaign", { name: ELECTION, lease: leases[member], value: "" }))();
     const durations: number[] = [];
     let leader = leaderOf(await campaign(0));
     for (let run = 0; run < runs; run += 1) {
       const holder = run % 2;
       const next = campaign(1 - holder);
-      const resign = await prepareRequest(portOf(holder), "POST", "/v3/election/resign", { leader });
+      const resign = await prepare(etcd, holder, "/v3/election/resign", { leader });
       await delay(pauseMs());
       const sentAt = performance.now();
       const resigned = resign();
@@ -70,51 +84,40 @@ function leaderOf({ text }: HttpResponse): Leader {
   return (JSON.parse(text) as { readonly leader: Leader }).leader;
 }
 
-function startMember(member: number, directory: string): { readonly pid: number; stop(): Promise<unknown> } {
-  const [client, peer] = [urlOf(CLIENT_PORT, member), urlOf(PEER_PORT, member)];
-  const child = spawn(
-    ETCD,
-    [
-      ["--name", `e${member}`, "--data-dir", join(directory, `e${member}`), "--log-level", "fatal"],
-      ["--listen-client-urls", client, "--advertise-client-urls", client],
-      ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ["--initial-cluster", MEMBERS.map((other) => `e${other}=${urlOf(PEER_PORT, other)}`).join(",")],
-    ].flat(),
-    { stdio: "ignore" },
-  );
-  const ended = new Promise((resolve) => child.once("exit", resolve));
-  return {
-    pid: pidOf(child),
-    stop() {
-      child.kill("SIGKILL");
-      return ended;
-    },
-  };
+function startMember(member: number, client: Endpoint, peers: readonly Endpoint[], directory: string): ChildProcess {
+  const listening = (endpoint?: Endpoint): string => `https://127.0.0.1:${endpoint?.listenPort}`;
+  const advertised = (endpoint?: Endpoint): string => `https://localhost:${endpoint?.dialPort}`;
+  const options = [
+    ["--name", `e${member}`, "--data-dir", `e${member}`, "--log-level", "fatal"],
+    ["--listen-client-urls", listening(client), "--advertise-client-urls", advertised(client)],
+    ["--listen-peer-urls", listening(peers[member]), "--initial-advertise-peer-urls", advertised(peers[member])],
+    ["--initial-cluster", peers.map((peer, other) => `e${other}=${advertised(peer)}`).join(",")],
+    ["--cert-file", "tls.crt", "--key-file", "tls.key"],
+    ["--peer-cert-file", "tls.crt", "--peer-key-file", "tls.key", "--peer-trusted-ca-file", "ca.crt"],
+  ];
+  return spawn(ETCD, options.flat(), { cwd: directory, stdio: "ignore" });
 }
 
 /** Retries until the members have elected a leader. */
-async function grantLease(member: number): Promise<string> {
+async function grantLease(etcd: Etcd, member: number): Promise<string> {
+  const deadlineMs = performance.now() + START_TIMEOUT_MS;
   for (;;) {
     try {
-      const { text } = await requestEtcd(member, "/v3/lease/grant", { TTL: LEASE_SECONDS });
+      const { text } = await (await prepare(etcd, member, "/v3/lease/grant", { TTL: LEASE_SECONDS }))();
       return (JSON.parse(text) as { readonly ID: string }).ID;
-    } catch {
+    } catch (error) {
+      if (performance.now() > deadlineMs) throw error;
       await delay(100);
     }
   }
 }
 
-/** The client port of a member. Indexes wrap around. */
-export function portOf(member: number): number {
-  return CLIENT_PORT + (member % MEMBERS.length);
-}
-
-function urlOf(firstPort: number, member: number): string {
-  return `http://127.0.0.1:${firstPort + member}`;
-}
-
-async function requestEtcd(member: number, path: string, body: unknown): Promise<HttpResponse> {
-  const response = await (await prepareRequest(portOf(member), "POST", path, body))();
-  if (response.status !== 200) throw new Error(`etcd: ${response.status} ${response.text}`);
-  return response;
+/** Opens a connection, and resolves to a function that sends the request on it and expects status 200. */
+async function prepare(etcd: Etcd, member: number, path: string, body: unknown): Promise<() => Promise<HttpResponse>> {
+  const send = await prepareRequest(etcd.ports[member] ?? 0, "POST", path, body, etcd.caFile);
+  return async () => {
+    const response = await send();
+    if (response.status !== 200) throw new Error(`etcd: ${response.status} ${response.text}`);
+    return response;
+  };
 }

@@ -3,20 +3,15 @@
  * TypeScript client, which is the worst case: its pod reports them all to each new leader, one message at a time. The
  * sidecars have the chart's defaults, including TLS, and each link between them has a delay.
  */
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { LockHolder } from "../test/process/support/lock-holder.ts";
-import { Link } from "../test/support/link.ts";
-import { LocalGroup } from "../test/support/local-group.ts";
-import { redirectEnv } from "../test/support/redirect-connections.ts";
+import type { LocalGroup } from "../test/support/local-group.ts";
 import type { Sidecar } from "../test/support/sidecar.ts";
+import { withGroup } from "./group.ts";
 import { type Row, rowOf, scalarRow } from "./statistics.ts";
 
 /** In each direction. */
-const DELAY = { minMs: 5, maxMs: 5 };
-const PODS = ["app-0", "app-1", "app-2"];
+const DELAY_MS = 5;
 /** Longer than the TTL of a named lock, so that a hold that was not renewed after a leader change has expired. */
 const SETTLE_MS = 6_000;
 const MIB = 1_048_576;
@@ -100,7 +95,7 @@ class FullTable {
 
 export async function measureFullTable(size: number, rounds: number, log: (text: string) => void): Promise<Row[]> {
   log(`${size} locks in one pod, through ${rounds} handovers and leader crashes …`);
-  return withDelayedGroup(size, async (group) => {
+  const measure = async (group: LocalGroup): Promise<Row[]> => {
     const [holder] = group.othersThan(await group.untilFormed());
     if (holder === undefined) throw new Error("expected a follower");
     const table = new FullTable(group, holder, size);
@@ -117,36 +112,6 @@ export async function measureFullTable(size: number, rounds: number, log: (text:
     } finally {
       await table.stop();
     }
-  });
-}
-
-/** Every connection to a sidecar's peer port passes through a proxy that delays it. */
-async function withDelayedGroup<T>(maxLocks: number, body: (group: LocalGroup) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(tmpdir(), "tenure-links-"));
-  const file = join(directory, "redirects.json");
-  const links = await Promise.all(PODS.map(() => Link.open(() => DELAY)));
-  const ports = await Promise.all(PODS.map(freePort));
-  for (const [at, link] of links.entries()) link.target = { host: "127.0.0.1", port: ports[at] ?? 0 };
-  const redirects = links.map(({ port, target }) => [`127.0.0.1:${target?.port}`, port]);
-  await writeFile(file, JSON.stringify(Object.fromEntries(redirects)));
-  const env = (name: string): Record<string, string> => ({
-    ...redirectEnv(file),
-    TENURE_PEER_PORT: String(ports[PODS.indexOf(name)]),
-    TENURE_MAX_LOCKS: String(maxLocks),
-  });
-  const group = await LocalGroup.start({ size: PODS.length, secure: true, defaultTiming: true, env });
-  try {
-    return await body(group);
-  } finally {
-    await group.stop();
-    for (const link of links) link.close();
-    await rm(directory, { recursive: true });
-  }
-}
-
-async function freePort(): Promise<number> {
-  const link = await Link.open();
-  const { port } = link;
-  link.close();
-  return port;
+  };
+  return withGroup(measure, { delayMs: DELAY_MS, env: { TENURE_MAX_LOCKS: String(size) } });
 }

@@ -3,7 +3,9 @@
  * the duration of a handover and would dominate the results.
  */
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 
 export interface HttpResponse {
   readonly status: number;
@@ -32,10 +34,14 @@ export class Connection {
     socket.once("close", () => this.#onError(new Error("the connection was closed before the response arrived")));
   }
 
-  static async open(port: number): Promise<Connection> {
+  /** @param caFile If given, the connection uses TLS. */
+  static async open(port: number, caFile?: string): Promise<Connection> {
     const socket = connect({ host: "127.0.0.1", port, noDelay: true });
     await once(socket, "connect");
-    return new Connection(socket);
+    if (caFile === undefined) return new Connection(socket);
+    const secured = connectTls({ socket, servername: "localhost", ca: readFileSync(caFile) });
+    await once(secured, "secureConnect");
+    return new Connection(secured);
   }
 
   request(method: Method, path: string, body?: unknown): Promise<HttpResponse> {
@@ -71,8 +77,9 @@ export async function prepareRequest(
   method: Method,
   path: string,
   body?: unknown,
+  caFile?: string,
 ): Promise<() => Promise<HttpResponse>> {
-  const connection = await Connection.open(port);
+  const connection = await Connection.open(port, caFile);
   return async () => {
     try {
       return await connection.request(method, path, body);

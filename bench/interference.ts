@@ -3,7 +3,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { withLock } from "../clients/typescript/src/index.ts";
 import type { LocalGroup } from "../test/support/local-group.ts";
 import { Connection } from "./http-client.ts";
-import { measureFailovers, measureHandovers, withGroup } from "./leader-changes.ts";
+import { withGroup } from "./group.ts";
+import { measureFailovers, measureHandovers } from "./leader-changes.ts";
 import { type Row, rowOf } from "./statistics.ts";
 
 const CLIENTS = 64;
@@ -12,7 +13,7 @@ const ROUNDS = 2;
 
 /** Measures the default lock, alternately with and without named-lock traffic. */
 export async function measureDefaultLock(quick: boolean): Promise<readonly Row[]> {
-  return withGroup(false, async (group) => {
+  return withGroup(async (group) => {
     const samples = [false, true].map((isLoaded) => ({
       isLoaded,
       leader: [] as number[],

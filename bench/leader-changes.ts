@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LocalGroup } from "../test/support/local-group.ts";
+import type { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
 import { FileGroupLease } from "../src/group-lease-store/file.ts";
 import { usableLeaseMs } from "../src/lease/timing.ts";
@@ -22,27 +22,6 @@ export interface Failover {
   readonly totalMs: number;
   /** The total time minus the remaining duration of the voters' promises when the leader was killed. */
   readonly overLeaseMs: number;
-}
-
-export async function withGroup<T>(
-  secure: boolean,
-  run: (group: LocalGroup) => Promise<T>,
-  env: Readonly<Record<string, string>> = {},
-  size = 3,
-): Promise<T> {
-  const group = await LocalGroup.start({
-    size,
-    leaseDuration: "2s",
-    heartbeatInterval: `${HEARTBEAT_MS}ms`,
-    secure,
-    env: { TENURE_LOG_LEVEL: "info", ...env },
-  });
-  try {
-    await group.holder();
-    return await run(group);
-  } finally {
-    await group.stop();
-  }
 }
 
 /** Resolves to the time at which one of these sidecars first reports `isLeader`. */

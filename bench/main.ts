@@ -1,6 +1,6 @@
 /**
- * The entry point of `npm run bench`. The benchmarks run the built bundle as real processes, with real fsync and the
- * default lease duration. Goals are printed next to the results, but missing a goal does not fail the run.
+ * The entry point of `npm run bench`. The benchmarks run the built bundle as real processes, with real fsync,
+ * mutual TLS and the default settings. Goals are printed next to the results, but missing a goal does not fail the run.
  */
 import { parseArgs } from "node:util";
 import { MAX_LOCKS } from "../src/base/limits.ts";
@@ -8,20 +8,23 @@ import { measureClients } from "./clients.ts";
 import { hasEtcd, measureEtcdHandovers, withEtcd } from "./etcd.ts";
 import { type Footprint, measureFootprint, measureStarts } from "./footprint.ts";
 import { measureFullTable } from "./full-table.ts";
+import { withGroup } from "./group.ts";
 import { measureLeaderThroughput, measureServers } from "./leader-throughput.ts";
-import { measureLibraries, measureScale } from "./libraries.ts";
+import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
 import { type LargeGroupCost, measureLargeGroup, measureRollingRestart } from "./members.ts";
 import { measureKilledProcesses, measureIdleHandover } from "./processes.ts";
+import { measureScale } from "./scale.ts";
 import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./statistics.ts";
-import { LEASE_MS, measureFailovers, measureHandovers, withGroup } from "./leader-changes.ts";
+import { LEASE_MS, measureFailovers, measureHandovers } from "./leader-changes.ts";
 import { measureSyncs } from "./sync.ts";
 
 const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
-\`npm run tools -- etcd\`, or set BENCH_ETCD to the path of an etcd binary.
+\`npm run tools -- etcd\`, or set BENCH_ETCD to the path of an etcd binary. Redis is included if redis-server is
+installed.
 
   --quick       use fewer runs (takes a few minutes)
   --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference,
@@ -45,19 +48,18 @@ function log(text: string): void {
   console.log(`[${(performance.now() / 1_000).toFixed(0).padStart(4)} s] ${text}`);
 }
 
-async function leaderChanges(secure: boolean): Promise<readonly Row[]> {
-  const transport = secure ? "mutual TLS" : "plain TCP";
-  return withGroup(secure, async (group) => {
-    log(`handovers, ${transport} …`);
+async function leaderChanges(): Promise<readonly Row[]> {
+  return withGroup(async (group) => {
+    log("handovers …");
     const handovers = await measureHandovers(group, quick ? 20 : 200);
-    log(`failovers, ${transport}: killing the leader, about 3 s each …`);
+    log("failovers: killing the leader, about 3 s each …");
     const failovers = await measureFailovers(group, quick ? 8 : 60);
     const over = failovers.map((failover) => failover.overLeaseMs);
     return [
-      rowOf(`handover, ${transport}`, handovers, "ms", "0.6 x etcd"),
-      rowOf(`failover minus remaining lease, ${transport}`, over, "ms", "p50 3, p99 15 ms"),
+      rowOf("handover", handovers, "ms", "0.6 x etcd"),
+      rowOf("failover minus remaining lease", over, "ms", "p50 3, p99 15 ms"),
       rowOf(
-        `failover, kill to first 200, ${transport}`,
+        "failover, kill to first 200",
         failovers.map((failover) => failover.totalMs),
         "ms",
         "lease duration",
@@ -69,7 +71,7 @@ async function leaderChanges(secure: boolean): Promise<readonly Row[]> {
 async function twoPodFailovers(): Promise<readonly Row[]> {
   const runs = quick ? 8 : 100;
   log("failovers with two pods …");
-  const failovers = await withGroup(false, (group) => measureFailovers(group, runs), {}, 2);
+  const failovers = await withGroup((group) => measureFailovers(group, runs), { size: 2 });
   const durations = failovers.map(({ totalMs }) => totalMs);
   return [rowOf("failover with two pods, kill to first 200", durations, "ms", "p99 2,500 ms")];
 }
@@ -84,7 +86,7 @@ async function leader(): Promise<readonly Row[]> {
   const rounds = quick ? 5 : 15;
   log("GET /leader with keep-alive, alternating with a bare node:http server …");
   const alone = await measureLeaderThroughput(rounds);
-  const real = await withGroup(false, async (group) => measureServers((await group.holder()).ports.api, rounds));
+  const real = await withGroup(async (group) => measureServers((await group.holder()).ports.api, rounds));
   const show = (value: { readonly ratio: number; readonly tenure: number; readonly bare: number }): string =>
     `${value.ratio.toFixed(2)} x (${value.tenure.toFixed(0)} vs. ${value.bare.toFixed(0)}/s)`;
   return [
@@ -94,11 +96,11 @@ async function leader(): Promise<readonly Row[]> {
 }
 
 async function footprint(): Promise<readonly Row[]> {
-  return withGroup(false, async (group) => {
+  return withGroup(async (group) => {
     log("resource usage of an idle group after polls, probes and scrapes …");
     const measure = (others: readonly number[]): Promise<Footprint> =>
       measureFootprint(group, quick ? 10_000 : 60_000, others);
-    const cost = await (hasEtcd() ? withEtcd(measure) : measure([]));
+    const cost = await (hasEtcd() ? withEtcd(({ pids }) => measure(pids)) : measure([]));
     log("startup time …");
     const starts = await measureStarts(group, quick ? 5 : 20);
     const memory = (extra: number): string => `+${extra.toFixed(1)} MiB over ${cost.bareMiB.toFixed(1)}`;
@@ -153,10 +155,9 @@ const APPLICATION_TIMEOUT_MS = 10 * LEASE_MS;
 
 async function processes(): Promise<readonly Row[]> {
   log("killing the lock-holding process, about 2 s each …");
-  const killed = await withGroup(false, (group) => measureKilledProcesses(group, quick ? 20 : 200));
+  const killed = await withGroup((group) => measureKilledProcesses(group, quick ? 20 : 200));
   log("stopping an application that sends no client ID, 40 s …");
-  const timeout = { TENURE_APPLICATION_TIMEOUT: `${APPLICATION_TIMEOUT_MS}ms` };
-  const idle = await withGroup(false, (group) => measureIdleHandover(group, APPLICATION_TIMEOUT_MS), timeout);
+  const idle = await withGroup((group) => measureIdleHandover(group, APPLICATION_TIMEOUT_MS));
   return [
     rowOf("lock-holding process killed, to next holder", killed, "ms", "p99 lease duration"),
     rowOf("application without a client ID stopped, to next holder", [idle], "ms", ""),
@@ -174,12 +175,7 @@ async function main(): Promise<void> {
   log(`append and fdatasync: p50 ${median(syncs).toFixed(2)} ms, p99 ${percentile(syncs, 0.99).toFixed(2)} ms`);
   const rows: Row[] = [rowOf("append and fdatasync of 200 bytes", syncs, "ms", "")];
   if (wants("successor")) {
-    rows.push(
-      ...(await leaderChanges(false)),
-      ...(await etcd()),
-      ...(await leaderChanges(true)),
-      ...(await twoPodFailovers()),
-    );
+    rows.push(...(await leaderChanges()), ...(await etcd()), ...(await twoPodFailovers()));
   }
   if (wants("leader")) rows.push(...(await leader()));
   if (wants("footprint")) rows.push(...(await footprint()));

@@ -9,7 +9,7 @@ import { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
 import { cpuMs, pidOf } from "./footprint.ts";
 
-const SETTINGS = { leaseDuration: "2s", heartbeatInterval: "250ms" } as const;
+const SETTINGS = { secure: true, defaultTiming: true } as const;
 const MIB = 1_048_576;
 
 export interface PodReplacement {

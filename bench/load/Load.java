@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 import tenure.Hold;
 import tenure.TenureLock;
 
-/** Generates lock traffic through the Java client. bench/libraries.ts describes its commands. */
+/** Generates lock traffic through the Java client. bench/load-program.ts describes its commands. */
 public final class Load {
     private static final String PREFIX = "java-" + ProcessHandle.current().pid() + "-";
     private static final AtomicLong NAMES = new AtomicLong();

@@ -1,4 +1,4 @@
-"""Generates lock traffic through the Python client. bench/libraries.ts describes its commands."""
+"""Generates lock traffic through the Python client. bench/load-program.ts describes its commands."""
 
 import asyncio
 import itertools

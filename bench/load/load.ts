@@ -1,7 +1,7 @@
-/** Generates lock traffic through the TypeScript client. bench/libraries.ts describes its commands. */
+/** Generates lock traffic through the TypeScript client. bench/load-program.ts describes its commands. */
 import { createInterface } from "node:readline";
 import { withLock } from "../../clients/typescript/src/index.ts";
-import type { LoadCommand } from "../libraries.ts";
+import type { LoadCommand } from "../load-program.ts";
 
 const servers = process.argv.slice(2);
 let names = 0;

@@ -1,11 +1,16 @@
-// Load generates lock traffic through tenure's Go client or etcd's. bench/libraries.ts describes its commands.
+// Load generates lock traffic through the Go client of tenure, etcd or Redis.
+// bench/load-program.ts describes its commands.
 package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"log"
+	"math"
 	"os"
 	"slices"
 	"sync"
@@ -13,21 +18,32 @@ import (
 	"time"
 
 	tenure "example.com/tenure/clients/go"
+	"github.com/go-redsync/redsync/v4"
+	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
+	"github.com/redis/go-redis/v9"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
 type command struct {
-	Callers int
-	Ms      int
-	First   int
-	Hold    int
+	Callers   int
+	Ms        int
+	First     int
+	Hold      int
+	OneServer bool
+	OneName   bool
 }
 
 // An acquirer acquires a lock, and returns the function that releases it.
 type acquirer func(name string) (release func() error)
 
-var names atomic.Int64
+var (
+	caFile = flag.String("ca", "", "the certificate authority of etcd or Redis")
+	names  atomic.Int64
+)
+
+// redisRetryDelay replaces the library's default of 50 to 250 ms, which would leave a contended lock mostly idle.
+const redisRetryDelay = 2 * time.Millisecond
 
 func must[T any](value T, err error) T {
 	check(err)
@@ -42,32 +58,82 @@ func check(err error) {
 
 func freshName() string { return fmt.Sprintf("go-%d-%d", os.Getpid(), names.Add(1)) }
 
-func tenureAcquirer(url string) acquirer {
-	return func(name string) func() error {
-		lock := tenure.Lock{Name: name, URL: url}
-		return must(lock.Acquire(context.Background())).Release
+func tenureAcquirers(url string) func() acquirer {
+	return func() acquirer {
+		return func(name string) func() error {
+			lock := tenure.Lock{Name: name, URL: url}
+			return must(lock.Acquire(context.Background())).Release
+		}
 	}
 }
 
-// etcdAcquirer uses one connection and one lease for all of its locks, which is etcd's cheapest arrangement.
-func etcdAcquirer(url string) acquirer {
-	session := must(concurrency.NewSession(must(clientv3.New(clientv3.Config{Endpoints: []string{url}}))))
-	return func(name string) func() error {
-		mutex := concurrency.NewMutex(session, name)
-		check(mutex.Lock(context.Background()))
-		return func() error { return mutex.Unlock(context.Background()) }
+func tlsConfig() *tls.Config {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(*caFile)))
+	return &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS13}
+}
+
+// etcdAcquirers returns a function that creates the acquirer of one caller. All share one connection. Each has its own
+// lease, which it reuses for all of its locks, because mutexes with the same lease do not exclude each other.
+func etcdAcquirers(url string) func() acquirer {
+	client := must(clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: tlsConfig()}))
+	return func() acquirer {
+		session := must(concurrency.NewSession(client))
+		return func(name string) func() error {
+			mutex := concurrency.NewMutex(session, name)
+			check(mutex.Lock(context.Background()))
+			return func() error { return mutex.Unlock(context.Background()) }
+		}
 	}
 }
 
-func cycle(servers []acquirer, c command) []float64 {
+func redisAcquirers(url string) func() acquirer {
+	locks := redsync.New(goredis.NewPool(redis.NewClient(&redis.Options{Addr: url, TLSConfig: tlsConfig(), PoolSize: 64})))
+	return func() acquirer {
+		return func(name string) func() error {
+			mutex := locks.NewMutex(name, redsync.WithTries(math.MaxInt), redsync.WithRetryDelay(redisRetryDelay))
+			check(mutex.Lock())
+			return func() error {
+				_, err := mutex.Unlock()
+				return err
+			}
+		}
+	}
+}
+
+// A server keeps the acquirers of its callers from one command to the next.
+type server struct {
+	newAcquirer func() acquirer
+	acquirers   []acquirer
+}
+
+func (s *server) acquirerOf(caller int) acquirer {
+	for len(s.acquirers) <= caller {
+		s.acquirers = append(s.acquirers, s.newAcquirer())
+	}
+	return s.acquirers[caller]
+}
+
+func cycle(servers []*server, c command) []float64 {
+	acquirers := make([]acquirer, c.Callers)
+	for caller := range acquirers {
+		index := c.First
+		if !c.OneServer {
+			index += caller
+		}
+		acquirers[caller] = servers[index%len(servers)].acquirerOf(caller)
+	}
+	nextName := freshName
+	if c.OneName {
+		nextName = sync.OnceValue(freshName)
+	}
 	end := time.Now().Add(time.Duration(c.Ms) * time.Millisecond)
 	latencies := make([][]float64, c.Callers)
 	var callers sync.WaitGroup
-	for caller := range c.Callers {
+	for caller, acquire := range acquirers {
 		callers.Go(func() {
-			acquire := servers[(c.First+caller)%len(servers)]
 			for start := time.Now(); start.Before(end); start = time.Now() {
-				release := acquire(freshName())
+				release := acquire(nextName())
 				latencies[caller] = append(latencies[caller], time.Since(start).Seconds()*1000)
 				check(release())
 			}
@@ -78,16 +144,19 @@ func cycle(servers []acquirer, c command) []float64 {
 }
 
 func main() {
-	connect := map[string]func(string) acquirer{"tenure": tenureAcquirer, "etcd": etcdAcquirer}[os.Args[1]]
-	var servers []acquirer
-	for _, url := range os.Args[2:] {
-		servers = append(servers, connect(url))
+	flag.Parse()
+	connect := map[string]func(string) func() acquirer{
+		"tenure": tenureAcquirers, "etcd": etcdAcquirers, "redis": redisAcquirers,
+	}[flag.Arg(0)]
+	var servers []*server
+	for _, url := range flag.Args()[1:] {
+		servers = append(servers, &server{newAcquirer: connect(url)})
 	}
 	var held []func() error
 	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for c := (command{}); input.Decode(&c) == nil; c = (command{}) {
 		for len(held) < c.Hold {
-			held = append(held, servers[c.First](freshName()))
+			held = append(held, servers[c.First].acquirerOf(0)(freshName()))
 		}
 		for ; len(held) > c.Hold; held = held[:len(held)-1] {
 			check(held[len(held)-1]())
