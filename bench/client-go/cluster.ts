@@ -50,9 +50,21 @@ export async function waitUntil(condition: () => boolean | Promise<boolean>, tim
   return true;
 }
 
+function cgroupOf({ metadata, spec }: Pod): string {
+  return `/sys/fs/cgroup/memory/tenure-${spec.nodeName}/kubepods/*/pod${metadata.uid}`;
+}
+
+/** The memory that Kubernetes accounts to a pod: its usage without the inactive page cache. */
+export function workingSetMiB(pod: Pod): number {
+  const [directory = ""] = globSync(cgroupOf(pod));
+  const read = (file: string): string => readFileSync(join(directory, file), "utf8");
+  const inactive = /^total_inactive_file (\d+)$/mu.exec(read("memory.stat"))?.[1];
+  return (Number(read("memory.usage_in_bytes")) - Number(inactive)) / 2 ** 20;
+}
+
 /** The processes in the given containers of a pod, by their IDs on this machine. */
-export function processesOf({ metadata, spec, status }: Pod, containers: readonly string[]): readonly number[] {
-  const cgroup = `/sys/fs/cgroup/memory/tenure-${spec.nodeName}/kubepods/*/pod${metadata.uid}`;
+export function processesOf(pod: Pod, containers: readonly string[]): readonly number[] {
+  const [{ status }, cgroup] = [pod, cgroupOf(pod)];
   return [...(status.containerStatuses ?? []), ...(status.initContainerStatuses ?? [])]
     .filter(({ name }) => containers.includes(name))
     .flatMap(({ containerID = "" }) => globSync(`${cgroup}/${containerID.split("//")[1]}/cgroup.procs`))

@@ -5,10 +5,11 @@ import { pathOf } from "../../scripts/tools.ts";
 import { type Beat, parseBeats, STALL_MS } from "./beats.ts";
 import { nowMs, type Pod, PROJECT, run, waitUntil } from "./cluster.ts";
 
-export const SYSTEMS = ["tenure", "default", "tuned"] as const;
+export const SYSTEMS = ["tenure", "spot", "default", "tuned"] as const;
 export type System = (typeof SYSTEMS)[number];
 
 export const NAMESPACE = "comparison";
+const CHART = join(PROJECT, "charts/tenure");
 const WORKER_IMAGE = "worker:1";
 const TUNED_ARGUMENTS = ["-lease=2s", "-renew=1500ms", "-retry=300ms"];
 const START_TIMEOUT_MS = 240_000;
@@ -33,6 +34,10 @@ export class Election {
     this.#file = join(BEATS, this.name);
   }
 
+  get #usesTenure(): boolean {
+    return this.system === "tenure" || this.system === "spot";
+  }
+
   /** Starts three pods. If `nodes` is given, pod i runs on `nodes[i]`, and pod 0 becomes the leader. */
   async install(nodes?: readonly string[]): Promise<void> {
     mkdirSync(BEATS, { recursive: true });
@@ -44,11 +49,12 @@ export class Election {
       volumeMounts: [{ name: "beats", mountPath: "/beats" }],
       resources: { requests: { cpu: "20m" } },
     };
-    const items = [this.#flowSchema(), ...(this.system === "tenure" ? [] : this.#clientGoObjects(worker))];
+    const items = [this.#flowSchema(), ...(this.#usesTenure ? [] : this.#clientGoObjects(worker))];
     await kubectl(["create", "--validate=false", "-f", "-"], { apiVersion: "v1", kind: "List", items });
-    if (this.system === "tenure") {
+    if (this.#usesTenure) {
       const workload = { ...worker, kind: "StatefulSet", volumes: VOLUMES, podLabels: { election: this.name } };
-      const args = ["install", this.name, join(PROJECT, "charts/tenure"), "--namespace", NAMESPACE, "-f", "-"];
+      const preset = this.system === "spot" ? ["-f", join(CHART, "values-spot.yaml")] : [];
+      const args = ["install", this.name, CHART, "--namespace", NAMESPACE, ...preset, "-f", "-"];
       await run(pathOf("helm"), args, { replicas: 0, image: { tag: "test" }, workload });
     }
     const template = { spec: { schedulerName: nodes === undefined ? "default-scheduler" : "manual" } };

@@ -17,9 +17,13 @@ import {
   run,
   signal,
   waitUntil,
+  workingSetMiB,
 } from "./cluster.ts";
 import { Election, NAMESPACE, SYSTEMS } from "./election.ts";
+import { withSlowApiServer, withSlowSyncs, withStarvedNodes } from "./slow-faults.ts";
 
+type Cells = readonly string[];
+type SlowFault = (elections: readonly Election[], body: () => Promise<Cells>) => Promise<Cells>;
 type PodFault = (election: Election, pods: readonly Pod[], leader: Pod) => Promise<void> | void;
 
 const WHOLE_POD = ["app", "tenure"];
@@ -33,6 +37,12 @@ const WARM_UP_MS = 70_000;
 /** Long enough for a deleted leader to stop, and for a thawed one to notice that it was replaced. */
 const SETTLE_MS = 13_000;
 const RECOVERY_TIMEOUT_MS = 420_000;
+const SLOW_RECOVERY_TIMEOUT_MS = 30_000;
+const SLOW_SYNC_MS = 900;
+const SLOW_API_MS = 3_000;
+/** How long a slow fault lasts before the leader is killed, and how long it lasts if the leader is not. */
+const SLOW_LEAD_MS = 15_000;
+const STARVATION_MS = 60_000;
 const FAILING_NODE = "node-3";
 const FORCE_DELETE_RUNS = 20;
 /** How long the API server caches a verified service account token. */
@@ -59,7 +69,21 @@ const PLACEMENTS: Readonly<Record<string, readonly string[]>> = {
   "node-with-leader": [FAILING_NODE, FAILING_NODE, "node-2"],
 };
 
-const ROWS = ["idle", ...LANES.flatMap(Object.keys), "force-delete-rate", ...Object.keys(PLACEMENTS), "api-outage"];
+/** Each affects the whole machine, so they run one after another. */
+const SLOW_FAULTS: Readonly<Record<string, SlowFault>> = {
+  "slow-disk": async (elections, body) => {
+    const pods = (await Promise.all(elections.map((election) => election.pods()))).flat();
+    return withSlowSyncs(
+      pods.flatMap((pod) => processesOf(pod, ["tenure"])),
+      SLOW_SYNC_MS,
+      body,
+    );
+  },
+  "slow-api": (_elections, body) => withSlowApiServer(SLOW_API_MS, body),
+  starvation: (_elections, body) => withStarvedNodes(body),
+};
+
+const ROWS = ["idle", ...[...LANES, SLOW_FAULTS, PLACEMENTS].flatMap(Object.keys), "force-delete-rate", "api-outage"];
 const selected = process.argv.length > 2 ? process.argv.slice(2) : ROWS;
 const isSelected = ([row]: readonly [string, unknown]): boolean => selected.includes(row);
 
@@ -88,8 +112,8 @@ function printRow(row: string, cells: readonly string[]): void {
 }
 
 /** Waits for a leader, and describes the time without one since `startMs`. */
-async function measure(election: Election, startMs: number): Promise<string> {
-  await waitUntil(() => election.leader() !== null, RECOVERY_TIMEOUT_MS);
+async function measure(election: Election, startMs: number, timeoutMs = RECOVERY_TIMEOUT_MS): Promise<string> {
+  await waitUntil(() => election.leader() !== null, timeoutMs);
   const endMs = nowMs();
   const { leaderlessMs, overlapMs, hasRecovered } = outcomeOf(election.beatsSince(startMs), endMs);
   const overlap = overlapMs > 0 ? `, two leaders for ${(overlapMs / 1_000).toFixed(1)} s` : "";
@@ -106,7 +130,9 @@ async function measureIdle(election: Election): Promise<string> {
   await delay(IDLE_MS);
   const millicores = ((perPod(cpuMs) - cpuBeforeMs) / IDLE_MS) * 1_000;
   const requests = (await requestCount(election.name)) - requestsBefore;
-  return `${requests} requests per minute, ${perPod(residentMiB).toFixed(0)} MiB, ${millicores.toFixed(0)} millicores`;
+  const workingSet = pods.reduce((sum, pod) => sum + workingSetMiB(pod), 0) / pods.length;
+  const memory = `${perPod(residentMiB).toFixed(0)} MiB resident, ${workingSet.toFixed(0)} MiB working set`;
+  return `${requests} requests per minute, ${memory}, ${millicores.toFixed(0)} millicores`;
 }
 
 async function applyPodFault(election: Election, fault: PodFault): Promise<string> {
@@ -150,7 +176,36 @@ async function runForceDeleteRate(): Promise<void> {
     if (await waitUntil(hasNewLeader, RELEASE_TIMEOUT_MS)) releases += 1;
     await run("kubectl", ["delete", "statefulset", election.name, "--namespace", NAMESPACE]);
   }
-  printRow("force-delete-rate", [`released in ${releases} of ${FORCE_DELETE_RUNS} runs`, "-", "-"]);
+  printRow("force-delete-rate", [`released in ${releases} of ${FORCE_DELETE_RUNS} runs`, "-", "-", "-"]);
+}
+
+/** On a slow disk or API server, the leader is also killed. On starved nodes, the question is whether it stays. */
+async function runSlowFaults(): Promise<void> {
+  const faults = Object.entries(SLOW_FAULTS).filter(isSelected);
+  if (faults.length === 0) return;
+  const elections = await install("slow");
+  for (const [row, fault] of faults) {
+    await Promise.all(elections.map((election) => election.waitUntilHealthy()));
+    await delay(SETTLE_MS);
+    const pods = (await Promise.all(elections.map((election) => election.pods()))).flat();
+    const startMs = nowMs();
+    const cells = await fault(elections, async () => {
+      if (row === "starvation") await delay(STARVATION_MS);
+      else {
+        await delay(SLOW_LEAD_MS);
+        const names = new Set(elections.map((election) => election.leader()));
+        const leaders = pods.filter(({ metadata }) => names.has(metadata.name));
+        signal(
+          leaders.flatMap((pod) => processesOf(pod, WHOLE_POD)),
+          "SIGKILL",
+        );
+        await delay(SETTLE_MS);
+      }
+      return Promise.all(elections.map((election) => measure(election, startMs, SLOW_RECOVERY_TIMEOUT_MS)));
+    });
+    printRow(row, cells);
+  }
+  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
 }
 
 async function runApiOutage(): Promise<void> {
@@ -182,9 +237,11 @@ async function runNodeFailure(): Promise<void> {
 const unknown = selected.filter((row) => !ROWS.includes(row));
 if (unknown.length > 0) throw new Error(`unknown rows: ${unknown.join(", ")}; expected any of ${ROWS.join(", ")}`);
 await run("kubectl", ["create", "namespace", NAMESPACE]);
-console.log("| Row | tenure | client-go, default | client-go, tuned | Load average |\n| --- | --- | --- | --- | --- |");
+console.log("| Row | tenure | tenure, spot preset | client-go, default | client-go, tuned | Load average |");
+console.log("| --- | --- | --- | --- | --- | --- |");
 await Promise.all(LANES.map(runLane));
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+await runSlowFaults();
 await runForceDeleteRate();
 await runNodeFailure();
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
