@@ -26,7 +26,7 @@ export class TimerLag {
   }
 
   /**
-   * Returns the lag in milliseconds at a quantile of the last LATENESS_WINDOW_MS. A `fraction` of 1 gives the maximum.
+   * Returns the lag in milliseconds at a quantile of the last TIMER_LAG_WINDOW_MS. A `fraction` of 1 gives the maximum.
    */
   percentile(fraction: number, now: MonotonicMs): number {
     const lags = this.#samples.filter(({ at }) => !isOutsideWindow(at, now)).map(({ lateMs }) => lateMs);

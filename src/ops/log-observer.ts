@@ -5,7 +5,7 @@
  * background or at exit.
  *
  * Repeated errors are rate-limited: after an error is logged, others with the same code and location are demoted to
- * `debug` for REPEATED_FAULT_QUIET_MS.
+ * `debug` for ERROR_SUPPRESSION_MS.
  */
 import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";

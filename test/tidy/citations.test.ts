@@ -1,4 +1,4 @@
-/** Checks that the files, identifiers, lease rules and decision records cited in comments exist. */
+/** Checks that the files, identifiers, constants, rules and decision records cited in comments exist. */
 import { describe, expect, it } from "vitest";
 import { mask } from "./support/mask.ts";
 import type { Finding, Tree } from "./support/tree.ts";
@@ -9,9 +9,14 @@ const CITATIONS = {
   path: /(?<![\w./<*-])(?:\.{1,2}\/)*([\w-][\w./-]*\.(?:ts|mjs|md|pml|py|go|sql))\b/gu,
   /** An identifier in camel case. */
   name: /(?<![\w./-])([a-z][a-z\d]+[A-Z]\w*)/gu,
-  rule: /\b([LG]\d+)\b/gu,
+  /** A constant or an environment variable. */
+  constant: /(?<![\w*-])([A-Z][A-Z\d]*(?:_[A-Z\d]+)+)\b/gu,
+  rule: /\b([CGJLNPR]\d{1,2})\b/gu,
   decision: /\bADR (\d+)/gu,
 };
+
+/** Constants that Linux or Node.js defines. */
+const FOREIGN_CONSTANTS: ReadonlySet<string> = new Set(["EXT4_GOING_FLAGS_NOLOGFLUSH", "NODE_DEBUG", "PATH_MAX"]);
 
 /** Keeps either the comments or the code of a file. The rest is replaced with spaces, which preserves offsets. */
 function partOf(text: string, part: "comments" | "rest"): string {
@@ -23,18 +28,19 @@ function partOf(text: string, part: "comments" | "rest"): string {
 
 export function findBrokenCitations(tree: Tree): readonly Finding[] {
   const paths = [...tree.keys()].map((path) => `/${path}`);
-  const rules = filesOf(tree, /^docs\/internals\/.*\.md$/u).map(([, text]) => text);
+  const rules = filesOf(tree, /^docs\/(?:internals|reference)\/.*\.md$/u).map(([, text]) => text);
   const used = filesOf(tree, /(?<!\.md)$/u).map(([path, text]) => (CODE.test(path) ? partOf(text, "rest") : text));
   const names = new Set(used.flatMap((text) => text.match(/\w+/gu) ?? []));
   const exists: Readonly<Record<keyof typeof CITATIONS, (cited: string) => boolean>> = {
     path: (cited) => paths.some((path) => path.endsWith(`/${cited}`)),
     name: (cited) => names.has(cited),
+    constant: (cited) => names.has(cited) || FOREIGN_CONSTANTS.has(cited),
     rule: (cited) => rules.some((text) => new RegExp(String.raw`^(?:### |- \*\*)${cited}\b`, "mu").test(text)),
     decision: (cited) => paths.some((path) => path.startsWith(`/docs/adr/${cited.padStart(4, "0")}-`)),
   };
   return filesOf(tree, CODE).flatMap(([file, text]) => {
     const comments = partOf(text, "comments");
-    return (["path", "name", "rule", "decision"] as const).flatMap((kind) =>
+    return (["path", "name", "constant", "rule", "decision"] as const).flatMap((kind) =>
       [...comments.matchAll(CITATIONS[kind])]
         .filter(([, cited = ""]) => !exists[kind](cited))
         .map((match) => `${at(file, text, match.index)}: cannot find ${match[0]}`),
@@ -51,6 +57,8 @@ describe("citations in comments", () => {
     const tree = treeOf({
       "src/a.ts":
         "/** See a.ts, src/a.ts, b.ts, L1, L2, ADR 3 and ADR 4. */\nconst oneName = 'c.ts'; // oneName, otherName",
+      "src/c.ts": "const MAX_ONE = 1; // MAX_ONE, MAX_TWO, N1, N2",
+      "docs/internals/named-locks.md": "### N1",
       "docs/adr/0003-x.md": "",
       "docs/internals/lease.md": "- **L1, holder.** otherName",
     });
@@ -59,6 +67,8 @@ describe("citations in comments", () => {
       "src/a.ts:2: cannot find otherName",
       "src/a.ts:1: cannot find L2",
       "src/a.ts:1: cannot find ADR 4",
+      "src/c.ts:1: cannot find MAX_TWO",
+      "src/c.ts:1: cannot find N2",
     ]);
   });
 });
