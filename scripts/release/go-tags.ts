@@ -9,6 +9,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { asPublished } from "./published-page.ts";
 
 const NAME = "example.com/tenure";
 const MODULES = ["clients/go", "clients/go/controller", "clients/go/gocron"];
@@ -24,8 +25,9 @@ export function tagModules(clone: string, name: string): readonly string[] {
   const copy = mkdtempSync(join(tmpdir(), "tenure-go-"));
   git(clone, "worktree", "add", "--quiet", "--detach", copy);
   try {
-    for (const path of git(copy, "grep", "--name-only", "--fixed-strings", NAME, "--", "*.go", "*.mod").split("\n")) {
-      writeFileSync(join(copy, path), readFileSync(join(copy, path), "utf8").replaceAll(NAME, name));
+    const files = ["*.go", "*.mod", "clients/go/*.md"];
+    for (const path of git(copy, "grep", "--name-only", "--fixed-strings", NAME, "--", ...files).split("\n")) {
+      writeFileSync(join(copy, path), asPublished(readFileSync(join(copy, path), "utf8")).replaceAll(NAME, name));
     }
     // Reuse the author of the release commit, because a CI machine has no Git identity.
     const [author = "", email = ""] = git(copy, "log", "-1", "--format=%an%n%ae").split("\n");

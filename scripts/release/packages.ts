@@ -9,6 +9,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { asPublished } from "./published-page.ts";
 
 const ROOT = dirname(fileURLToPath(new URL("../../package.json", import.meta.url)));
 const PACKAGES = join(ROOT, "dist", "packages");
@@ -41,7 +42,7 @@ function copyOf(client: string, version: string, repository: string | null): str
     !/\/(?:node_modules|dist|build|target|__pycache__|[^/]+\.egg-info)$/u.test(path);
   cpSync(join(ROOT, folder), copy, { recursive: true, filter: isSource });
   const page = join(copy, "README.md");
-  writeFileSync(page, rewriteLinks(folder, readFileSync(page, "utf8"), version, repository));
+  writeFileSync(page, rewriteLinks(folder, asPublished(readFileSync(page, "utf8")), version, repository));
   return copy;
 }
 

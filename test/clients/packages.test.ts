@@ -112,6 +112,12 @@ describe.skipIf(missing !== null)(`the packages${missing === null ? "" : ` (need
     const clone = join(directory.path, "clone");
     const modules = ["clients/go", "clients/go/controller", "clients/go/gocron"];
     expect(tagModules(clone, MODULE)).toEqual(modules.map((module) => `${module}/v${version}`));
+    const search = (text: string): string =>
+      spawnSync("git", ["grep", "-lF", text, `clients/go/v${version}`, "--", "clients/go"], {
+        cwd: clone,
+      }).stdout.toString();
+    expect(search("example.com/tenure") + search("not published")).toBe("");
+    expect(search(`go get ${MODULE}/clients/go`).trim().split("\n")).toHaveLength(2);
     const program = `package main
 import (
 	"fmt"
