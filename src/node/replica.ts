@@ -160,7 +160,11 @@ export class Replica {
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
     const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
-    this.lock = new DefaultLock({ core, clock, perform, drainTimeoutMs, usableMs, pod, observe, changed });
+    const seating = {
+      requestSeat: (name: string) => this.seats.request(name),
+      seatTimeoutMs: timing.heartbeatIntervalMs,
+    };
+    this.lock = new DefaultLock({ core, clock, perform, ...seating, drainTimeoutMs, usableMs, pod, observe, changed });
     this.takeovers = this.#createTakeovers();
     this.jobs = this.#createJobs();
     this.namedLocks = this.#createNamedLocks();

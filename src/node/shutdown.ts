@@ -83,6 +83,7 @@ export class GracefulShutdown {
       }
       // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
+        await lock.seatSuccessor();
         await perform({ kind: "resign", to: lock.successor, stopped: hasStopped });
       }
       if (role !== "leader" && lock.isLeaderless(now)) {

@@ -19,6 +19,7 @@ export function faultless(drawn: Swarm, nodes: readonly NodeSettings[], latencyM
     driftBound: Math.min(...timings.map(({ clockDrift }) => clockDrift)),
     rates: "exact",
     fastRecovery: true,
+    handoverOnApiLoss: false,
     every: {},
     link,
     healthyLink: link,

@@ -88,7 +88,10 @@ export class NodeProcess {
       name,
       podUid: machine.uid,
       timing: { ...settings.timing, ...(swarm.maxLeaseStretch > 0 && { maxLeaseStretch: swarm.maxLeaseStretch }) },
-      priority: settings.priority,
+      // With takeovers, differing priorities would keep moving the lock in the liveness phase.
+      priority: swarm.takeoverDelayMs > 0 ? 0 : settings.priority,
+      priorityTakeoverDelayMs: swarm.takeoverDelayMs > 0 ? swarm.takeoverDelayMs : null,
+      handoverOnApiLoss: swarm.handoverOnApiLoss,
       drainTimeoutMs: swarm.drainTimeoutMs,
       applicationTimeoutMs: 0,
       groupLease: this.groupLease,
@@ -224,6 +227,8 @@ export class NodeProcess {
     if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
       this.#env.counters[event.kind] += 1;
+    if (event.kind === "draining" && event.cause === "priority") this.#env.counters.priorityTakeover += 1;
+    if (event.kind === "draining" && event.cause === "api_access") this.#env.counters.apiLossHandover += 1;
     this.#monitor.onEvent(event, this.clock.isInTimer);
     this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);

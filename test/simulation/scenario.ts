@@ -39,7 +39,13 @@ const SLOW_EPISODE_GROUP_LEASE_MS = 120_000;
 export function withScenario(base: Swarm, prng: Prng): Swarm {
   const swarm = withUsage(base, prng);
   const suitsDefaults = swarm.unitMs === DEFAULT_TIMING.leaseDurationMs && swarm.nodes.length > 1;
-  return suitsDefaults && prng.happens(0.6) ? withSlowEpisodes(swarm, 3) : swarm;
+  return suitsDefaults && prng.happens(0.6) ? withSlowEpisodes(swarm, 3) : withTakeovers(swarm, prng);
+}
+
+/** Only a process with a client ID counts as requesting leadership here, because the application timeout is off. */
+function withTakeovers(swarm: Swarm, prng: Prng): Swarm {
+  if (swarm.processes === 0 || !prng.happens(0.6)) return swarm;
+  return { ...swarm, takeoverDelayMs: swarm.unitMs * prng.logUniform(0.5, 4), handoverOnApiLoss: prng.happens(0.4) };
 }
 
 /** Gives all pods the default settings, to which the bounds of slow-episodes.ts apply. */
@@ -48,6 +54,8 @@ export function withSlowEpisodes(swarm: Swarm, slowEpisodes: number): Swarm {
   return {
     ...swarm,
     slowEpisodes,
+    takeoverDelayMs: 0,
+    handoverOnApiLoss: false,
     maxLeaseStretch: DEFAULT_TIMING.maxLeaseStretch ?? 1,
     nodes: swarm.nodes.map((node) => ({ ...node, timing: DEFAULT_TIMING })),
     driftBound: Math.min(swarm.driftBound, clockDrift),

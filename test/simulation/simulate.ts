@@ -13,6 +13,7 @@ import { checkQuorumLoss } from "./quorum-loss.ts";
 import { withScenario } from "./scenario.ts";
 import { checkSlowEpisodes } from "./slow-episodes.ts";
 import type { Swarm, Counters } from "./swarm.ts";
+import { checkTakeovers, schedulePriorityChanges } from "./takeovers.ts";
 import { isChecked, Violation } from "./violation.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import { World } from "./world.ts";
@@ -53,6 +54,7 @@ export function play(world: World): LivenessResult {
       world.begin();
       jobs?.start();
       scheduleOperatorCommands(env);
+      schedulePriorityChanges(env);
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
       clients.finishSessions();
@@ -79,6 +81,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
+  checkTakeovers(world);
   checkSlowEpisodes(world);
   // A client whose deadline passed during a stall may have abandoned locks that its sidecar still renews.
   if (swarm.slowEpisodes > 0) clients.finishSessions();

@@ -143,6 +143,8 @@ export const COVERAGE_COUNTERS = [
   "revokedFromPoller",
   "revokedFromSession",
   "transferredRemotely",
+  "priorityTakeover",
+  "apiLossHandover",
   "burstInLeader",
   "burstInFollower",
   "requestInHotPod",
@@ -269,6 +271,9 @@ export interface Swarm {
   readonly limits: LoweredLimits;
   /** The mean interval between `revoke` and `transfer` commands; 0 disables them. */
   readonly operatorEveryMs: number;
+  /** The delay of a priority takeover; 0 disables takeovers and changes of priority. */
+  readonly takeoverDelayMs: number;
+  readonly handoverOnApiLoss: boolean;
   /** The shortest pledge for a recovery ticket; 0: the default. */
   readonly minPledgeMs: number;
   /** How far stalls may stretch the lease of every node (L9). 0 leaves that to each node's own timing. */
@@ -346,6 +351,8 @@ export const NO_SCENARIO = {
   tombstoneHeartbeats: 0,
   limits: {},
   operatorEveryMs: 0,
+  takeoverDelayMs: 0,
+  handoverOnApiLoss: false,
   minPledgeMs: 0,
   maxLeaseStretch: 0,
   fastRecovery: true,

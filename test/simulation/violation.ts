@@ -40,6 +40,7 @@ export const RULES = [
   "liveness",
   "heals",
   "recovery",
+  "takeover",
   "slow faults",
   "quiet",
   "joins",

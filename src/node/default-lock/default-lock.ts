@@ -16,6 +16,7 @@ import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
 import { describeLearnerTarget } from "../cluster-view.ts";
 import type { PodState } from "../pod-state.ts";
+import { Sleeper } from "../timers.ts";
 import { type Drain, type DrainCause, Drainer } from "./drain.ts";
 import {
   DeadlineIssuer,
@@ -33,6 +34,9 @@ export interface DefaultLockOptions {
   readonly clock: Clock;
   /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
+  /** Resolves to true once the member is a voter, and to false if it cannot become one. */
+  readonly requestSeat: (name: string) => Promise<boolean>;
+  readonly seatTimeoutMs: number;
   readonly drainTimeoutMs: number;
   /** The usable part of the configured lease duration. */
   readonly usableMs: number;
@@ -81,6 +85,19 @@ export class DefaultLock {
   get successor(): string | null {
     const to = this.#drainer.drain?.target ?? null;
     return this.#core.transferTarget(to, this.#clock.now()) === null ? null : to;
+  }
+
+  /**
+   * If a learner is the best successor, has it promoted, which takes one commit. No pod leads meanwhile, so after
+   * `seatTimeoutMs` the best voter has to do.
+   */
+  async seatSuccessor(): Promise<void> {
+    const { requestSeat, seatTimeoutMs } = this.#options;
+    const learner = this.successor === null ? this.#core.preferredLearner(this.#clock.now()) : null;
+    if (learner === null) return;
+    const timeout = new Sleeper(this.#clock);
+    await Promise.race([requestSeat(learner.name), timeout.sleep(seatTimeoutMs)]);
+    timeout.wake();
   }
 
   status(now: Now, acceptsStretch = false): LeaderStatus {
@@ -281,15 +298,9 @@ export class DefaultLock {
   /** If the requested target is no longer available, hand over to any voter, which is faster than an election. */
   async #release(drain: Drain, now: Now): Promise<void> {
     const { perform } = this.#options;
-    const isTargetAvailable = drain.target === null || this.#core.transferTarget(drain.target, now) !== null;
-    if (this.#shouldStayInPod(drain, now)) await perform({ kind: "reclaim" });
-    else
-      await perform({
-        kind: "resign",
-        to: isTargetAvailable ? drain.target : null,
-        stopped: true,
-        isManual: drain.isManual,
-      });
+    if (this.#shouldStayInPod(drain, now)) return perform({ kind: "reclaim" });
+    await this.seatSuccessor();
+    await perform({ kind: "resign", to: this.successor, stopped: true, isManual: drain.isManual });
   }
 
   #restoreEligibility(): void {
