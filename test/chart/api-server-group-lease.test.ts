@@ -11,6 +11,7 @@ import { toolSkipReason } from "../../scripts/tools.ts";
 import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
 import { connectToKubernetes } from "../../src/kubernetes/api.ts";
 import { ElectionEvents } from "../../src/kubernetes/election-events.ts";
+import { LeaderMarks } from "../../src/kubernetes/leader-marks.ts";
 import { updateLeaderService } from "../../src/kubernetes/leader-service.ts";
 import { groupLeaseContract } from "../contract/group-lease.contract.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
@@ -122,6 +123,25 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     expect(await read(`pods/${DEPLOYMENT_POD}`)).toHaveProperty("metadata.labels", labels);
     await update(DEPLOYMENT_POD, null);
     expect(await read("services/app-leader")).toHaveProperty("spec.selector", { "tenure/member": "Nobody" });
+  });
+
+  it("lets the leader mark and unmark its pod, but not another pod with the same name", async () => {
+    const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
+    const read = async (): Promise<{ readonly uid: string }> => {
+      const { body } = await server.request("GET", `/api/v1/namespaces/${NAMESPACE}/pods/${DEPLOYMENT_POD}`);
+      return (JSON.parse(body) as { readonly metadata: { readonly uid: string } }).metadata;
+    };
+    const settings = { api: () => connected, pod: DEPLOYMENT_POD, label: true, deletionCost: 1_000 };
+    const update = (podUid: string, token: number | null): Promise<void> =>
+      new LeaderMarks({ ...settings, podUid, predecessor: () => "deleted", token: () => token }).update();
+    const { uid } = await read();
+    await update(uid, 5);
+    const annotations = { "controller.kubernetes.io/pod-deletion-cost": "1000" };
+    expect(await read()).toMatchObject({ labels: { app: "app", "tenure/leader": "true" }, annotations });
+    await update(uid, null);
+    await expect(update("00000000-0000-0000-0000-000000000000", 6)).rejects.toThrow(/uid/i);
+    expect(await read()).not.toHaveProperty(["labels", "tenure/leader"]);
+    expect(await read()).not.toHaveProperty("annotations");
   });
 
   it("lets the leader label its pod with permission for pods instead of pods/status", async () => {

@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Announcer, startAnnouncer } from "../../../src/kubernetes/announcer.ts";
+import type { MarkSettings } from "../../../src/kubernetes/leader-marks.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
@@ -24,11 +25,12 @@ describe("Announcer", () => {
   let failures: string[];
 
   /** Returns a function that starts a tenure with a token, or ends it with null. */
-  const start = (pod: string, isVacant = true): ((token: number | null) => void) => {
+  const start = (pod: string, isVacant = true, marks?: MarkSettings): ((token: number | null) => void) => {
     let held: number | null = null;
     const announcer = startAnnouncer({
       service: "app-leader",
       lease: "app-tenure",
+      marks,
       pod,
       token: () => held,
       isVacant: () => isVacant,
@@ -106,6 +108,60 @@ describe("Announcer", () => {
       expect(server.objects.get(SERVICE)).toHaveProperty("spec.selector", { "tenure/member": "Nobody" }),
     );
     await eventuallyAdvancing(() => expect(messages()).toContain("app-0 stopped leading, and there is no new leader"));
+  });
+
+  describe("with a leader label and a deletion cost", () => {
+    const COST = "controller.kubernetes.io/pod-deletion-cost";
+    const UNMARKED = { labels: { app: "app" }, annotations: { note: "kept" } };
+    const MARKED = { labels: { app: "app", "tenure/leader": "true" }, annotations: { note: "kept", [COST]: "1000" } };
+    const pathOf = (pod: string): string => `/api/v1/namespaces/test/pods/${pod}/status`;
+    const addPod = (name: string, metadata: object): void =>
+      void server.objects.set(pathOf(name), { metadata: { name, uid: `uid-${name}`, ...metadata } });
+    const marksOf = (pod: string): object => {
+      const { labels, annotations } = server.objects.get(pathOf(pod))?.metadata ?? { name: pod };
+      return { labels, annotations };
+    };
+    const startMarking = (pod: string, settings: Partial<MarkSettings> = {}): ReturnType<typeof start> =>
+      start(pod, true, {
+        label: true,
+        deletionCost: 1_000,
+        podUid: `uid-${pod}`,
+        predecessor: () => null,
+        ...settings,
+      });
+
+    it("marks the pod while it leads, and keeps its other metadata", async () => {
+      addPod("app-0", UNMARKED);
+      const tenure = startMarking("app-0");
+      tenure(5);
+      await eventually(() => expect(marksOf("app-0")).toEqual(MARKED));
+      tenure(null);
+      await eventually(() => expect(marksOf("app-0")).toEqual(UNMARKED));
+    });
+
+    it("removes the marks of an earlier process once the API server responds", async () => {
+      addPod("app-0", MARKED);
+      server.intercept = status(500);
+      startMarking("app-0");
+      await eventually(() =>
+        expect(failures).toContain("the leader's label and deletion cost: kubernetes_unreachable"),
+      );
+      server.intercept = () => false;
+      await eventuallyAdvancing(() => expect(marksOf("app-0")).toEqual(UNMARKED));
+    });
+
+    it("removes the marks of the predecessor", async () => {
+      addPod("app-0", MARKED);
+      addPod("app-1", UNMARKED);
+      startMarking("app-1", { predecessor: () => "app-0" })(6);
+      await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
+    });
+
+    it("leaves the deletion cost alone if only the label is enabled", async () => {
+      addPod("app-0", MARKED);
+      startMarking("app-0", { deletionCost: null });
+      await eventually(() => expect(marksOf("app-0")).toEqual({ ...MARKED, labels: UNMARKED.labels }));
+    });
   });
 
   it("delays the shutdown of a former holder until the Service change has propagated", async () => {
