@@ -59,7 +59,8 @@ exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be exec
 ` + relay.Usage + `
 A duration is written like 90s, 1h30m, 1d or 2w. A number without a unit is in seconds.
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
-TENURE_POD_IP sets the address at which the relay and the probes reach the program (default for probes: 127.0.0.1).
+TENURE_POD_IP sets the address at which the probes and the relay reach the program. By default, the probes use
+127.0.0.1, and the relay uses the pod's address if it has only one.
 `
 
 const (
@@ -112,7 +113,7 @@ func run(args []string) int {
 		say("TENURE_URL: %s", words(err.Error()))
 		return fault
 	}
-	o.relay.Logf = say
+	o.relay.Logf, o.relay.PodIP = say, podIP()
 	if s.relay, err = relay.Start(o.relay); err != nil {
 		say("%v", err)
 		return fault

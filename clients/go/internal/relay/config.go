@@ -18,7 +18,7 @@ import (
 // Usage describes the options for tenure-run's help.
 const Usage = `  --relay [FROM:]PORT
                     accept TCP connections on FROM in every pod, and forward them to PORT of the running program.
-                    Without FROM, standby pods listen on PORT itself. May be repeated. Requires TENURE_POD_IP
+                    Without FROM, standby pods listen on PORT itself. May be repeated
   --relay-wait 30s  how long the relay holds a connection while no program is ready
   --relay-max-held 1024
                     how many connections the relay holds in each pod. Further connections are reset at once
