@@ -5,6 +5,7 @@ import { renderChart } from "./docs/chart.ts";
 import { CONFIGURATION_PAGE, renderConfiguration } from "./docs/configuration.ts";
 import { UPGRADE_PAGE, withDeprecations } from "./docs/deprecations.ts";
 import { ERRORS_PAGE, renderErrors } from "./docs/errors.ts";
+import { LIMITS_PAGE, renderLimits } from "./docs/limits.ts";
 import { METRICS_PAGE, renderMetrics } from "./docs/metrics.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
@@ -14,6 +15,7 @@ export function renderAll(): ReadonlyMap<string, string> {
   const pages = [
     [CONFIGURATION_PAGE, renderConfiguration()],
     [ERRORS_PAGE, renderErrors()],
+    [LIMITS_PAGE, renderLimits()],
     [METRICS_PAGE, renderMetrics()],
     [UPGRADE_PAGE, withDeprecations(readFileSync(UPGRADE_PAGE, "utf8"))],
     ...renderChart(),

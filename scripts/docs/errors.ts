@@ -1,6 +1,7 @@
 /** Generates docs/reference/errors.md from the error codes in src/base/errors.ts. */
 import { fileURLToPath } from "node:url";
 import { ERRORS } from "../../src/base/errors.ts";
+import { escaped } from "./markdown.ts";
 
 export const ERRORS_PAGE = fileURLToPath(new URL("../../docs/reference/errors.md", import.meta.url));
 
@@ -28,15 +29,4 @@ export function renderErrors(): string {
     "| --- | --- |",
     ...others.map(([code, { meaning }]) => `| \`${code}\` | ${escaped(meaning)} |`),
   ].join("\n")}\n`;
-}
-
-/**
- * Escapes the characters that Markdown would interpret as a tag, as emphasis or as a cell boundary, except in code
- * spans.
- */
-function escaped(text: string): string {
-  const parts = text.split("`");
-  return parts
-    .map((part, n) => (n % 2 === 0 ? part.replaceAll(/[<>*|_]/g, (character) => `\\${character}`) : part))
-    .join("`");
 }
