@@ -37,6 +37,7 @@ const SETTINGS = {
   // Generous enough that only a hung test reaches it, even on a busy machine.
   testTimeout: 60_000,
   hookTimeout: 60_000,
+  expect: { poll: { timeout: 30_000 } },
   sequence: { groupOrder: 0 },
 } as const;
 

@@ -108,9 +108,6 @@ interface Tests {
   readonly minTests?: number;
 }
 
-/** These tests need the machine to themselves, so they run after all lanes have finished. */
-const CAPACITY: Tests = { name: "capacity", args: ["--project=capacity"] };
-
 /** Selects the process tests that SHORT_RUN lists. */
 function shortRun(): Tests {
   const files = new Set(SHORT_RUN.map(([file]) => `test/process/${file}.test.ts`));
@@ -123,32 +120,33 @@ function shortRun(): Tests {
 }
 
 /**
- * Lanes run concurrently, and the entries of a lane run in order. The process tests use short leases, so they start
- * only after the CPU-bound tests have finished. Running those at low priority instead would starve them on a busy
- * machine.
+ * Stages run in order, and the entries of a stage run concurrently. The fast, process and capacity tests include real
+ * timeouts of a second or less, so they share the machine with neither the cluster nor the CPU-bound tests.
  */
-function lanesOf(options: readonly string[]): readonly (readonly Tests[])[] {
+function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
+  const fast: Tests = { name: "tests", args: ["--project=fast"] };
   if (options.includes("--all")) {
     return [
+      [fast],
+      [{ name: "process", args: ["--project=process"] }],
       [
-        { name: "tests", args: ["--project=fast", "--project=computing"] },
-        { name: "process", args: ["--project=process"] },
+        { name: "compute", args: ["--project=computing"] },
+        { name: "cluster", args: ["--project=cluster", "--project=nodes"], wrapper: ON_CLUSTER },
       ],
-      [{ name: "cluster", args: ["--project=cluster", "--project=nodes"], wrapper: ON_CLUSTER }],
+      [{ name: "capacity", args: ["--project=capacity"] }],
     ];
   }
-  if (options.length > 0) return [[{ name: "tests", args: options }]];
-  return [[{ name: "tests", args: ["--project=fast"] }, shortRun()]];
+  return options.length > 0 ? [[{ name: "tests", args: options }]] : [[fast], [shortRun()]];
 }
 
 interface FirstRun extends VitestRun {
   readonly tests: Tests;
 }
 
-async function runLane(lane: readonly Tests[], inheritsOutput: boolean): Promise<readonly FirstRun[]> {
-  const runs: FirstRun[] = [];
-  for (const tests of lane) runs.push({ tests, ...(await runVitest(tests, tests.args, inheritsOutput)) });
-  return runs;
+function runStage(stage: readonly Tests[]): Promise<readonly FirstRun[]> {
+  return Promise.all(
+    stage.map(async (tests) => ({ tests, ...(await runVitest(tests, tests.args, stage.length === 1)) })),
+  );
 }
 
 /** Retries the eligible failures and evaluates the result. No other tests may be running at the same time. */
@@ -251,11 +249,10 @@ async function main(options: readonly string[]): Promise<void> {
   const startedMs = performance.now();
   const steps = isFiltered ? [STALE_BUILD] : [TYPES, PAGE_TYPES, LINT, FORMAT, BUILD];
   const outcomes = await Promise.all(steps.map((step) => runStep(step, isFiltered)));
-  const lanes = lanesOf(options);
-  const firstRuns = await Promise.all(lanes.map((lane) => runLane(lane, lanes.length === 1)));
-  const lastRuns = await runLane(options.includes("--all") ? [CAPACITY] : [], true);
+  const firstRuns: FirstRun[] = [];
+  for (const stage of stagesOf(options)) firstRuns.push(...(await runStage(stage)));
   const evaluations: Evaluation[] = [];
-  for (const firstRun of [...firstRuns.flat(), ...lastRuns]) evaluations.push(await retryAndEvaluate(firstRun));
+  for (const firstRun of firstRuns) evaluations.push(await retryAndEvaluate(firstRun));
   outcomes.push(...evaluations.map(({ outcome }) => outcome));
   const skipped = evaluations.flatMap((evaluation) => evaluation.skipped);
   if (skipped.length > 0) console.log(["\nskipped:", ...countByReason(skipped)].join("\n"));

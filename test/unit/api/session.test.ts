@@ -27,6 +27,6 @@ it("serves a renewal within two turns, however many other sessions have a backlo
   onTestFinished(() => server.close());
   for (let at = 0; at < 32; at += 1) connect(server, `busy-${at}`)('{"op":"release","id":1}\n'.repeat(2 * TURN));
   connect(server, "holder")('{"op":"renew","at":1}\n');
-  await vi.waitUntil(() => senders.includes("holder"));
+  await vi.waitUntil(() => senders.includes("holder"), 30_000);
   expect(senders.indexOf("holder")).toBeLessThanOrEqual(3 * TURN);
 });
