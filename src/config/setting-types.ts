@@ -133,6 +133,33 @@ export const serviceName: SettingType<string> = {
   parse: (text) => dnsName.parse(text.toLowerCase().replace(/\.$/, "")),
 };
 
+/** The value of a Kubernetes label. */
+export const labelValue: SettingType<string> = {
+  allowed: "1 to 63 letters, digits, -, _ and .",
+  parse(text) {
+    ensure(/^[-\w.]{1,63}$/.test(text), "not a label value");
+    return text;
+  },
+};
+
+/** A comma-separated list that assigns a value of the given type to each label value. */
+export function byLabelValue<T>(type: SettingType<T>): SettingType<ReadonlyMap<string, T>> {
+  return {
+    allowed: `pairs such as eu-1a=100,eu-1b=50, each with ${type.allowed}`,
+    parse(text) {
+      const entries = new Map<string, T>();
+      for (const pair of text.split(",").filter((part) => part.trim() !== "")) {
+        const [key = "", value = "", ...rest] = pair.split("=").map((part) => part.trim());
+        ensure(value !== "" && rest.length === 0, `${pair.trim()} is not a pair`);
+        ensure(!entries.has(key), `${key} is listed twice`);
+        entries.set(labelValue.parse(key), type.parse(value));
+      }
+      ensure(entries.size > 0, "no pair");
+      return entries;
+    },
+  };
+}
+
 /** An address to listen on. */
 export const host: SettingType<string> = {
   allowed: "an IPv4 or IPv6 address (:: for all of both), or localhost",

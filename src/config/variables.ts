@@ -7,6 +7,7 @@ import type { GroupLeaseLocation } from "../group-lease-store/open.ts";
 import { duration } from "./duration.ts";
 import {
   booleanType,
+  byLabelValue,
   choice,
   dnsName,
   dnsServer,
@@ -14,6 +15,7 @@ import {
   groupLeasePlace,
   host,
   integer,
+  labelValue,
   loopbackHost,
   path,
   port,
@@ -28,6 +30,9 @@ interface Sources {
   readonly leaseDurationMs?: number;
   readonly clockDrift?: number;
   readonly applicationTimeoutMs?: number;
+  readonly priorityKey?: string | null;
+  readonly priorityMap?: ReadonlyMap<string, number> | null;
+  readonly jobName?: string | null;
 }
 
 /** Whether the user has set one of those settings. */
@@ -197,10 +202,27 @@ export const VARIABLES = {
       "How often the leader renews its lease. Two intervals must fit into the part of the lease that remains after " +
       "the clock drift margin.",
   }),
+  priorityKey: setting<string | null>({
+    name: "TENURE_PRIORITY_KEY",
+    type: labelValue,
+    default: none,
+    description: "The value of one of the pod's labels, such as its zone or its version, from the downward API.",
+  }),
+  priorityMap: setting<ReadonlyMap<string, number> | null>({
+    name: "TENURE_PRIORITY_MAP",
+    type: byLabelValue(integer(0, limits.MAX_PRIORITY)),
+    default: none,
+    description:
+      "The priority for each value of TENURE_PRIORITY_KEY, so that pods with the same spec can have different " +
+      "priorities.",
+  }),
   priority: setting({
     name: "TENURE_PRIORITY",
     type: integer(0, limits.MAX_PRIORITY),
-    default: text("0"),
+    default: derived(
+      "the pod's entry in the priority map; otherwise 0",
+      ({ priorityKey, priorityMap }) => priorityMap?.get(priorityKey ?? "") ?? 0,
+    ),
     description:
       "Pods with a higher priority are preferred as voters and as the next leader. The application can change the " +
       "priority with PUT /priority. A current leader is displaced only if TENURE_PRIORITY_TAKEOVER_DELAY is set.",
@@ -221,10 +243,18 @@ export const VARIABLES = {
       "Whether a leader that cannot reach the API server hands over, after about 20 s, to a pod that can. Each pod " +
       "then reads the group lease every 5 s. Use the same value in all pods.",
   }),
+  jobName: setting<string | null>({
+    name: "TENURE_JOB_NAME",
+    type: labelValue,
+    default: none,
+    description:
+      "The name of the Kubernetes Job that owns the pod, from the downward API (the label " +
+      "batch.kubernetes.io/job-name).",
+  }),
   locksOnly: setting({
     name: "TENURE_LOCKS_ONLY",
     type: booleanType,
-    default: text("false"),
+    default: derived("true in the pod of a Job; otherwise false", ({ jobName }) => typeof jobName === "string"),
     description:
       "Whether this pod uses only named locks, as a Job does. It never becomes the leader, and votes only while " +
       "the group has no other pod that could.",

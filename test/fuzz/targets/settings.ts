@@ -35,7 +35,10 @@ function writtenOut(settings: Settings): Record<string, string> {
 }
 
 function textOf(key: Key, value: Settings[Key]): string | null {
-  if (typeof value === "object" && value !== null) return value.kind === "file" ? `file:${value.path}` : value.name;
+  if (typeof value === "object" && value !== null) {
+    if (!("kind" in value)) return [...value].map((pair) => pair.join("=")).join(",");
+    return value.kind === "file" ? `file:${value.path}` : value.name;
+  }
   if (key === "clockDrift") return Number(value).toFixed(15);
   if (typeof value !== "number" || !key.endsWith("Ms")) return value === null ? null : String(value);
   // A heartbeat interval that is derived from the lease duration may be fractional.

@@ -48,6 +48,9 @@ describe("settings", () => {
       handoverOnApiLoss: false,
       leaderLabel: false,
       leaderDeletionCost: null,
+      priorityKey: null,
+      priorityMap: null,
+      jobName: null,
       locksOnly: false,
       peerHost: "::",
       peerPort: 7400,
@@ -70,6 +73,25 @@ describe("settings", () => {
     [{ TENURE_APPLICATION_TIMEOUT: "0" }, 0],
   ])("derive the renewal timeout from %j", (env, expectedMs) => {
     expect(settingsOf({ ...BASE, ...env }).renewalTimeoutMs).toBe(expectedMs);
+  });
+
+  it.each([
+    [{ TENURE_PRIORITY_KEY: "b" }, 50],
+    [{ TENURE_PRIORITY_KEY: "c" }, 0],
+    [{}, 0],
+    [{ TENURE_PRIORITY_KEY: "b", TENURE_PRIORITY: "0" }, 0],
+  ])("derive the priority from %j", (env, expected) => {
+    expect(settingsOf({ ...BASE, TENURE_PRIORITY_MAP: "a=100, b = 50,", ...env }).priority).toBe(expected);
+  });
+
+  it.each(["a", "a=", "=1", "a=1=2", "a=101", "a=1,a=2", "a=1 b=2"])("reject the priority map %j", (map) => {
+    expect(errorsOf({ ...BASE, TENURE_PRIORITY_MAP: map })).toMatchObject([{ name: "TENURE_PRIORITY_MAP" }]);
+  });
+
+  it("make a Job's pod locks-only by default", () => {
+    const job = { ...BASE, TENURE_JOB_NAME: "report-1" };
+    expect(settingsOf(job).locksOnly).toBe(true);
+    expect(settingsOf({ ...job, TENURE_LOCKS_ONLY: "false" }).locksOnly).toBe(false);
   });
 
   /** A valid non-default value for each setting. */
@@ -97,6 +119,9 @@ describe("settings", () => {
     handoverOnApiLoss: ["true", true],
     leaderLabel: ["true", true],
     leaderDeletionCost: ["1000", 1_000],
+    priorityKey: ["v1.2_RC", "v1.2_RC"],
+    priorityMap: ["eu-1a=100", new Map([["eu-1a", 100]])],
+    jobName: ["report-1", "report-1"],
     locksOnly: ["true", true],
     peerHost: ["10.0.0.1", "10.0.0.1"],
     peerPort: ["7500", 7500],
