@@ -24,6 +24,13 @@ replicas: 3
 # the group's name. Requires the tenure-inject chart; see docs/install/sidecar-injection.md.
 inject: false
 
+# The workloads of an application that share this group, keyed by any name; see docs/guides/multiple-workloads.md. In
+# each entry, `serviceAccount` is an existing account that receives the sidecar's RBAC permissions, `locksOnly` keeps the
+# pods from becoming the leader, `priority` (0 to 100) prefers them as the leader, and `hook` prepares the group for a
+# pre-install or pre-upgrade hook.
+# @schema {additionalProperties: {type: [object, "null"], additionalProperties: false, properties: {serviceAccount: {type: [string, "null"]}, locksOnly: {type: [boolean, "null"]}, priority: {type: [integer, "null"], minimum: 0, maximum: 100}, hook: {type: [boolean, "null"]}}}}
+workloads: {}
+
 image:
   # Sidecar image repository. There is no public image yet: build it from the Dockerfile and push it to your registry.
   # @schema {minLength: 1}
@@ -47,8 +54,7 @@ sidecar:
   # Minimum log level.
   # @schema {enum: [fatal, error, warn, info, debug, trace, silent]}
   logLevel: info
-  # Additional environment variables for the sidecar, such as TENURE_PRIORITY. Do not repeat variables that the chart
-  # sets.
+  # Additional environment variables for the sidecar. Do not repeat variables for which the chart has a value.
   # @schema {items: {type: object, required: [name], properties: {name: {type: string}, value: {type: string}}}}
   env: []
   # Resources for the sidecar and for other containers that use its image, including the Jobs and `helm test`. There is
@@ -120,6 +126,27 @@ lease:
   # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1
 
+# How the leader is chosen and marked; see docs/guides/choosing-the-leader.md.
+leader:
+  priorityByLabel:
+    # Pod label that determines a pod's priority, such as app.kubernetes.io/version or topology.kubernetes.io/zone.
+    # The pod label `tenure/priority` and `workloads.<name>.priority` take precedence.
+    name: ""
+    # Priority from 0 to 100 for each value of that label. Other pods have priority 0.
+    # @schema {additionalProperties: {type: integer, minimum: 0, maximum: 100}, propertyNames: {pattern: "^[-_.A-Za-z0-9]+$"}}
+    values: {}
+  # If set, leadership moves to a pod with a higher priority after that pod has been ready to lead for this long, from
+  # 1s to 1h. Otherwise, priority applies only when a new leader is needed.
+  priorityTakeoverDelay: ""
+  # Hands leadership over if the leader has lost access to the API server and another pod still has access.
+  handoverOnApiLoss: false
+  # Adds the label tenure/leader=true to the leader's pod. Requires `leaderService.labelPermission`.
+  label: false
+  # Pod deletion cost of the leader's pod, such as 1000, so that a Deployment removes that pod last when it scales down.
+  # 0 sets no cost. Requires `leaderService.labelPermission`.
+  # @schema {minimum: 0, maximum: 2147483647}
+  deletionCost: 0
+
 locks:
   # The number of named locks that the group can hold or wait for at once. The sidecar's default memory limit suits the
   # default; see docs/internals/named-locks.md#limits before you raise it.
@@ -150,9 +177,10 @@ leaderService:
   # are empty, the Service is not created.
   # @schema {items: {type: object, required: [port]}}
   ports: []
-  # Resource that the pods may patch to label themselves for the leader Service. A StatefulSet needs `none`. `auto` is
-  # `none` for this chart's own StatefulSet and otherwise `pods/status`, which a namespace administrator cannot grant.
-  # A namespace administrator can grant the broader `pods` instead; see SECURITY.md.
+  # Resource that the pods may patch to label themselves, for the leader Service, `leader.label` and
+  # `leader.deletionCost`. The leader Service of a StatefulSet needs `none`. `auto` is `none` if this chart's own
+  # StatefulSet needs no more, and otherwise `pods/status`, which a namespace administrator cannot grant. A namespace
+  # administrator can grant the broader `pods` instead; see SECURITY.md.
   # @schema {enum: [auto, pods/status, pods, none]}
   labelPermission: auto
 
@@ -189,7 +217,8 @@ service:
   annotations: {}
 
 podDisruptionBudget:
-  # Creates a PodDisruptionBudget, which preserves quorum while nodes are drained.
+  # Creates a PodDisruptionBudget, which preserves quorum while nodes are drained. It does not cover the pods of Jobs
+  # and DaemonSets.
   enabled: true
   # Number or percentage of the group's pods that may be evicted at the same time.
   # @schema {type: [integer, string]}

@@ -1,6 +1,6 @@
 # Allows the pods of the group to reach each other's peer port. The policy also blocks every port of these pods that no
 # other policy allows, including your application's ports, so use it only in default-deny namespaces. List this component
-# after the sidecar component.
+# after the sidecar or group component.
 #
 #   components: [../sidecar, ../network-policy]
 apiVersion: kustomize.config.k8s.io/v1alpha1
@@ -8,7 +8,7 @@ kind: Component
 resources:
   - networkpolicy.yaml
 replacements:
-  - source: { group: apps, fieldPath: metadata.name }
+  - source: { kind: TenureGroup, fieldPath: metadata.name }
     targets:
       - select: { kind: NetworkPolicy, name: app-peers }
         fieldPaths:

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { type ApiResponse, ApiServer } from "./support/api-server.ts";
 import { at, CHART, type KubeObject, ROOT } from "./support/helm.ts";
+import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 
 const NAMESPACE = "shop";
 const RBAC = "rbac.authorization.k8s.io";
@@ -24,16 +25,23 @@ interface PodOptions {
   readonly group?: string;
   readonly singleton?: string;
   readonly command?: string;
+  readonly runOptions?: string;
+  readonly account?: string;
+  readonly labels?: object;
 }
 
-function podTemplate({ group = "lock", singleton, command }: PodOptions): { metadata: object; spec: object } {
+function podTemplate(options: PodOptions): { metadata: object; spec: object } {
+  const { group = "lock", singleton, command, runOptions, account: serviceAccountName, labels } = options;
   return {
     metadata: {
       name: "web",
-      labels: { app: "web", "tenure/inject": group, "tenure/singleton": singleton },
-      annotations: { "tenure/command": command, "tenure/probes": "off" },
+      labels: { app: "web", "tenure/inject": group, "tenure/singleton": singleton, ...labels },
+      annotations: { "tenure/command": command, "tenure/probes": "off", "tenure/run-options": runOptions },
     },
-    spec: { containers: [{ name: "web", image: "web", readinessProbe: { tcpSocket: { port: 80 } } }] },
+    spec: {
+      serviceAccountName,
+      containers: [{ name: "web", image: "web", readinessProbe: { tcpSocket: { port: 80 } } }],
+    },
   };
 }
 
@@ -123,14 +131,82 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
     );
   });
 
-  it("suggests a command that sets the image and creates the missing group", async () => {
-    const message = String(at(parse(await admitDeployment({ group: "missing" })), "message"));
-    const [, command = ""] = message.replace("<registry>", "registry.example.org").split("run: helm ");
-    server.helm(NAMESPACE, ...command.replace("charts/tenure", CHART).split(" "));
+  it("suggests commands that create a group or add an account, and never revoke another account's access", async () => {
+    const group = "missing";
+    const follow = async (verb: "install" | "upgrade", account: string): Promise<void> => {
+      const message = String(at(parse(await admitDeployment({ group, account })), "message"));
+      const command = message.split("`").find((part) => part.startsWith(`helm ${verb} `)) ?? message;
+      const filled = command.replace("<registry>", "registry.example.org").replace("charts/tenure", CHART);
+      server.helm(NAMESPACE, ...filled.split(" ").slice(1));
+    };
+    await follow("install", "default");
+    await expect(follow("install", "web.v2")).rejects.toThrow("still in use");
+    await follow("upgrade", "web.v2");
+    await follow("upgrade", "123");
     await vi.waitFor(async () => {
-      expect(await admitDeployment({ group: "missing" })).toMatchObject({ status: 201 });
-      expect((await admitPod({ group: "missing" })).body).toContain("registry.example.org/tenure:");
+      for (const account of ["123", "web.v2", "default"]) {
+        expect(await admitDeployment({ group, account })).toMatchObject({ status: 201 });
+      }
+      expect((await admitPod({ group })).body).toContain("registry.example.org/tenure:");
     }, EVENTUALLY);
+  });
+
+  describe("a Job", () => {
+    const admitted = async (options: PodOptions): Promise<KubeObject> => {
+      const response = await admitPod({ ...options, labels: { ...JOB_LABEL, ...options.labels } });
+      expect(response).toMatchObject({ status: 201 });
+      return parse(response) as KubeObject;
+    };
+
+    it("is locks-only, unless a label says otherwise or its program waits for leadership", async () => {
+      expect(settingsOf(await admitted({})).locksOnly).toBe(true);
+      const labels = { "tenure/locks-only": "no", "tenure/priority": "100" };
+      expect(settingsOf(await admitted({ labels }))).toMatchObject({ locksOnly: false, priority: 100 });
+      const singleton = { singleton: "yes", command: "a" };
+      expect(settingsOf(await admitted(singleton)).locksOnly).toBe(false);
+      expect(settingsOf(await admitted({ ...singleton, runOptions: "--lock a" })).locksOnly).toBe(true);
+    });
+
+    it.each(["Job", "CronJob"])("is checked for its service account as a %s", async (kind) => {
+      const admit = (account: string): Promise<ApiResponse> => {
+        const { metadata, spec } = podTemplate({ account });
+        const job = { template: { metadata, spec: { ...spec, restartPolicy: "Never" } } };
+        const object = {
+          apiVersion: "batch/v1",
+          kind,
+          metadata: { name: "report" },
+          spec: kind === "Job" ? job : { schedule: "@daily", jobTemplate: { spec: job } },
+        };
+        return server.create(object, NAMESPACE, { dryRun: true });
+      };
+      expect(await admit("default")).toMatchObject({ status: 201 });
+      expect((await admit("batch")).body).toContain("workloads.account_batch.serviceAccount=batch");
+    });
+
+    it("is not selected by the disruption budget, unlike other pods", async () => {
+      const pods = `/api/v1/namespaces/${NAMESPACE}/pods`;
+      await server.request("POST", pods, podTemplate({}));
+      const { metadata, spec } = podTemplate({ labels: JOB_LABEL });
+      expect(await server.request("POST", pods, { metadata: { ...metadata, name: "job" }, spec })).toMatchObject({
+        status: 201,
+      });
+      // No controller computes the budget here, so it allows no eviction of a running pod that it selects.
+      const evict = async (name: string): Promise<number> => {
+        const pod = parse(await server.request("GET", `${pods}/${name}`)) as object;
+        await server.request("PUT", `${pods}/${name}/status`, { ...pod, status: { phase: "Running" } });
+        const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } };
+        return (await server.request("POST", `${pods}/${name}/eviction`, eviction)).status;
+      };
+      expect([await evict("job"), await evict("web")]).toEqual([201, 429]);
+    });
+  });
+
+  it.each<readonly [PodOptions, string]>([
+    [{ labels: { "tenure/locks-only": "ture" } }, "tenure/locks-only is invalid"],
+    [{ labels: { "tenure/priority": "101" } }, "tenure/priority is invalid"],
+    [{ labels: { "tenure/locks-only": "True" }, singleton: "yes", command: "a" }, "never leads"],
+  ])("rejects %j", async (options, message) => {
+    for (const admit of [admitPod, admitDeployment]) expect((await admit(options)).body).toContain(message);
   });
 
   it("allows a workload to be scaled and deleted in the foreground after its group is gone", async () => {

@@ -101,7 +101,13 @@ describe("the pods", () => {
   it("are evicted one at a time", () => {
     expect(at(render().get("PodDisruptionBudget"), "spec")).toEqual({
       maxUnavailable: 1,
-      selector: { matchLabels: GROUP },
+      selector: {
+        matchLabels: GROUP,
+        matchExpressions: [
+          { key: "batch.kubernetes.io/job-name", operator: "DoesNotExist" },
+          { key: "pod-template-generation", operator: "DoesNotExist" },
+        ],
+      },
     });
   });
 

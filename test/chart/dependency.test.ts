@@ -58,7 +58,7 @@ describe("a parent chart", () => {
     const group = { "tenure/group": "app-tenure" };
     expect(at(rendering.get("Deployment"), "spec", "template", "metadata", "labels")).toMatchObject(group);
     expect(at(rendering.get("Service", "app-tenure-peers"), "spec", "selector")).toEqual(group);
-    expect(at(rendering.get("PodDisruptionBudget"), "spec", "selector")).toEqual({ matchLabels: group });
+    expect(at(rendering.get("PodDisruptionBudget"), "spec", "selector", "matchLabels")).toEqual(group);
     expect(at(rendering.get("Job"), "spec", "template", "spec", "containers", 0, "args", 0)).toBe(
       "--secret=app-tenure-peers-tls",
     );

@@ -9,6 +9,7 @@ import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { pathOf } from "../../scripts/tools.ts";
 import { conform } from "./support/conform.ts";
 import { at, CHART, environmentOf, needs, podSpecOf, render, Rendering, ROOT, sidecarOf } from "./support/helm.ts";
+import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 
 const MANIFESTS = join(ROOT, "manifests");
 
@@ -95,7 +96,7 @@ describe("the example kustomization", () => {
   });
 });
 
-describe("the sidecar component", () => {
+describe("the components", () => {
   needs("kustomize");
   let directory = "";
 
@@ -113,11 +114,15 @@ describe("the sidecar component", () => {
     name: string,
     objects: readonly object[],
     components: readonly string[] = ["../manifests/sidecar"],
+    more: object = {},
   ): string {
     const path = join(directory, name);
     mkdirSync(path);
     writeFileSync(join(path, "objects.yaml"), objects.map((object) => stringify(object)).join("---\n"));
-    writeFileSync(join(path, "kustomization.yaml"), JSON.stringify({ resources: ["objects.yaml"], components }));
+    writeFileSync(
+      join(path, "kustomization.yaml"),
+      JSON.stringify({ resources: ["objects.yaml"], components, ...more }),
+    );
     return path;
   }
 
@@ -139,7 +144,7 @@ describe("the sidecar component", () => {
     },
   });
 
-  it.each(["StatefulSet", "Deployment"])("adds the sidecar to an existing %s without removing anything", (kind) => {
+  it.each(["StatefulSet", "Deployment"])("add the sidecar to an existing %s without removing anything", (kind) => {
     const service = {
       apiVersion: "v1",
       kind: "Service",
@@ -176,7 +181,54 @@ describe("the sidecar component", () => {
     });
   });
 
-  it("fails unless there is exactly one workload to name the group after", () => {
+  it("let a patch set TENURE_PRIORITY", () => {
+    const initContainers = [{ name: "tenure", env: [{ name: "TENURE_PRIORITY", value: "9" }] }];
+    const patch = { ...workload("Deployment", "web"), spec: { template: { spec: { initContainers } } } };
+    const patches = [{ patch: stringify(patch) }];
+    const rendering = build(kustomization("patched", [workload("Deployment", "web")], undefined, { patches }));
+    expect(at(sidecarOf(rendering.get("Deployment")), "env")).toContainEqual({ name: "TENURE_PRIORITY", value: "9" });
+  });
+
+  it("put several workloads and service accounts into one group", () => {
+    const member = (name: string): object => ({ name, labels: { "tenure/member": "true" } });
+    const pods = (serviceAccountName: string, labels: object = {}): object => ({
+      template: { metadata: { labels }, spec: { serviceAccountName, containers: [{ name: "app", image: "app" }] } },
+    });
+    const subjects = ["web", "worker", "batch"].map((name) => ({ kind: "ServiceAccount", name }));
+    const [apps, batch] = [{ apiVersion: "apps/v1" }, { apiVersion: "batch/v1" }];
+    const objects = [
+      { apiVersion: "tenure/v1", kind: "TenureGroup", metadata: { name: "my-shop", namespace: "shop" }, subjects },
+      { ...apps, kind: "Deployment", metadata: member("web"), spec: pods("web", { "tenure/locks-only": "true" }) },
+      { ...apps, kind: "StatefulSet", metadata: member("worker"), spec: pods("worker", { "tenure/priority": "50" }) },
+      { ...batch, kind: "Job", metadata: member("migration"), spec: pods("batch") },
+      { ...batch, kind: "CronJob", metadata: member("report"), spec: { jobTemplate: { spec: pods("batch") } } },
+      workload("StatefulSet", "database"),
+    ];
+    const components = ["group", "group-cert-manager", "network-policy", "leader-label"];
+    const paths = components.map((name) => `../manifests/${name}`);
+    const rendering = build(kustomization("several", objects, paths, { namespace: "shop" }));
+    const [job, cron] = [rendering.get("Job"), rendering.get("CronJob")];
+    const group = { group: "my-shop", service: "my-shop-peers.shop.svc.cluster.local" };
+    expect(settingsOf(rendering.get("Deployment"))).toMatchObject({ ...group, locksOnly: true });
+    expect(settingsOf(rendering.get("StatefulSet", "worker"))).toMatchObject({
+      ...group,
+      locksOnly: false,
+      priority: 50,
+      leaderLabel: true,
+    });
+    expect(settingsOf(job, JOB_LABEL)).toMatchObject({ ...group, locksOnly: true });
+    expect(at(cron, "spec", "jobTemplate", "spec")).toEqual(at(job, "spec"));
+    expect(at(podSpecOf(job), "serviceAccountName")).toBe("batch");
+    expect(sidecarOf(rendering.get("StatefulSet", "database"))).toBeUndefined();
+    for (const name of ["my-shop-peers", "my-shop-leader-label"]) {
+      expect(rendering.get("RoleBinding", name)).toMatchObject({ subjects, roleRef: { name } });
+      expect(rendering.get("Role", name).metadata.namespace).toBe("shop");
+    }
+    expect(at(rendering.get("Certificate", "my-shop-peers"), "spec", "dnsNames")).toContain(group.service);
+    expect(rendering.all("TenureGroup")).toEqual([]);
+  });
+
+  it("fail unless the sidecar component has exactly one workload to name the group after", () => {
     const two = kustomization("two", [workload("StatefulSet", "a"), workload("StatefulSet", "b")]);
     expect(() => build(two)).toThrow("multiple matches");
     const none = kustomization("none", [{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "a" } }]);

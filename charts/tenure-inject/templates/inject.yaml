@@ -72,6 +72,13 @@ spec:
             + ['--relay-peer-port=' + string(variables.run.ports[0].containerPort)])
         + string(variables.annotations[?'tenure/run-options'].orValue('')).findAll(r'\S+')
   mutations:
+    # A Job's pod is locks-only by default, but a singleton would then never start its program.
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: |-
+          variables.isSingleton && !{{ include "tenure-inject.usesNamedLock" "variables.annotations" }}
+          && 'batch.kubernetes.io/job-name' in object.metadata.labels && !('tenure/locks-only' in object.metadata.labels)
+            ? [JSONPatch{op: 'add', path: '/metadata/labels/tenure~1locks-only', value: 'false'}] : []
     - patchType: JSONPatch
       jsonPatch:
         expression: |-

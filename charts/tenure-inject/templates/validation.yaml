@@ -1,6 +1,6 @@
 {{- /*
 Rejects pods that request the sidecar but did not receive it, because each of them would act as the only replica. The
-second policy checks Deployments and StatefulSets, so that `helm install` and `helm upgrade` report the error directly.
+second policy checks workloads, so that `helm install` and `helm upgrade` report the error directly.
 */ -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -24,6 +24,7 @@ spec:
         'tenure/inject is "' + object.metadata.labels['tenure/inject'] + '", but the namespace ' + request.namespace
         + ' has no group of this name. To list its groups, run: kubectl -n ' + request.namespace
         + ' get podtemplates -l tenure/inject'
+    {{- include "tenure-inject.labelValidations" "object.metadata.labels" | nindent 4 }}
     - expression: |-
         !variables.wantsSingleton || !('tenure/command' in variables.annotations)
         || {{ include "tenure-inject.isValidCommand" "variables.annotations['tenure/command']" | indent 8 | trim }}
@@ -48,41 +49,53 @@ metadata:
 spec:
   matchConstraints:
     resourceRules:
-      - { apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, statefulsets] }
+      - { apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, statefulsets, daemonsets] }
+      - { apiGroups: [batch], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [jobs, cronjobs] }
   matchConditions:
     - name: requests-injection
-      expression: "'tenure/inject' in object.spec.template.metadata.?labels.orValue({})"
+      expression: >-
+        'tenure/inject' in {{ include "tenure-inject.podTemplate" "object" }}.?metadata.?labels.orValue({})
     # Other updates must succeed even after the group is uninstalled. Foreground deletion, for example, ends with an
     # update that removes a finalizer.
     - name: changes-pod-template
-      expression: request.operation == 'CREATE' || object.spec.template != oldObject.spec.template
+      expression: >-
+        request.operation == 'CREATE'
+        || {{ include "tenure-inject.podTemplate" "object" }} != {{ include "tenure-inject.podTemplate" "oldObject" }}
   failurePolicy: Ignore # the policy for pods still enforces these rules
   variables:
+    - name: pod
+      expression: {{ include "tenure-inject.podTemplate" "object" | quote }}
     - name: labels
-      expression: object.spec.template.metadata.labels
+      expression: variables.pod.metadata.labels
     - name: annotations
-      expression: object.spec.template.metadata.?annotations.orValue({})
+      expression: variables.pod.metadata.?annotations.orValue({})
     - name: wantsSingleton
       expression: {{ include "tenure-inject.wantsSingleton" "variables.labels" | quote }}
     - name: account
-      expression: object.spec.template.spec.?serviceAccountName.orValue('default')
+      expression: variables.pod.spec.?serviceAccountName.orValue('default')
+    - name: release
+      expression: variables.labels['tenure/inject'] + ' charts/tenure -n ' + request.namespace
   validations:
-    # A group's release grants this permission to its service account, together with the sidecar's permissions.
+    # A group's release grants this permission to its service accounts, together with the sidecar's permissions.
+    # Neither command can revoke access: the first writes a key that is specific to the account, and the second fails if
+    # the release exists.
     - expression: >-
         authorizer.serviceAccount(request.namespace, variables.account).group('').resource('podtemplates')
         .namespace(request.namespace).name(variables.labels['tenure/inject']).check('get').allowed()
       messageExpression: >-
         'tenure/inject is "' + variables.labels['tenure/inject'] + '", but the namespace ' + request.namespace
-        + ' has no group of this name for the service account "' + variables.account + '". To create one, run: '
-        + 'helm upgrade --install ' + variables.labels['tenure/inject'] + ' charts/tenure -n ' + request.namespace
-        + ' --reuse-values --set inject=true,serviceAccount.name=' + variables.account
-        + ' --set image.repository=<registry>/tenure'
+        + ' has no group of this name for the service account "' + variables.account + '". '
+        + 'If the group exists, add the account with `helm upgrade ' + variables.release + ' --reuse-values --set-string '
+        + 'workloads.account_' + variables.account.replace('.', '_') + '.serviceAccount=' + variables.account + '`. '
+        + 'Otherwise, create the group with `helm install ' + variables.release + ' --set inject=true --set-string '
+        + 'serviceAccount.name=' + variables.account + ',image.repository=<registry>/tenure`'
+    {{- include "tenure-inject.labelValidations" "variables.labels" | nindent 4 }}
     - expression: |-
         !variables.wantsSingleton || !('tenure/command' in variables.annotations)
         || {{ include "tenure-inject.isValidCommand" "variables.annotations['tenure/command']" | indent 8 | trim }}
       message: {{ include "tenure-inject.invalidCommand" . | replace "\n" " " | quote }}
     - expression: >-
-        !variables.wantsSingleton || has(object.spec.template.spec.containers[0].command)
+        !variables.wantsSingleton || has(variables.pod.spec.containers[0].command)
         || 'tenure/command' in variables.annotations
       message: {{ include "tenure-inject.noCommand" . | replace "\n" " " | quote }}
 ---

@@ -13,6 +13,7 @@ fullnameOverride: {"default":""}
 commonLabels: {"default":{}}
 replicas: {"default":3,"nullable":true}
 inject: {"default":false}
+workloads: {"default":{}}
 image.repository: {"default":"tenure"}
 image.tag: {"default":""}
 image.digest: {"default":""}
@@ -36,6 +37,12 @@ lease.renewalTimeout: {"default":""}
 lease.fastRecovery: {"default":true}
 lease.groupDuration: {"default":""}
 lease.clockDrift: {"default":0.1}
+leader.priorityByLabel.name: {"default":""}
+leader.priorityByLabel.values: {"default":{}}
+leader.priorityTakeoverDelay: {"default":""}
+leader.handoverOnApiLoss: {"default":false}
+leader.label: {"default":false}
+leader.deletionCost: {"default":0}
 locks.max: {"default":16384}
 stopping.applicationSeconds: {"default":30}
 stopping.drainTimeout: {"default":""}

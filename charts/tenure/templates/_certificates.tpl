@@ -29,6 +29,13 @@ containers:
       {{- end }}
 {{- end -}}
 
+{{- define "tenure.certificateRules" -}}
+rules:
+  # RBAC cannot restrict `create` to a resource name.
+  - { apiGroups: [""], resources: [secrets], verbs: [create] }
+  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ include "tenure.tlsSecretName" . | quote }}], verbs: [get, patch] }
+{{- end -}}
+
 {{/*
 The Job creates the Secret if it does not exist. A Job is immutable, so its name includes a hash of its pod template.
 The CronJob rotates the certificate and its CA twice a year, on a day that depends on the release.
@@ -46,10 +53,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "tenure.metadata" (list . $name) | nindent 2 }}
-rules:
-  # RBAC cannot restrict `create` to a resource name.
-  - { apiGroups: [""], resources: [secrets], verbs: [create] }
-  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ include "tenure.tlsSecretName" . | quote }}], verbs: [get, patch] }
+{{ include "tenure.certificateRules" . }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -50,9 +50,16 @@ labels:
 {{ dict "tenure/group" (include "tenure.fullname" .) | toYaml }}
 {{- end -}}
 
-{{/* The labels that the pods of a parent chart need, so that this chart's objects select them. */}}
+{{/*
+The labels that the pods of a parent chart need, so that this chart's objects select them. Also takes a list of the
+context and a key of `workloads`.
+*/}}
 {{- define "tenure.podLabels" -}}
+{{- if kindIs "slice" . -}}
+{{ include "tenure.workloadLabels" . }}
+{{- else -}}
 {{ include "tenure.selectorLabels" . }}
+{{- end -}}
 {{- end -}}
 
 {{/*
@@ -88,11 +95,15 @@ cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tenure-data,tenure
 {{- printf "%s.%s.svc.%s" (include "tenure.serviceName" $t) $t.Release.Namespace $domain -}}
 {{- end -}}
 
-{{/* The value for `serviceAccountName:` in the pod spec. */}}
+{{/* The value for `serviceAccountName:` in the pod spec. Also takes a list of the context and a key of `workloads`. */}}
 {{- define "tenure.serviceAccountName" -}}
+{{- if kindIs "slice" . -}}
+{{- include "tenure.workloadAccount" . -}}
+{{- else -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $name := include "tenure.fullname" $t -}}
 {{- $t.Values.serviceAccount.name | default ($t.Values.inject | ternary "default" $name) -}}
+{{- end -}}
 {{- end -}}
 
 {{/*

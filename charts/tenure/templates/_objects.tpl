@@ -70,24 +70,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "tenure.rightsMetadata" $t | nindent 2 }}
-rules:
-  # The group lease. RBAC cannot restrict `create` to a resource name.
-  - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ include "tenure.serviceName" $t | quote }}], verbs: [get, patch] }
-  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create] }
-  # Events that announce a new leader.
-  - { apiGroups: [""], resources: [events], verbs: [create] }
-  {{- if $t.Values.inject }}
-  # Unused by the sidecar. tenure-inject checks this permission to verify that the group exists for a service account.
-  - { apiGroups: [""], resources: [podtemplates], resourceNames: [{{ $name | quote }}], verbs: [get] }
-  {{- end }}
-  {{- if include "tenure.leaderServicePorts" $t }}
-  # The leader Service.
-  - { apiGroups: [""], resources: [services], resourceNames: [{{ $name }}-leader], verbs: [get, patch] }
-  {{- with include "tenure.labelResource" $t }}
-  # A Deployment's pod adds a unique label to itself, which the leader Service selects.
-  - { apiGroups: [""], resources: [{{ . }}], verbs: [patch] }
-  {{- end }}
-  {{- end }}
+{{ include "tenure.rules" $t }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -95,21 +78,45 @@ metadata:
   {{- include "tenure.rightsMetadata" $t | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name | quote }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ include "tenure.serviceAccountName" $t | quote }}, namespace: {{ $t.Release.Namespace | quote }} }
-  {{- if include "tenure.bindsDefault" $t }}
-  - { kind: ServiceAccount, name: default, namespace: {{ $t.Release.Namespace | quote }} }
+  {{- range include "tenure.accounts" $t | splitList " " }}
+  - { kind: ServiceAccount, name: {{ . | quote }}, namespace: {{ $t.Release.Namespace | quote }} }
+  {{- end }}
+{{- end -}}
+
+{{- define "tenure.rules" -}}
+{{- $name := include "tenure.fullname" . -}}
+rules:
+  # The group lease. RBAC cannot restrict `create` to a resource name.
+  - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ include "tenure.serviceName" . | quote }}], verbs: [get, patch] }
+  - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create] }
+  # Events that announce a new leader.
+  - { apiGroups: [""], resources: [events], verbs: [create] }
+  {{- if .Values.inject }}
+  # Unused by the sidecar. tenure-inject checks this permission to verify that the group exists for a service account.
+  - { apiGroups: [""], resources: [podtemplates], resourceNames: [{{ $name | quote }}], verbs: [get] }
+  {{- end }}
+  {{- if include "tenure.leaderServicePorts" . }}
+  # The leader Service.
+  - { apiGroups: [""], resources: [services], resourceNames: [{{ $name }}-leader], verbs: [get, patch] }
+  {{- end }}
+  {{- with include "tenure.labelResource" . }}
+  # The leader labels its pod.
+  - { apiGroups: [""], resources: [{{ . }}], verbs: [patch] }
   {{- end }}
 {{- end -}}
 
 {{/*
-The resource that a pod may patch to label itself, or nothing. A StatefulSet's pods already have a unique label. Omitting
-the permission for them lets a namespace administrator, who cannot grant it, install the chart.
+The resource that a pod may patch to label itself, or nothing. The leader Service selects a unique label, which a
+StatefulSet's pods already have. Omitting the permission for them lets a namespace administrator, who cannot grant it,
+install the chart.
 */}}
 {{- define "tenure.labelResource" -}}
 {{- $permission := .Values.leaderService.labelPermission -}}
-{{- if eq $permission "auto" -}}
+{{- $marksLeader := include "tenure.marksLeader" . -}}
+{{- if not (or $marksLeader (include "tenure.leaderServicePorts" .)) -}}
+{{- else if eq $permission "auto" -}}
 {{- $isStatefulSet := and (include "tenure.runsWorkload" .) (eq .Values.workload.kind "StatefulSet") -}}
-{{- if or (not $isStatefulSet) .Values.inject (not .Chart.IsRoot) }}pods/status{{ end -}}
+{{- if or $marksLeader (not $isStatefulSet) .Values.inject (not .Chart.IsRoot) }}pods/status{{ end -}}
 {{- else if ne $permission "none" }}{{ $permission }}{{ end -}}
 {{- end -}}
 
@@ -130,6 +137,10 @@ spec:
   selector:
     matchLabels:
       {{- include "tenure.selectorLabels" $t | nindent 6 }}
+    # One pod of a Job or DaemonSet, even a completed one, would block all evictions, because its owner has no scale.
+    matchExpressions:
+      - { key: batch.kubernetes.io/job-name, operator: DoesNotExist }
+      - { key: pod-template-generation, operator: DoesNotExist }
 {{- end -}}
 
 {{/*

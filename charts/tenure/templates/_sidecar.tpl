@@ -89,6 +89,9 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     - { name: TENURE_TLS_DIR, value: /etc/tenure/tls }
     {{- end }}
     - { name: TENURE_LOG_LEVEL, value: {{ .Values.sidecar.logLevel }} }
+    {{- with print (include "tenure.labelVariables" .) (include "tenure.leaderVariables" .) }}
+    {{- trim . | nindent 4 }}
+    {{- end }}
     {{- with .Values.sidecar.env }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

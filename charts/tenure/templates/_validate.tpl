@@ -1,6 +1,8 @@
 {{/* Validation that a JSON schema cannot express. Each message names the value, the input and what was expected. */}}
 {{- define "tenure.validate" -}}
 {{- include "tenure.accept" . -}}
+{{- include "tenure.validateWorkloads" . -}}
+{{- include "tenure.validateLeader" . -}}
 {{- $leaseMs := include "tenure.leaseMs" . | float64 -}}
 {{- $_ := include "tenure.drainMs" . -}}
 {{- /* `--set` passes a fraction as a string, to which the schema's bounds do not apply. */ -}}

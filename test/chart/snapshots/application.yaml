@@ -53,6 +53,10 @@ spec:
   selector:
     matchLabels:
       tenure/group: app
+    # One pod of a Job or DaemonSet, even a completed one, would block all evictions, because its owner has no scale.
+    matchExpressions:
+      - { key: batch.kubernetes.io/job-name, operator: DoesNotExist }
+      - { key: pod-template-generation, operator: DoesNotExist }
 
 ---
 # Source: tenure/templates/rights.yaml
@@ -238,6 +242,12 @@ spec:
             - { name: TENURE_OPS_PORT, value: "9464" }
             - { name: TENURE_TLS_DIR, value: /etc/tenure/tls }
             - { name: TENURE_LOG_LEVEL, value: info }
+            - name: TENURE_JOB_NAME
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['batch.kubernetes.io/job-name']" } }
+            - name: TENURE_LOCKS_ONLY
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/locks-only']" } }
+            - name: TENURE_PRIORITY
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/priority']" } }
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }

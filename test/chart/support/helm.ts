@@ -119,8 +119,14 @@ export function at(object: unknown, ...path: readonly (string | number)[]): unkn
   return inner;
 }
 
+/** A pod, or the pod template of a workload. */
+export function podOf(object: KubeObject): unknown {
+  if (object.kind === "Pod") return object;
+  return at(object.kind === "CronJob" ? at(object, "spec", "jobTemplate") : object, "spec", "template");
+}
+
 export function podSpecOf(object: KubeObject): unknown {
-  return object.kind === "Pod" ? at(object, "spec") : at(object, "spec", "template", "spec");
+  return at(podOf(object), "spec");
 }
 
 interface Variable {
@@ -135,8 +141,19 @@ export function sidecarOf(object: KubeObject): unknown {
   return all.find((container) => at(container, "name") === "tenure");
 }
 
-/** The sidecar's environment, with the pod name substituted for every downward API field. */
-export function environmentOf(object: KubeObject, podName: string): Record<string, string> {
-  const variables = at(sidecarOf(object), "env") as readonly Variable[];
-  return Object.fromEntries(variables.map(({ name, value }) => [name, value ?? podName]));
+/**
+ * The sidecar's environment as the kubelet would pass it, with the labels of the pod template and any further labels.
+ * The pod name is substituted for every other downward API field. Empty variables, which count as unset, are omitted.
+ */
+export function environmentOf(object: KubeObject, podName: string, labels: object = {}): Record<string, string> {
+  const allLabels = { ...(at(podOf(object), "metadata", "labels") as object), ...labels };
+  const environment: Record<string, string> = {};
+  for (const variable of at(sidecarOf(object), "env") as readonly Variable[]) {
+    const field = String(at(variable, "valueFrom", "fieldRef", "fieldPath"));
+    const label = /^metadata\.labels\['(.*)'\]$/u.exec(field)?.[1];
+    const fromPod = label === undefined ? podName : ((at(allLabels, label) as string | undefined) ?? "");
+    environment[variable.name] =
+      variable.value?.replace("$(POD_PRIORITY)", environment["POD_PRIORITY"] ?? "") ?? fromPod;
+  }
+  return Object.fromEntries(Object.entries(environment).filter(([, value]) => value !== ""));
 }

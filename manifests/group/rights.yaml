@@ -1,9 +1,4 @@
-# The sidecar's service account and RBAC permissions.
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: app
----
+# The sidecar's RBAC permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -20,5 +15,4 @@ kind: RoleBinding
 metadata:
   name: app-peers
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-peers }
-subjects:
-  - { kind: ServiceAccount, name: app }
+subjects: [] # from the TenureGroup

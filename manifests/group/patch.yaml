@@ -1,4 +1,4 @@
-# Matches the Helm chart's output for its default values, which a test verifies. The patch also applies to a Deployment.
+# Matches the Helm chart's output for its default values, which a test verifies. The patch also applies to other kinds.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,10 +8,10 @@ spec:
     metadata:
       labels:
         tenure/group: app
-      annotations: # emptyDirs that must not block eviction by the cluster autoscaler; append your own
+      annotations:
+        # emptyDirs that must not block eviction by the cluster autoscaler; append your own.
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tenure-data
     spec:
-      serviceAccountName: app
       initContainers:
         - name: tenure
           image: tenure:0.7.0
@@ -37,10 +37,18 @@ spec:
             - { name: TENURE_OPS_PORT, value: "9464" }
             - { name: TENURE_TLS_DIR, value: /etc/tenure/tls }
             - { name: TENURE_LOG_LEVEL, value: info }
+            - name: TENURE_JOB_NAME
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['batch.kubernetes.io/job-name']" } }
+            - name: TENURE_LOCKS_ONLY
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/locks-only']" } }
+            - name: POD_PRIORITY
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/priority']" } }
+            - { name: TENURE_PRIORITY, value: $(POD_PRIORITY) } # indirect, so that a patch can replace the value
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }
-          startupProbe: # delays the application until the pod has joined the group, or found that it is lost
+          # Delays the application until the pod has joined the group, or found that it is lost.
+          startupProbe:
             httpGet: { path: "/readyz?wait&recovering", port: ops }
             initialDelaySeconds: 1
             periodSeconds: 1

@@ -1,0 +1,14 @@
+{{- include "tenure.validate" . -}}
+{{- $accounts := list -}}
+{{- range $name, $entry := .Values.workloads -}}
+{{- if ($entry | default dict).hook }}{{ $accounts = append $accounts (include "tenure.workloadAccount" (list $ $name)) }}{{ end -}}
+{{- end -}}
+{{- if $accounts -}}
+{{- /* These objects outlive the hooks, because a pod that Helm no longer waits for must still release the group lease. */ -}}
+{{- $name := printf "%s-hook" (include "tenure.fullname" .) -}}
+{{ include "tenure.hookRights" (dict "root" . "name" $name "rules" (include "tenure.rules" .) "policy" "before-hook-creation" "accounts" $accounts) }}
+{{- if eq .Values.tls.mode "chart" }}
+---
+{{ include "tenure.hookCertificate" . }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,39 @@
+# The application's image. If empty, the commands below run in the sidecar image, which contains tenure-run and Node.
+image: ""
+
+web:
+  replicas: 3
+  # Uses named locks through a client library.
+  command: [node, -e, "http.createServer((_, reply) => reply.end()).listen(8080); process.on('SIGTERM', process.exit)"]
+
+worker:
+  replicas: 2
+  # Runs on the leader.
+  command: [tenure-run, --, node, -e, "setInterval(console.log, 5000, 'working')"]
+
+report:
+  schedule: "0 * * * *"
+  command: [tenure-run, --lock, report, --, node, -p, "'report sent'"]
+
+migration:
+  # Runs the migration before each installation and upgrade.
+  asHook: true
+  # Runs the migration in every new pod, one pod at a time.
+  atStartup: false
+  command: [tenure-run, --lock, migration, --, node, -p, "'schema is up to date'"]
+
+# These values apply to all pods.
+env: []
+volumes: []
+volumeMounts: []
+minReadySeconds: 10
+rollingUpdate: { maxSurge: 25%, maxUnavailable: 0 }
+
+# [workloads]
+tenure:
+  workloads:
+    web: { serviceAccount: shop-web, locksOnly: true }
+    worker: { serviceAccount: shop-worker }
+    report: { serviceAccount: shop-report }
+    migration: { hook: true }
+# [/workloads]

@@ -1,0 +1,44 @@
+# Obtains the peer certificates from cert-manager, using a dedicated CA. List this component after the group component.
+# The TenureGroup must have a namespace, because it is part of the certificate's DNS names.
+#
+#   components: [../group, ../group-cert-manager]
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - certificates.yaml
+replacements:
+  # Copy the Service name and the namespace into the certificate's DNS names.
+  - source:
+      kind: TenureGroup
+      fieldPath: spec.template.spec.initContainers.[name=tenure].env.[name=TENURE_SERVICE].value
+      options: { delimiter: ".", index: 0 }
+    targets:
+      - select: { kind: Certificate, name: app-peers }
+        fieldPaths: [spec.dnsNames.0]
+        options: { delimiter: ".", index: 0 }
+      - select: { kind: Certificate, name: app-peers }
+        fieldPaths: [spec.dnsNames.1]
+        options: { delimiter: ".", index: 1 }
+  - source: { kind: TenureGroup, fieldPath: metadata.namespace }
+    targets:
+      - select: { kind: Certificate, name: app-peers }
+        fieldPaths: [spec.dnsNames.0]
+        options: { delimiter: ".", index: 1 }
+      - select: { kind: Certificate, name: app-peers }
+        fieldPaths: [spec.dnsNames.1]
+        options: { delimiter: ".", index: 2 }
+      - select: { group: cert-manager.io }
+        fieldPaths: [metadata.namespace]
+        options: { create: true }
+  - source: { kind: TenureGroup, fieldPath: metadata.name }
+    targets:
+      - select: { kind: Issuer, name: app-peers }
+        fieldPaths: [spec.ca.secretName]
+        options: { delimiter: "-", index: 0 }
+      - select: { kind: Certificate }
+        fieldPaths: [spec.secretName, spec.issuerRef.name]
+        options: { delimiter: "-", index: 0 }
+      # Replace names last, because the other replacements select objects by their original names.
+      - select: { group: cert-manager.io }
+        fieldPaths: [metadata.name]
+        options: { delimiter: "-", index: 0 }

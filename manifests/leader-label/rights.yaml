@@ -1,0 +1,14 @@
+# RBAC cannot restrict this permission to the caller's own pod; see SECURITY.md.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: app-leader-label
+rules:
+  - { apiGroups: [""], resources: [pods/status], verbs: [patch] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: app-leader-label
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-leader-label }
+subjects: [] # from the TenureGroup
