@@ -14,7 +14,9 @@ const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/t
 const CAPACITY_TEST = "test/process/capacity.test.ts";
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
-const BREAK_NODES = ["faults", "quorum-loss", "singleton", "strict"].map((name) => `test/cluster/${name}.test.ts`);
+const BREAK_NODES = ["faults", "quorum-loss", "singleton", "strict", "workloads"].map(
+  (name) => `test/cluster/${name}.test.ts`,
+);
 
 /** A contract file runs as a test unless a `.test.ts` file of the same name runs it against its implementations. */
 const contracts = globSync("test/contract/**/*.contract.ts", { cwd: import.meta.dirname }).filter(

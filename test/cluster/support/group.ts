@@ -13,11 +13,12 @@ const SHORT_MS = 60_000;
 
 export class Group {
   readonly namespace: Namespace;
-  readonly #journal: string;
+  /** The IP address of the journal pod. */
+  readonly journal: string;
 
   private constructor(namespace: Namespace, journal: string) {
     this.namespace = namespace;
-    this.#journal = journal;
+    this.journal = journal;
   }
 
   /** Creates the namespace and starts the journal pod. `journalNode` must be a node that the test does not disrupt. */
@@ -40,7 +41,7 @@ export class Group {
         command: ["node", `${CODE}/application.mjs`],
         env: [
           { name: "POD", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } },
-          { name: "JOURNAL", value: this.#journal },
+          { name: "JOURNAL", value: this.journal },
         ],
         ports: [{ name: "http", containerPort: 8080 }],
         volumes: [{ name: "code", configMap: { name: "code" } }],
@@ -52,13 +53,17 @@ export class Group {
     await this.namespace.helm("install", "app", chart, ...json, ...args);
   }
 
+  /** Returns the journal's records that have this field. The caller knows which program wrote them. */
+  async records<T>(field: string): Promise<readonly T[]> {
+    const lines = (await this.namespace.kubectl("logs", "journal")).split("\n").filter((line) => line !== "");
+    return lines.map((line) => JSON.parse(line) as T & object).filter((record) => field in record);
+  }
+
   /** Returns one claim per tenure, in chronological order. */
   async claims(): Promise<readonly Claim[]> {
     const claims = new Claims();
-    for (const line of (await this.namespace.kubectl("logs", "journal")).split("\n")) {
-      if (line === "") continue;
-      // Written by application.mjs.
-      const report = JSON.parse(line) as Report & { readonly name: string };
+    // Written by application.mjs.
+    for (const report of await this.records<Report & { readonly name: string }>("report")) {
       claims.record(report.name, report);
     }
     return claims.all.toSorted((a, b) => a.fromMs - b.fromMs);
