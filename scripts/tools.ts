@@ -23,7 +23,10 @@ export const TOOLS = join(ROOT, ".cache", "tools");
 const NODE_RED_PACKAGE = join(ROOT, "test", "cluster", "support", "node-red");
 const NODE_RED_LOCK = readFileSync(join(NODE_RED_PACKAGE, "package-lock.json"));
 /** The directory that contains the node_modules of Node-RED. */
-export const NODE_RED = join(TOOLS, `node-red-${createHash("sha256").update(NODE_RED_LOCK).digest("hex").slice(0, 12)}`);
+export const NODE_RED = join(
+  TOOLS,
+  `node-red-${createHash("sha256").update(NODE_RED_LOCK).digest("hex").slice(0, 12)}`,
+);
 
 interface Tool {
   /** The import path of the Go program. */

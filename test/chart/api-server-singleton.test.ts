@@ -170,7 +170,9 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
 
     it("moves a port's name to the relay, while probes and hooks stay with the program", async () => {
       const lifecycle = { preStop: { httpGet: { port: "http" } }, postStart: { httpGet: { port: 81 } } };
-      const container = containerOf(await admit(relay("http", { container: { ...LIVENESS, lifecycle } })));
+      const pod = await admit(relay("http", { container: { ...LIVENESS, lifecycle } }));
+      expect(at(pod, "metadata", "labels", "tenure/relay")).toBe("true");
+      const container = containerOf(pod);
       expect(optionsOf(container).slice(1)).toEqual(["--relay=17400:8080", "--relay-peer-port=7401"]);
       expect(at(container, "ports")).toEqual([
         { containerPort: 8080, protocol: "TCP" },

@@ -146,13 +146,14 @@ describe("workload.relay", () => {
     for (const version of KUBERNETES_VERSIONS) expect(conform(version, rendering.text).status).toBe(0);
   });
 
-  it.each([{ workload: RELAY }, { inject: true }])("opens the relay's peer port only to the group", (values) => {
+  it.each([{ workload: RELAY }, { inject: true }])("opens the relay's peer port only to other relays", (values) => {
     const networkPolicy = { enabled: true, openOtherPorts: true, opsFrom: [{ podSelector: {} }] };
     const policy = render({ values: { ...values, networkPolicy, sidecar: { ports: { relay: 10_000 } } } });
     expect(at(policy.get("NetworkPolicy"), "spec", "ingress")).toMatchObject([
+      { ports: [{ port: 7400 }] },
       {
-        from: [{ podSelector: { matchLabels: { "tenure/group": "app" } } }],
-        ports: [{ port: 7400 }, { port: 10_000 }],
+        from: [{ podSelector: { matchLabels: { "tenure/group": "app", "tenure/relay": "true" } } }],
+        ports: [{ port: 10_000 }],
       },
       { ports: [{ port: 9464 }] },
       {

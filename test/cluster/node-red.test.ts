@@ -66,7 +66,8 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
 
   async function podWith(token: number): Promise<string> {
     const logs = await readLogs();
-    const [, pod] = new RegExp(String.raw`^\[pod/([^/]+)/.*acquired the lock with token ${token} `, "mu").exec(logs) ?? [];
+    const [, pod] =
+      new RegExp(String.raw`^\[pod/([^/]+)/.*acquired the lock with token ${token} `, "mu").exec(logs) ?? [];
     if (pod === undefined) throw new Error(`no pod has logged the token ${token}:\n${logs}`);
     return pod;
   }
@@ -82,7 +83,10 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     ]);
     // The API server loads the policies and the group asynchronously.
     const trial = ["run", "trial", "--image=pause:1", "--labels=tenure/inject=node-red-lock", "--dry-run=server"];
-    await waitFor(async () => expect(await namespace.kubectl(...trial, "-o=json")).toContain("tenure-data"), TIMEOUT_MS);
+    await waitFor(
+      async () => expect(await namespace.kubectl(...trial, "-o=json")).toContain("tenure-data"),
+      TIMEOUT_MS,
+    );
     await namespace.kubectl("apply", "--filename", EXAMPLE);
     await rollout();
     address = await namespace.kubectl("get", "service/node-red", "-o=jsonpath={.spec.clusterIP}");

@@ -45,6 +45,7 @@ which the relay always listens. A number stays, and the relay listens on it when
 {{/*
 The patches that add the relay to the first container. A lifecycle hook is meant for the program in its own pod, so it
 must not follow a port name to the relay. The startup probe keeps the pod out of its Services until the relay listens.
+The group's NetworkPolicy selects the label.
 */}}
 {{- define "tenure-inject.relayPatches" -}}
 (has(variables.app.ports) ? [] : [JSONPatch{op: 'add', path: '/spec/containers/0/ports', value: []}])
@@ -60,6 +61,7 @@ must not follow a port name to the relay. The startup probe keeps the pod out of
     value: variables.portNumbers[variables.app.lifecycle[hook].httpGet.port]
   })
 + [
+  JSONPatch{op: 'add', path: '/metadata/labels/tenure~1relay', value: 'true'},
   JSONPatch{op: 'add', path: '/spec/containers/0/ports/-', value: variables.run.ports[0]},
   JSONPatch{op: 'add', path: '/spec/containers/0/startupProbe', value: variables.run.startupProbe}
 ]

@@ -153,7 +153,6 @@ the restricted ports.
 {{- $ports := $t.Values.sidecar.ports -}}
 {{- $opsFrom := $t.Values.networkPolicy.opsFrom -}}
 {{- $closed := list ($ports.peer | int) -}}
-{{- with include "tenure.relayPeerPort" $t }}{{ $closed = append $closed (int .) }}{{ end -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -170,9 +169,18 @@ spec:
             matchLabels:
               {{- include "tenure.selectorLabels" $t | nindent 14 }}
       ports:
-        {{- range $closed }}
+        - { protocol: TCP, port: {{ $ports.peer }} }
+    {{- with include "tenure.relayPeerPort" $t }}
+    {{- $closed = append $closed (int .) }}
+    # The relay's peer port leads to the program, so it is closed even to the group's other workloads.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "tenure.selectorLabels" $t | nindent 14 }}
+              tenure/relay: "true"
+      ports:
         - { protocol: TCP, port: {{ . }} }
-        {{- end }}
+    {{- end }}
     # The operations port, for metrics, probes and `helm test`.
     - from:
         {{- with $opsFrom }}

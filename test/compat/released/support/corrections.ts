@@ -28,6 +28,10 @@ export const CORRECTIONS: readonly { readonly facts: RegExp; readonly reason: st
     reason: "The policy opened ports that the namespace's own policies had closed.",
   },
   {
+    facts: /^chart value stopping.drainTimeout by default: 10s, now $/u,
+    reason: "The empty value still means 10s, except that a singleton now has as long to stop as in a pod deletion.",
+  },
+  {
     facts: /^chart value tls.mode by default: auto, now chart$/u,
     reason: "The choice of `auto` depended on the cluster. A release that uses cert-manager keeps its certificates.",
   },
