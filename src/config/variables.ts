@@ -240,7 +240,7 @@ export const VARIABLES = {
     type: booleanType,
     default: text("false"),
     description:
-      "Whether a leader that cannot reach the API server hands over, after about 20 s, to a pod that can. Each pod " +
+      "Whether a leader that cannot reach the API server hands over, after about 25 s, to a pod that can. Each pod " +
       "then reads the group lease every 5 s. Use the same value in all pods.",
   }),
   jobName: setting<string | null>({

@@ -150,7 +150,7 @@ describe("a leader without access to the API server", () => {
     const { world, leader, setPriority, holders, drainCauses, untilLeads } = await groupOf(size, MONITORING);
     setPriority(leader, 9);
     world.setApiTiming(leader, UNREACHABLE);
-    await world.until("a handover", () => holders().length > 0, 22_000);
+    await world.until("a handover", () => holders().length > 0, 27_000);
     await world.run(60_000, STEP_MS);
     expect([holders().length, drainCauses()]).toEqual([1, ["api_access"]]);
     world.setApiTiming(leader, IMMEDIATE);
@@ -173,6 +173,15 @@ describe("a leader without access to the API server", () => {
       for (const pod of world.ordinals()) world.setApiTiming(pod, IMMEDIATE);
       await world.run(12_000, STEP_MS);
     }
+    expect(holders()).toEqual([]);
+  });
+
+  it("stays while the API server is overloaded for all pods", async () => {
+    const { world, holders } = await groupOf(3, MONITORING);
+    for (const pod of world.ordinals()) {
+      world.setApiTiming(pod, { requestMs: 0, responseMs: 19_500 - 1_100 * pod, timeoutMs: 20_000 });
+    }
+    await world.run(200_000, STEP_MS);
     expect(holders()).toEqual([]);
   });
 

@@ -10,8 +10,8 @@ import type { World } from "./world.ts";
 
 /** Higher than any priority of the fault phase. */
 const HIGHEST_PRIORITY = 100;
-/** The documented 20 s, plus the last request before the loss. */
-const API_HANDOVER_MS = 25_000;
+/** The documented 25 s, plus the last request before the loss. */
+const API_HANDOVER_MS = 30_000;
 /** Allowance for connections, promotions and requests that are retried after the fault phase. */
 const SETTLE_MS = 20_000;
 

@@ -14,8 +14,11 @@ import type { PeerView } from "../../raft/view.ts";
 export const API_PROBE_INTERVAL_MS = 5_000;
 /** A pod has lost its access after this long without a response, which tolerates one slow or failed probe. */
 export const API_LOSS_TIMEOUT_MS = 2 * API_PROBE_INTERVAL_MS;
-/** Pods notice the start and the end of a general outage up to a probe interval apart. That must not move the lock. */
-const API_TAKEOVER_DELAY_MS = 2 * API_PROBE_INTERVAL_MS;
+/**
+ * Pods notice a general outage up to a probe interval apart, and one response from an overloaded API server counts as
+ * access for the loss timeout. Neither may move the lock.
+ */
+const API_TAKEOVER_DELAY_MS = API_LOSS_TIMEOUT_MS + API_PROBE_INTERVAL_MS;
 /** The largest factor by which the delay of a priority takeover grows while leadership keeps moving. */
 const MAX_BACKOFF = 32;
 /** How long a change of leader counts, in delays. Long enough for the changes that sustain the largest backoff. */
