@@ -1,6 +1,7 @@
 /** Runs tenure-run's probes against real programs. The Go tests of the command cover the timing and each protocol. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -11,6 +12,7 @@ import { type Environment, isAlive, NEEDS, startTenureRun, urlOf, waitForOutput 
 
 retryTimeouts();
 
+const TWO_PERIODS_MS = 2_000;
 const SLEEPER = ["sh", "-c", "trap 'exit 0' TERM; echo up; sleep 1000 & wait"];
 const SERVER = `
 import http.server, os, socketserver
@@ -89,14 +91,18 @@ describe.skipIf(NEEDS !== "")(`tenure-run's probes${NEEDS}`, () => {
 
   it("run neither in a standby pod nor while the program shuts down", async () => {
     const failsAfterSigterm = { ...shell('test ! -e "$1"', file("stopping")), failureThreshold: 1 };
-    const program = `trap 'touch ${file("stopping")}; sleep 3; exit 5' TERM; echo up; sleep 1000 & wait`;
+    const shutDown = `touch ${file("stopping")}; until test -e ${file("finish")}; do sleep 0.1; done; exit 5`;
+    const program = `trap '${shutDown}' TERM; echo up; sleep 1000 & wait`;
     const singleton = run([probe("liveness", failsAfterSigterm), "sh", "-c", program]);
     await waitForOutput(singleton, "up\n");
     const standby = run([probe("startup", shell('touch "$1"', file("probed"))), ...SLEEPER]);
     await waitForOutput(standby, "waiting for the lock");
     singleton.kill("SIGTERM");
     await group.until("the shutdown", () => (existsSync(file("stopping")) ? true : null));
-    expect(existsSync(file("probed"))).toBe(false);
+    await delay(TWO_PERIODS_MS);
+    const wasProbed = existsSync(file("probed"));
+    writeFileSync(file("finish"), "");
+    expect(wasProbed).toBe(false);
     expect(await singleton.exited).toBe(5);
     expect(singleton.output).not.toContain("probe failed");
     await group.until("the successor's probe", () => (existsSync(file("probed")) ? true : null));

@@ -33,7 +33,7 @@ while not (signal.SIGTERM in received and os.path.exists(os.environ["FINISH"])):
     time.sleep(0.02)
 print("saved", flush=True)`;
 
-function settings(env: Readonly<Record<string, string>> = {}, size = 1): GroupSettings {
+function settings(env: Readonly<Record<string, string>>, size = 1): GroupSettings {
   return { size, leaseDuration: `${LEASE_MS}ms`, env };
 }
 
@@ -120,7 +120,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
 
 describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {
   it("sends SIGTERM as soon as the sidecar has crashed", async () => {
-    const group = await startGroup(settings());
+    const group = await startGroup({ size: 1, leaseDuration: "6s" });
     const savers = await startSavers(group, LOCKS);
     writeFileSync(finishFile(group), "");
     await group.member("app-0").crash();

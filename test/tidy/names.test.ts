@@ -4,8 +4,8 @@ import type { Finding, Tree } from "./support/tree.ts";
 import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGES = /\.md$|^examples\//u;
-/** Variables that applications read: the URL of the lock API, and the token that tenure-run passes to its child. */
-const OWN_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN"]);
+/** Variables that applications read: the URL of the lock API, and the token and pod address of tenure-run. */
+const OWN_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN", "TENURE_POD_IP"]);
 /** The suffixes that Prometheus appends to a histogram's name. */
 const SERIES = /_(?:bucket|sum|count)$/u;
 
