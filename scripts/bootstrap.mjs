@@ -42,6 +42,7 @@ const VERIFY_TASKS = {
   fuzz: [["test/fuzz/main.ts"]],
   model: [["test/model/main.ts"]],
   mutants: [["test/mutants/main.ts"]],
+  recipes: [["scripts/build.ts", "--if-stale"], ["test/recipes/main.ts"]],
 };
 
 /** These tasks start sidecars, which run only on Linux. */

@@ -153,6 +153,11 @@ export class ApiServer {
     return stdout;
   }
 
+  /** Sends a signal to kube-apiserver, for example to simulate an outage with SIGSTOP. */
+  kill(signal: NodeJS.Signals): void {
+    this.#children[0]?.kill(signal);
+  }
+
   async stop(): Promise<void> {
     // Stop the API server first, because it logs errors once etcd is gone.
     for (const child of this.#children) {
