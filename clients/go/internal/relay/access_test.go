@@ -39,9 +39,30 @@ func TestThePeerPortAdmitsOnlyMembers(t *testing.T) {
 	request, outsider := encodeRequest(programPort, false), newAddress()
 	expectNoData(t, requestFrom(t, outsider, a, request))
 	a.waitForLog(outsider.String() + ", which is not a known member")
+	expectNoData(t, requestFrom(t, crashedMember, a, request))
 	expectAll(t, requestFrom(t, b.address, a, request), "+secret")
 	if count := program.accepted.Load(); count != 1 {
 		t.Errorf("the program accepted %d connections", count)
+	}
+}
+
+func TestSilentStrangersAreNotLoggedAndDoNotBlockMembers(t *testing.T) {
+	a, b, _ := startGroup(t, Config{})
+	a.run(greet("a"))
+	var strangers []*net.TCPConn
+	outsider := newAddress()
+	for range 10 * maxStrangers {
+		strangers = append(strangers, connect(t, outsider, at(a.address, peerPort)))
+	}
+	expectAll(t, b.client(), "a")
+	for _, conn := range strangers {
+		expectReset(t, conn)
+	}
+	waitFor(t, "the strangers to be dismissed", func() bool { return len(a.strangers) == 0 })
+	a.log.mu.Lock()
+	defer a.log.mu.Unlock()
+	for message := range a.log.kinds {
+		t.Errorf("logged %q", message)
 	}
 }
 

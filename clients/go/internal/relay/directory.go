@@ -49,7 +49,7 @@ type directory struct {
 	mu sync.Mutex
 	// leader is the zero address while the sidecar reports none.
 	leader netip.Addr
-	// members records when the sidecar last reported each address.
+	// members records when the sidecar last reported a connected member at each address.
 	members map[netip.Addr]time.Time
 	// sidecarError is the outcome of the last request for the members.
 	sidecarError error
@@ -187,11 +187,18 @@ func (d *directory) watchLeader(ctx context.Context) {
 func (d *directory) watchMembers(ctx context.Context) {
 	defer d.client.CloseIdleConnections()
 	for {
-		var cluster struct{ Members []struct{ Address string } }
+		var cluster struct {
+			Members []struct {
+				Address   string
+				Connected bool
+			}
+		}
 		err := d.get(ctx, "/cluster", sidecarTimeout, &cluster)
 		var addresses []netip.Addr
 		for _, member := range cluster.Members {
-			if address := d.parseAddress(member.Address); address.IsValid() {
+			// A crashed pod remains a member for a minute or more, during which its address may be reassigned. The sidecar's
+			// authenticated connection shows that the address is still the member's.
+			if address := d.parseAddress(member.Address); address.IsValid() && member.Connected {
 				addresses = append(addresses, address)
 			}
 		}
@@ -227,8 +234,8 @@ func (d *directory) get(ctx context.Context, path string, timeout time.Duration,
 	return fmt.Errorf("the sidecar responded with status %s", response.Status)
 }
 
-// parseAddress returns the zero address for anything but the IP address of a pod. Behind a service mesh, the sidecar may
-// see a peer at the loopback address of the proxy, from which the connections of all other clients arrive too.
+// parseAddress returns the zero address for anything but the IP address of a pod. Behind a service mesh, the sidecar
+// may see a peer at the loopback address of the proxy, from which the connections of all other clients arrive too.
 func (d *directory) parseAddress(text string) netip.Addr {
 	address, _ := netip.ParseAddr(text)
 	if address.IsLoopback() && !d.self.IsLoopback() {

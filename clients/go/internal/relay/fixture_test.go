@@ -31,6 +31,9 @@ const (
 
 var addressCount atomic.Uint32
 
+// crashedMember is a disconnected member of every group.
+var crashedMember = newAddress()
+
 func newAddress() netip.Addr {
 	n := uint32(os.Getpid()%16000+256)<<10 + addressCount.Add(1)%1024
 	return netip.AddrFrom4([4]byte{127, byte(n >> 16), byte(n >> 8), byte(n)})
@@ -111,8 +114,9 @@ func (p *pod) serveSidecar(w http.ResponseWriter, request *http.Request) {
 	defer p.mu.Unlock()
 	var members []any
 	for _, address := range p.members {
-		members = append(members, map[string]any{"address": address})
+		members = append(members, map[string]any{"address": address, "connected": true})
 	}
+	members = append(members, map[string]any{"address": crashedMember, "connected": false})
 	switch request.URL.Path {
 	case "/holder":
 		_ = json.NewEncoder(w).Encode(map[string]any{"address": p.leader, "index": p.index})

@@ -34,26 +34,38 @@ type upstream struct {
 	isBroken atomic.Bool
 }
 
-// forward copies data in both directions until both have ended, and passes on half-closes and resets.
-func (u *upstream) forward(client *net.TCPConn) {
-	defer u.conn.Close()
+// startForwarding copies data in both directions, passes on half-closes and resets, and calls finish when both
+// directions have ended. It uses new goroutines, because dialing has multiplied the size of the caller's stack.
+func (u *upstream) startForwarding(client *net.TCPConn, finish func()) {
+	stopWatching := func() bool { return false }
 	if u.superseded != nil {
 		// A crashed or frozen pod never closes its connections. The last response of a healthy one may still be in transit.
-		defer context.AfterFunc(u.superseded, u.limitSilence)()
+		stopWatching = context.AfterFunc(u.superseded, u.limitSilence)
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		u.copy(u.conn, client, func() {})
-	}()
-	u.copy(client, u.conn, func() {
-		u.reportResponse()
-		if u.superseded != nil && u.superseded.Err() != nil {
-			u.limitSilence()
+	var ended atomic.Int32
+	end := func() {
+		if ended.Add(1) == 2 {
+			stopWatching()
+			u.conn.Close()
+			finish()
 		}
-	})
+	}
+	go func() {
+		u.copy(u.conn, client, func() {})
+		end()
+	}()
+	go func() {
+		u.copy(client, u.conn, u.afterResponse)
+		u.reportResponse()
+		end()
+	}()
+}
+
+func (u *upstream) afterResponse() {
 	u.reportResponse()
-	<-done
+	if u.superseded != nil && u.superseded.Err() != nil {
+		u.limitSilence()
+	}
 }
 
 func (u *upstream) limitSilence() { _ = u.conn.SetReadDeadline(time.Now().Add(flushTimeout)) }

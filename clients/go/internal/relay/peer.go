@@ -30,6 +30,8 @@ const (
 
 	// handshakeTimeout includes the other relay's attempt to connect to its program.
 	handshakeTimeout = dialTimeout + time.Second
+	// maxStrangers only needs to be large enough for a sample of the refused connections to be logged.
+	maxStrangers = 8
 )
 
 var errUnknownPort = errors.New("no --relay option declares the port")
@@ -93,27 +95,43 @@ func handshake(ctx context.Context, conn *net.TCPConn, request []byte) error {
 	return errors.New("another program listens on the relay's peer port")
 }
 
-// admitPeer runs before anything is read or allocated, so a client outside the group can occupy no resources.
+// admitPeer disposes of connections from outside the group, which occupy at most maxStrangers descriptors.
 func (r *Relay) admitPeer(conn *net.TCPConn) bool {
 	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
 	source := remote.AddrPort().Addr().Unmap()
 	if r.directory.isMember(source) {
 		return true
 	}
-	r.log.printf("reset a connection to the peer port from %v, which is not a known member of the group. "+
-		"If a service mesh is in use, exclude port %d from it", source, r.config.PeerPort)
+	select {
+	case r.strangers <- struct{}{}:
+		go r.reportStranger(conn, source)
+	default:
+		reset(conn)
+	}
 	return false
 }
 
-func (r *Relay) servePeer(peer *net.TCPConn) {
+// reportStranger does not log a TCP probe, which sends no data, or a member that is newer than the last refresh.
+func (r *Relay) reportStranger(conn *net.TCPConn, source netip.Addr) {
+	defer func() { <-r.strangers }()
+	_ = conn.SetReadDeadline(time.Now().Add(handshakeTimeout))
+	count, _ := conn.Read(make([]byte, 1))
+	reset(conn)
+	if count > 0 && sleep(r.ctx, 2*minRefreshInterval) && !r.directory.isMember(source) {
+		r.log.printf("reset a connection to the peer port from %v, which is not a known member of the group. "+
+			"If a service mesh is in use, exclude port %d from it", source, r.config.PeerPort)
+	}
+}
+
+func (r *Relay) servePeer(peer *net.TCPConn) *upstream {
 	var request [requestSize]byte
 	_ = peer.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	if _, err := io.ReadFull(peer, request[:]); err != nil {
-		return
+		return nil
 	}
 	if string(request[:len(magic)]) != magic {
 		r.log.printf("closed a connection to the peer port from %v, which is not a relay", peer.RemoteAddr())
-		return
+		return nil
 	}
 	_ = peer.SetReadDeadline(time.Time{})
 	port, flags := binary.BigEndian.Uint16(request[len(magic):]), request[requestSize-1]
@@ -122,11 +140,9 @@ func (r *Relay) servePeer(peer *net.TCPConn) {
 	if slices.ContainsFunc(r.config.Routes, func(route Route) bool { return route.To == port }) {
 		server, err = r.connectToProgram(port, flags&flagHeld != 0)
 	}
-	// If the write fails, so does the first read in forward.
+	// If the write fails, so does the first attempt to forward data.
 	_, _ = peer.Write([]byte{statusOf(err)})
-	if err == nil {
-		server.forward(peer)
-	}
+	return server
 }
 
 func statusOf(err error) byte {

@@ -24,8 +24,8 @@ var (
 
 // program is one run of the program in this pod.
 type program struct {
-	isValid func() bool
-	isReady atomic.Bool
+	isValid            func() bool
+	isReady, hasExited atomic.Bool
 	// exitedInTime means that all of the program's output was written before the deadline.
 	exitedInTime atomic.Bool
 
@@ -45,15 +45,12 @@ func newProgram(isValid func() bool) *program {
 
 // check returns the reason why the program must not receive a new connection, or nil.
 func (p *program) check() error {
-	if p == nil || !p.isValid() {
+	if p == nil || p.hasExited.Load() || !p.isValid() {
 		return errNotLeader
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case p.isStopping:
-		return errNotLeader
-	case !p.isReady.Load():
+	if p.isStopping || !p.isReady.Load() {
 		return errNotReady
 	}
 	return nil
@@ -81,6 +78,7 @@ func (p *program) stop() <-chan struct{} {
 
 func (p *program) exit() {
 	p.stop()
+	p.hasExited.Store(true)
 	if p.isValid() {
 		p.exitedInTime.Store(true)
 	}

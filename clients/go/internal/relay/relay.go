@@ -24,8 +24,8 @@ const (
 	// dropped it. maxLingerTime leaves most of the default grace period for the connections that it holds.
 	quietTime     = 2 * time.Second
 	maxLingerTime = 10 * time.Second
-	// successorTimeout is how long an exiting relay holds connections while no other pod is starting the program. The
-	// restart of this container may be the only way to restore the service.
+	// successorTimeout is how long an exiting relay holds connections while no other pod holds the lock. The restart
+	// of this container may be the only way to restore the service.
 	successorTimeout = 5 * time.Second
 	// These limit the wait for established connections in a terminating pod, and in a container that will be restarted.
 	terminationCloseTimeout = 5 * time.Second
@@ -41,6 +41,7 @@ type Relay struct {
 	entrances []*entrance
 	peerPort  *listener
 	open      *connectionSet
+	strangers chan struct{}
 	// ctx is done once the relay has shut down.
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -71,12 +72,14 @@ func Start(config Config) (*Relay, error) {
 	}
 	r := &Relay{config: config, podIP: podIP, log: newThrottledLog(config.Logf), open: newConnectionSet()}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.strangers = make(chan struct{}, maxStrangers)
 	r.directory = newDirectory(config.SidecarURL, podIP, r.log)
 	r.peerPort = r.newListener(config.PeerPort, r.admitPeer, r.servePeer)
 	err = r.peerPort.open()
 	for _, route := range config.Routes {
 		e := &entrance{Route: route, backlog: newBacklog()}
-		e.listener = r.newListener(route.From, r.admitClient, func(client *net.TCPConn) { r.serveClient(client, e) })
+		serve := func(client *net.TCPConn) *upstream { return r.serveClient(client, e) }
+		e.listener = r.newListener(route.From, r.admitClient, serve)
 		r.entrances = append(r.entrances, e)
 		err = errors.Join(err, e.listener.open())
 	}
@@ -197,12 +200,12 @@ func (r *Relay) admitClient(*net.TCPConn) bool {
 	return true
 }
 
-func (r *Relay) serveClient(client *net.TCPConn, e *entrance) {
-	if server := r.connectOrHold(e); server != nil {
-		server.forward(client)
-	} else {
+func (r *Relay) serveClient(client *net.TCPConn, e *entrance) *upstream {
+	server := r.connectOrHold(e)
+	if server == nil {
 		reset(client)
 	}
+	return server
 }
 
 // connectOrHold returns nil if a limit is exceeded. New connections pass a backlog that is being released, so that the

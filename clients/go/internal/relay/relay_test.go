@@ -98,6 +98,7 @@ func TestHandsOverHeldConnections(t *testing.T) {
 	for _, p := range []*pod{a, b, c} {
 		clients = append(clients, p.client())
 		p.waitForHeld(1)
+		p.waitForObstacle(errNotReady)
 	}
 	a.Exited()
 	for _, p := range []*pod{a, b, c} {

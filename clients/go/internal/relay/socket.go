@@ -31,8 +31,10 @@ const (
 type listener struct {
 	relay   *Relay
 	address string
-	admit   func(*net.TCPConn) bool
-	serve   func(*net.TCPConn)
+	// admit closes the connection if it returns false.
+	admit func(*net.TCPConn) bool
+	// connect returns nil if the connection cannot be forwarded.
+	connect func(*net.TCPConn) *upstream
 
 	mu     sync.Mutex
 	socket *net.TCPListener
@@ -42,12 +44,15 @@ type listener struct {
 
 // newListener listens on all addresses, unless the pod's own address is a loopback address, as in local development.
 // The relay would otherwise expose a program on that address to the network.
-func (r *Relay) newListener(port uint16, admit func(*net.TCPConn) bool, serve func(*net.TCPConn)) *listener {
+func (r *Relay) newListener(
+	port uint16, admit func(*net.TCPConn) bool, connect func(*net.TCPConn) *upstream,
+) *listener {
 	host := ""
 	if r.podIP.IsLoopback() {
 		host = r.podIP.String()
 	}
-	return &listener{relay: r, address: net.JoinHostPort(host, strconv.Itoa(int(port))), admit: admit, serve: serve}
+	address := net.JoinHostPort(host, strconv.Itoa(int(port)))
+	return &listener{relay: r, address: address, admit: admit, connect: connect}
 }
 
 func (l *listener) open() error {
@@ -112,16 +117,21 @@ func (l *listener) accept(socket *net.TCPListener) {
 			log.printf("cannot accept a connection: %v", err)
 			time.Sleep(retryInterval)
 		case !l.admit(conn):
-			reset(conn)
 		case !open.add(conn):
 			reset(conn)
 			log.printf("reset a connection because %d are open, which is all that the limit on open files allows", open.limit)
 		default:
-			go func() {
-				defer open.closeAndRemove(conn)
-				l.serve(conn)
-			}()
+			go l.serve(conn)
 		}
+	}
+}
+
+func (l *listener) serve(conn *net.TCPConn) {
+	finish := func() { l.relay.open.closeAndRemove(conn) }
+	if server := l.connect(conn); server != nil {
+		server.startForwarding(conn, finish)
+	} else {
+		finish()
 	}
 }
 
