@@ -138,7 +138,8 @@ export class LocalGroup {
   /** Publishes the addresses of the running members in DNS. */
   publish(): void {
     const listening = this.members.filter(({ isListening }) => isListening);
-    const peers = listening.map(({ name, ports }) => ({ name, host: "127.0.0.1", port: ports.peers }));
+    const hostOf = (name: string): string => this.environment(name)["TENURE_PEER_HOST"] ?? "127.0.0.1";
+    const peers = listening.map(({ name, ports }) => ({ name, host: hostOf(name), port: ports.peers }));
     this.dns.setPeers(SERVICE, peers);
   }
 
