@@ -14,6 +14,7 @@ import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
 import { type LargeGroupCost, measureLargeGroup, measureRollingRestart } from "./members.ts";
 import { measureKilledProcesses, measureIdleHandover } from "./processes.ts";
+import { compareRelay } from "./relay.ts";
 import { measureScale } from "./scale.ts";
 import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./statistics.ts";
 import { LEASE_MS, measureFailovers, measureHandovers } from "./leader-changes.ts";
@@ -28,7 +29,7 @@ installed.
 
   --quick       use fewer runs (takes a few minutes)
   --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference,
-                clients, table
+                clients, table, relay (needs haproxy)
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --help        print this help
 `;
@@ -186,6 +187,7 @@ async function main(): Promise<void> {
   if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
   if (wants("interference")) rows.push(...(await interference()));
   if (wants("clients")) rows.push(...(await measureClients()));
+  if (wants("relay")) await compareRelay(quick ? 1 : 4);
   console.log(`\n${renderTable(rows)}\n\nlease duration 2 s (default), Node ${process.version}, ${process.platform}`);
 }
 
