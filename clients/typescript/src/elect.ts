@@ -1,7 +1,7 @@
 import { describeError } from "./errors.ts";
 import type { ActiveHold, Hold, HoldOptions } from "./hold.ts";
 import { serveLock } from "./leader-loop.ts";
-import { log } from "./log.ts";
+import { invoke, log } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import { checkContinuous, checkLockName, checkPositiveDuration, checkStopTime } from "./validation.ts";
@@ -79,17 +79,6 @@ export function elect(options: ElectOptions = {}): Election {
       return ended;
     },
   };
-}
-
-/** Returns whether the callback succeeded. */
-async function invoke(name: string, callback: () => unknown): Promise<boolean> {
-  try {
-    await callback();
-    return true;
-  } catch (error) {
-    log(`${name} failed:`, error);
-    return false;
-  }
 }
 
 function logOverrun(): void {

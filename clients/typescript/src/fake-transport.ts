@@ -3,7 +3,16 @@ import * as timers from "node:timers";
 import { SidecarError } from "./errors.ts";
 import { FakeJobs, type FakeRun } from "./fake-jobs.ts";
 import { Grant, type GrantOwner } from "./grant.ts";
-import type { LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
+import type {
+  Control,
+  Extension,
+  Leader,
+  LockRequest,
+  RequestListener,
+  RequestSpec,
+  Transport,
+  WaitStatus,
+} from "./transport.ts";
 import { MAX_TIMER_MS } from "./waiting.ts";
 
 /** Undefined is the default lock. */
@@ -25,7 +34,35 @@ const JOB_WAIT_MS = 7_000;
 /** Captured before a test replaces them, so that the fake keeps working while the test's clock is frozen. */
 const { clearTimeout, setImmediate, setTimeout } = timers;
 
+class FakeControl implements Control {
+  priority = 0;
+  #leader: Leader | null = null;
+  readonly #watchers = new Set<(leader: Leader | null) => void>();
+
+  /** There is nothing to add, because a grant does not expire. */
+  extend(): Promise<Extension> {
+    return Promise.resolve({ remainingMs: 0, isFinal: true });
+  }
+
+  watchLeader(notify: (leader: Leader | null) => void, signal: AbortSignal): void {
+    this.#watchers.add(notify);
+    signal.addEventListener("abort", () => this.#watchers.delete(notify));
+    notify(this.#leader);
+  }
+
+  setLeader(leader: Leader | null): void {
+    this.#leader = leader;
+    for (const notify of this.#watchers) notify(leader);
+  }
+
+  setPriority(priority: number): Promise<void> {
+    this.priority = priority;
+    return Promise.resolve();
+  }
+}
+
 export class FakeTransport implements Transport {
+  readonly control = new FakeControl();
   readonly isFake = true;
   readonly holders = new Map<LockName, Grant>();
   /** Whether a lock or set is denied. A setting for one lock overrides that of its set. */
@@ -75,6 +112,10 @@ export class FakeTransport implements Transport {
     for (const other of this.#denials.keys()) if (belongsTo(other, name)) this.#denials.delete(other);
     this.#denials.set(name, isDenied);
     for (const queued of this.#queues.keys()) this.#grantNext(queued);
+  }
+
+  drain(name: LockName): void {
+    for (const grant of this.holders.values()) if (belongsTo(grant.name, name)) grant.lose();
   }
 
   revoke(name: LockName): void {

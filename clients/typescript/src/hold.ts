@@ -1,14 +1,19 @@
 /** A held lock, as the application's function sees it. Timers only trigger checks; every decision reads the clock. */
 import { setMaxListeners } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
 import { runAsHolder } from "./local-holds.ts";
 import { type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { lastResumeMs, watchPauses } from "./pauses.ts";
+import type { Control } from "./transport.ts";
 import { Condition, onAbort, startTimer } from "./waiting.ts";
 
 /** After a pause of this process, how long a hold waits for a renewal before it signals a loss. */
 const GRACE_MS = 1_000;
+/** An extension is requested this many times per lease, like a renewal of the default lock. */
+const EXTENSIONS_PER_LEASE = 8;
+const MIN_EXTENSION_INTERVAL_MS = 50;
 
 /** One unit of work under a lock. */
 export interface Step {
@@ -60,6 +65,8 @@ export interface Supervision {
   readonly signal?: AbortSignal | undefined;
   /** Called once if the function or one of its steps is still running at the deadline. */
   readonly onOverrun?: (() => void) | undefined;
+  /** Keeps the deadline valid while the function stops in a planned handover. */
+  readonly extender?: Pick<Control, "extend">;
   /** Whether the hold lets the process exit. */
   readonly isBackground?: boolean;
 }
@@ -98,6 +105,7 @@ export class ActiveHold implements Hold {
   #lossController: AbortController | undefined;
   #isLost = false;
   #isAbandoned = false;
+  #isExtending = false;
   #hasResigned = false;
   #hasReturned = false;
   #hasOverrun = false;
@@ -214,6 +222,7 @@ export class ActiveHold implements Hold {
       this.#isAbandoned ||= !this.#isLost;
       grant.owner.abandon(grant);
     }
+    if (grant.isLost && !this.#isExtending) void this.#extendDrain();
     const isInGrace = this.#isInGrace(nowMs);
     if (isInGrace) grant.owner.renew();
     else if (grant.isLost || nowMs >= grant.stopAtMs) {
@@ -227,6 +236,21 @@ export class ActiveHold implements Hold {
     else if (!this.#isLost) dueMs = grant.stopAtMs;
     this.#scheduleCheck(grant.isLost ? dueMs : Math.min(dueMs, this.#abandonAtMs), nowMs);
     return isInGrace;
+  }
+
+  /** The sidecar refuses an extension unless the loss was planned, and never extends beyond its drain timeout. */
+  async #extendDrain(): Promise<void> {
+    this.#isExtending = true;
+    const grant = this.#grant;
+    const { extender } = this.#supervision;
+    if (extender === undefined) return;
+    while (!this.#hasEnded && performance.now() < Math.min(grant.deadlineMs, this.#abandonAtMs)) {
+      const sentMs = performance.now();
+      const { remainingMs, isFinal } = await extender.extend(grant);
+      if (remainingMs > 0) grant.deadlineMs = Math.max(grant.deadlineMs, sentMs + remainingMs);
+      if (isFinal) return;
+      await delay(Math.max(MIN_EXTENSION_INTERVAL_MS, remainingMs / EXTENSIONS_PER_LEASE), undefined, { ref: false });
+    }
   }
 
   /** A missed renewal says nothing about the lock if this process was paused. Each deadline gets one grace period. */

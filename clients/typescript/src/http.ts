@@ -68,12 +68,13 @@ export function sendOnce(url: string, options: HttpRequest): Promise<object> {
 /** A persistent connection. The sidecar interprets its closure as the exit of the client. */
 export class PersistentConnection {
   readonly #url: string;
-  readonly #agent = new Agent({ keepAlive: true });
+  readonly #agent: Agent;
   #pending: ClientRequest | undefined;
   #keepsProcessAlive = true;
 
-  constructor(url: string) {
+  constructor(url: string, maxSockets = Infinity) {
     this.#url = url;
+    this.#agent = new Agent({ keepAlive: true, maxSockets });
   }
 
   async send(options: HttpRequest): Promise<object> {

@@ -10,7 +10,9 @@
 export { elect, type Election, type ElectOptions } from "./elect.ts";
 export { LockLostError, LockTimeoutError, LockUnknownError, SidecarError, TenureError } from "./errors.ts";
 export type { Hold, Step, StepOptions } from "./hold.ts";
+export { type LeaderWatch, setPriority, watchLeader, type WatchOptions } from "./leader.ts";
 export { type LockOptions, withLock } from "./mutex.ts";
 export { runCoordinator } from "./node-cron.ts";
 export { run, type RunOptions } from "./run.ts";
+export type { Leader } from "./transport.ts";
 export { type TryOptions, tryRun } from "./try-run.ts";

@@ -43,7 +43,7 @@ export async function serveLock<T>(
         await changed.wait();
         continue;
       }
-      const outcome = await new ActiveHold(grant, supervision).execute(work);
+      const outcome = await new ActiveHold(grant, { ...supervision, extender: transport.control }).execute(work);
       if (!outcome.wasLost) return outcome;
       if (!signal.aborted) await grant.owner.release(grant);
     }
@@ -90,7 +90,8 @@ export async function serveShare(
   };
   const servePartition = async (grant: Grant): Promise<void> => {
     busy.add(grant.name);
-    const outcome = await new ActiveHold(grant, { ...supervision, signal: stopping.signal }).execute(work);
+    const hold = new ActiveHold(grant, { ...supervision, signal: stopping.signal, extender: transport.control });
+    const outcome = await hold.execute(work);
     try {
       if (!outcome.wasLost) unwrap(outcome);
     } catch (error) {

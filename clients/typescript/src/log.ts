@@ -12,6 +12,17 @@ export function log(message: string, ...details: readonly unknown[]): void {
   console.error("tenure: %s", message, ...details);
 }
 
+/** Logs the error of an application's callback. Returns whether the callback succeeded. */
+export async function invoke(name: string, callback: () => unknown): Promise<boolean> {
+  try {
+    await callback();
+    return true;
+  } catch (error) {
+    log(`${name} failed:`, error);
+    return false;
+  }
+}
+
 /** For routine events. They are logged only if `NODE_DEBUG` contains `tenure`. */
 export const logRoutine = debuglog("tenure");
 

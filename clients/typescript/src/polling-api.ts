@@ -5,6 +5,9 @@ import { newClientId, PersistentConnection, RESPONSE_TIMEOUT_MS, sendOnce } from
 import type { RequestSpec, WaitStatus } from "./transport.ts";
 
 const RESIGN_TIMEOUT_MS = 5_000;
+const LOCKS_ONLY =
+  "this pod cannot become the leader, because TENURE_LOCKS_ONLY is true, which is the default in a Job. " +
+  "Use a named lock, or set it to false";
 
 export interface HeldLock {
   readonly name: string | undefined;
@@ -119,6 +122,7 @@ export class PollingApi {
 
   #parse(body: ResponseBody, sentMs: number): PollResult {
     const { index, remainingMs, reason, name: holder = null } = body;
+    if (reason === "locks-only") throw new SidecarError("locks_only", LOCKS_ONLY);
     const client = ownClients.has(body.client ?? "") ? null : body.client;
     const locks = body.locks ?? (body.isLeader === true ? [{ name: this.#spec.name, token: body.token }] : []);
     const isValid = locks.every(({ token }) => typeof token === "number" && typeof remainingMs === "number");
@@ -145,6 +149,6 @@ function pollPath({ name, of }: RequestSpec): string {
   return of === undefined ? `/locks/${encodeName(name)}/leader` : `/shares/${encodeName(name)}`;
 }
 
-function encodeName(name: string): string {
+export function encodeName(name: string): string {
   return name === "." || name === ".." ? name.replaceAll(".", "%2E") : encodeURIComponent(name);
 }

@@ -1,5 +1,6 @@
 /** The transport for the default lock, and for sidecars without sessions. Each request polls on its own connection. */
 import { setTimeout as delay } from "node:timers/promises";
+import { HttpControl } from "./control.ts";
 import { SidecarError } from "./errors.ts";
 import { Grant, type GrantOwner } from "./grant.ts";
 import { RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
@@ -27,12 +28,14 @@ const POLLS_PER_LEASE = 8;
 const FIRST_TRY_WITHIN_MS = 1_000;
 
 export class PollingTransport implements Transport {
+  readonly control: HttpControl;
   readonly #url: string;
   readonly #outage: Outage;
   /** The latest request for each lock that has not reached the sidecar's queue yet. */
   readonly #arriving = new Map<string | undefined, Promise<void>>();
 
   constructor(url: string) {
+    this.control = new HttpControl(url);
     this.#url = url;
     this.#outage = new Outage(url);
   }
@@ -42,6 +45,7 @@ export class PollingTransport implements Transport {
       logOnce("the sidecar is older than 0.6.0, so due times are ignored, and keep times are limited to 1 hour");
     }
     const request = new PollingRequest(new PollingApi(this.#url, spec), spec, listener, this.#outage);
+    if (spec.name === undefined) request.onRecovery = () => this.control.restorePriority();
     // Separate connections can overtake each other, so a waiter starts only after its predecessor has been queued.
     const predecessor = isQueued(spec) ? this.#arriving.get(spec.name) : undefined;
     const arrival = (predecessor ?? Promise.resolve()).then(() => request.start());
@@ -66,6 +70,8 @@ interface Entry {
 }
 
 class PollingRequest implements LockRequest, GrantOwner {
+  /** Called with the first response after a failed poll. */
+  onRecovery: (() => void) | undefined;
   readonly #api: PollingApi;
   readonly #spec: RequestSpec;
   readonly #listener: RequestListener;
@@ -76,6 +82,7 @@ class PollingRequest implements LockRequest, GrantOwner {
   readonly #changed = new Condition();
   #pollNumber = 0;
   #isPolling = false;
+  #hasFailed = false;
   /** The index of the previous response, or null if the next response must not be delayed. */
   #index: number | null = null;
   #sharesClock = true;
@@ -204,11 +211,14 @@ class PollingRequest implements LockRequest, GrantOwner {
       const result = await this.#api.poll(isTrying ? `&try=${waitMs}ms` : longPoll, waitMs, acceptsMore);
       if (this.#hasEnded) return false;
       this.#outage.end();
+      if (this.#hasFailed) this.onRecovery?.();
+      this.#hasFailed = false;
       this.#apply(result);
       if (result.locks.length === 0) this.#reportWaiting(result, isTrying);
       return !isTrying || this.#hasGrant();
     } catch (error) {
       this.#index = null;
+      this.#hasFailed = true;
       if (!this.#hasEnded && this.#suspendedBy.size === 0) this.#reportFailure(error);
       return false;
     } finally {

@@ -8,7 +8,14 @@ import { newClientId, RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.t
 import { log, Outage } from "./log.ts";
 import { SessionConnection, type SessionEvent, upgrade } from "./session-connection.ts";
 import { type SessionLink, SessionRequest } from "./session-request.ts";
-import { type LockRequest, type RequestListener, type RequestSpec, RETRY_MS, type Transport } from "./transport.ts";
+import {
+  type Control,
+  type LockRequest,
+  type RequestListener,
+  type RequestSpec,
+  RETRY_MS,
+  type Transport,
+} from "./transport.ts";
 import { Condition, startTimer } from "./waiting.ts";
 
 /** The protocol requires one renewal per second. The difference allows for a late timer. */
@@ -18,6 +25,7 @@ const MIN_RENEWAL_INTERVAL_MS = 50;
 const PROBE_INTERVAL_MS = 60_000;
 
 export class Session implements Transport, SessionLink {
+  readonly control: Control;
   leaseMs = 0;
   /** Null until the current connection has received `hello`. */
   features: readonly string[] | null = null;
@@ -46,6 +54,7 @@ export class Session implements Transport, SessionLink {
   #unansweredMs = 0;
 
   constructor(url: string, polling: Transport) {
+    this.control = polling.control;
     this.#url = url;
     this.#polling = polling;
     this.#outage = new Outage(url);

@@ -1,6 +1,7 @@
 /** `tenure-client/testing`: unit-test code that uses locks, without a sidecar. */
 import { FakeTransport } from "./fake-transport.ts";
 import { overrideDefaultTransport } from "./sidecar.ts";
+import type { Leader } from "./transport.ts";
 
 export interface HeldLock {
   /** Undefined for the default lock. */
@@ -43,6 +44,21 @@ export class FakeSidecar {
   /** Ends the current hold as if its deadline had passed. Call `deny` first to keep the lock from being reacquired. */
   revoke(name?: string): void {
     this.#transport.revoke(name);
+  }
+
+  /** Starts a planned handover: the holder must stop, and keeps the lock until it has stopped. */
+  drain(name?: string): void {
+    this.#transport.drain(name);
+  }
+
+  /** Sets the leader that `watchLeader` reports, which is initially null. It does not affect any lock. */
+  setLeader(leader: Leader | null): void {
+    this.#transport.control.setLeader(leader);
+  }
+
+  /** The latest value that was passed to `setPriority`, or 0. */
+  get priority(): number {
+    return this.#transport.control.priority;
   }
 
   isHeld(name?: string): boolean {

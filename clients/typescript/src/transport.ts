@@ -86,7 +86,34 @@ export interface LockRequest {
   close(confirm: boolean): Promise<void>;
 }
 
+/** The pod that holds the default lock. It is a hint for routing, and never a permission to act as the leader. */
+export interface Leader {
+  /** The name of the pod. */
+  readonly name: string;
+  /** The IP address of the pod. Null if the sidecar does not know it, or is older than 0.7.0. */
+  readonly address: string | null;
+  /** Whether the leader is the pod of this process. */
+  readonly isSelf: boolean;
+}
+
+export interface Extension {
+  /** Counts from the start of the call. It is 0 after a failure. */
+  readonly remainingMs: number;
+  /** Whether a further call cannot extend the deadline. */
+  readonly isFinal: boolean;
+}
+
+/** The operations that request no lock. */
+export interface Control {
+  /** Requests more time for a lost grant whose work is stopping. Never rejects. */
+  extend(grant: Grant): Promise<Extension>;
+  /** Reports the leader, possibly without a change, until the signal is aborted. */
+  watchLeader(notify: (leader: Leader | null) => void, signal: AbortSignal): void;
+  setPriority(priority: number): Promise<void>;
+}
+
 export interface Transport {
+  readonly control: Control;
   /** Whether the locks are simulated, so that an overrun is harmless. */
   readonly isFake?: boolean;
   open(spec: RequestSpec, listener: RequestListener): LockRequest;

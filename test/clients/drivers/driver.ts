@@ -6,12 +6,15 @@ import {
   elect,
   type Election,
   type Hold,
+  type LeaderWatch,
   LockLostError,
   LockTimeoutError,
   LockUnknownError,
   run,
+  setPriority,
   type TryOptions,
   tryRun,
+  watchLeader,
   withLock,
 } from "../../../clients/typescript/src/index.ts";
 import { FakeSidecar } from "../../../clients/typescript/src/testing.ts";
@@ -33,6 +36,10 @@ interface Command {
   readonly periodMs?: number;
   readonly retryFailed?: boolean;
   readonly continuous?: boolean;
+  readonly priority?: number;
+  readonly name?: string;
+  readonly address?: string;
+  readonly isSelf?: boolean;
 }
 
 const PARTITIONS = 64;
@@ -46,6 +53,7 @@ const arrivals = new EventEmitter().setMaxListeners(0);
 const calls = new Map<string, AbortController>();
 const fake = process.env["DRIVER_FAKE"] === "1" ? FakeSidecar.install() : undefined;
 let election: Election | undefined;
+let watch: LeaderWatch | undefined;
 
 function report(seen: string, fields: object = {}): void {
   process.stdout.write(`${JSON.stringify({ seen, ...fields })}\n`);
@@ -218,6 +226,26 @@ function dispatch(command: Command): void {
       return fake?.grant(command.lock);
     case "revokes":
       return fake?.revoke(command.lock);
+    case "drains":
+      return fake?.drain(command.lock);
+    case "watches":
+      watch = watchLeader({
+        onChange: (leader) => report(leader === null ? "no leader" : "leader", { ...watch?.leader }),
+      });
+      return;
+    case "stops watching":
+      watch?.close();
+      return report("closed");
+    case "sets the leader": {
+      const { name, address = null, isSelf = false } = command;
+      return fake?.setLeader(name === undefined ? null : { name, address, isSelf });
+    }
+    case "sets the priority":
+      return void setPriority(command.priority ?? 0)
+        .then(() => "returned", classify)
+        .then(report);
+    case "reads the priority":
+      return report("priority", { priority: fake?.priority });
     case "cancels":
       return calls.get(command.call ?? "a")?.abort();
     case "elects":
