@@ -18,12 +18,12 @@ from tenure.testing import FakeSidecar
 Command = dict[str, Any]
 
 #: The commands with which a driver starts in this mode.
-STARTING_COMMANDS = ("locks", "elects", "schedules", "denies", "grants", "revokes")
+STARTING_COMMANDS = ("locks", "elects", "schedules", "denies", "grants", "revokes", "watches", "sets the priority")
 
 fake = FakeSidecar()
 if os.environ.get("DRIVER_FAKE") == "1":
     fake.install()
-FAKE_COMMANDS = {"denies": fake.deny, "grants": fake.grant, "revokes": fake.revoke}
+FAKE_COMMANDS = {"denies": fake.deny, "grants": fake.grant, "revokes": fake.revoke, "drains": fake.drain}
 
 
 class BodyError(Exception):
@@ -32,6 +32,25 @@ class BodyError(Exception):
 
 def emit(seen: str, **fields: object) -> None:
     os.write(1, f"{json.dumps({'seen': seen, **fields})}\n".encode())
+
+
+def report_leader(leader: tenure.Leader | None) -> None:
+    if leader is None:
+        emit("no leader")
+    else:
+        emit("leader", name=leader.name, address=leader.address, isSelf=leader.is_self)
+
+
+def control_fake(command: Command) -> None:
+    match command["program"]:
+        case "sets the leader" if "name" in command:
+            fake.set_leader(tenure.Leader(command["name"], command.get("address"), command.get("isSelf", False)))
+        case "sets the leader":
+            fake.set_leader(None)
+        case "reads the priority":
+            emit("priority", priority=fake.priority)
+        case program if program in FAKE_COMMANDS:
+            FAKE_COMMANDS[program](command.get("lock"))
 
 
 def seconds(command: Command, field: str) -> float | None:
@@ -81,6 +100,7 @@ def reporting_errors(call: str) -> Iterator[None]:
 
 class ThreadedCalls:
     election: tenure.Election
+    watch: tenure.LeaderWatch
 
     def __init__(self) -> None:
         self.endings: dict[str, Queue[str]] = defaultdict(Queue)
@@ -93,8 +113,9 @@ class ThreadedCalls:
                 Thread(target=self.call, args=(command, call, self.endings[call]), daemon=True).start()
             case "returns" | "fails":
                 self.endings[call].put(command["program"])
-            case "denies" | "grants" | "revokes":
-                FAKE_COMMANDS[command["program"]](command.get("lock"))
+            case "stops watching":
+                self.watch.close()
+                emit("closed")
             case "elects":
                 self.elect(command)
             case "continues":
@@ -103,6 +124,14 @@ class ThreadedCalls:
                 emit("leading" if self.election.is_leader else "not leading")
             case "closes":
                 Thread(target=self.close, daemon=True).start()
+            case "watches":
+                self.watch = tenure.watch_leader(report_leader)
+            case "sets the priority":
+                with reporting_errors(call):
+                    tenure.set_priority(command["priority"])
+                    emit("returned")
+            case _:
+                control_fake(command)
 
     def call(self, command: Command, call: str, endings: Queue[str]) -> None:
         has_ended = Event()
@@ -146,6 +175,7 @@ class ThreadedCalls:
 
 class AsyncCalls:
     election: tenure.Election
+    watch: tenure.LeaderWatch
 
     def __init__(self) -> None:
         self.endings: dict[str, asyncio.Queue[str]] = defaultdict(asyncio.Queue)
@@ -161,8 +191,9 @@ class AsyncCalls:
                 self.endings[call].put_nowait(command["program"])
             case "cancels":
                 self.tasks[call].cancel()
-            case "denies" | "grants" | "revokes":
-                FAKE_COMMANDS[command["program"]](command.get("lock"))
+            case "stops watching":
+                self.watch.close()
+                emit("closed")
             case "elects":
                 self.elect(command)
             case "continues":
@@ -171,6 +202,20 @@ class AsyncCalls:
                 emit("leading" if self.election.is_leader else "not leading")
             case "closes":
                 self.closing = asyncio.create_task(self.close())
+            case "watches":
+                self.watch = tenure.watch_leader(self.on_change)
+            case "sets the priority":
+                self.tasks[call] = asyncio.create_task(self.set_priority(command["priority"], call))
+            case _:
+                control_fake(command)
+
+    async def on_change(self, leader: tenure.Leader | None) -> None:
+        report_leader(leader)
+
+    async def set_priority(self, priority: int, call: str) -> None:
+        with reporting_errors(call):
+            await tenure.set_priority_async(priority)
+            emit("returned")
 
     async def call(self, command: Command, call: str) -> None:
         async def report_loss(hold: tenure.AsyncHold) -> None:

@@ -12,6 +12,7 @@ from ._election import Election, elect
 from ._errors import LockLostError, LockTimeoutError, LockUnknownError, TenureError
 from ._hold import AsyncHold, Hold, Step
 from ._jobs import try_run
+from ._leader import Leader, LeaderWatch, set_priority, set_priority_async, watch_leader
 from ._leader_loop import run, run_async, stop
 from ._mutex import Lock, lock
 
@@ -20,6 +21,8 @@ __all__ = [
     "AsyncHold",
     "Election",
     "Hold",
+    "Leader",
+    "LeaderWatch",
     "Lock",
     "LockLostError",
     "LockTimeoutError",
@@ -30,6 +33,9 @@ __all__ = [
     "lock",
     "run",
     "run_async",
+    "set_priority",
+    "set_priority_async",
     "stop",
     "try_run",
+    "watch_leader",
 ]

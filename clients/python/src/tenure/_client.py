@@ -2,9 +2,9 @@
 
 import logging
 import os
-from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from ._drain import DrainExtender
 from ._durations import Duration, check_duration
 from ._endpoint import DEFAULT_PORT, RESPONSE_TIMEOUT, Endpoint, parse_address
 from ._fork import fork_handlers, notice_fork
@@ -16,13 +16,16 @@ from ._runtime import are_threads_disabled, has_green_threads, is_uwsgi_loading,
 from ._session import Session
 from ._waiting import Notifier, Operation, Wait
 
+if TYPE_CHECKING:
+    from .testing import FakeSidecar
+
 MAX_PARTITIONS = 1024
 #: How often a uWSGI master checks whether the background thread has ended, in seconds.
 _EXIT_POLL_INTERVAL = 0.005
 
 _sessions: dict[tuple[str, int], Session] = {}
 #: The installed test fakes. The last one receives every new request.
-interceptors: list[Callable[[Request], None]] = []
+interceptors: list["FakeSidecar"] = []
 
 
 def make_spec(name: str | None, stop_time: Duration | None, max_hold: Duration | None, **options: Any) -> Spec:
@@ -47,20 +50,31 @@ def endpoint_for(url: str | None) -> Endpoint:
     return _session_for(url).endpoint
 
 
-def open_request(spec: Spec, url: str | None, changed: Notifier | None = None) -> Request:
-    """Starts acquiring. The caller must close the request."""
+def start_client(url: str | None) -> Session:
+    """Must precede any use of a long-lived connection."""
     notice_fork()
     with mutex:
         if reactor.is_green != has_green_threads() and not open_requests:
             _disconnect()  # The process has been monkey-patched since its last request.
         session = _session_for(url)
         reactor.start()
+        return session
+
+
+def open_request(spec: Spec, url: str | None, changed: Notifier | None = None) -> Request:
+    """Starts acquiring. The caller must close the request."""
+    notice_fork()
+    with mutex:
+        session = start_client(url)
         if spec.repeats:
             _warn_of_obstacles(spec, session.endpoint)
         request = Request(spec, session.endpoint, changed)
         if interceptors:
-            interceptors[-1](request)
-        elif spec.name is None:
+            interceptors[-1]._submit(request)
+            return request
+        if spec.repeats:
+            request.extender = DrainExtender(session.endpoint)
+        if spec.name is None:
             request.channel = PollingChannel(request)
         else:
             session.submit(request)

@@ -4,7 +4,6 @@ import asyncio
 import os
 import threading
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
 from types import TracebackType
@@ -18,7 +17,7 @@ from ._names import describe_lock
 from ._reactor import logger, mutex
 from ._request import Request
 from ._runtime import is_preloading, monotonic, spawn
-from ._waiting import Operation, block, suspend, until
+from ._waiting import Operation, block, running_loop, suspend, until
 
 #: The pause after a callback has raised an exception, in seconds, so that a persistent fault causes no busy loop.
 _FAILURE_DELAY = 1.0
@@ -52,7 +51,7 @@ def elect(
     """
     log_overrun = partial(logger.warning, "leadership expired before on_revoked returned; another leader may start")
     spec = make_spec(lock, stop_time, max_hold, repeats=True, on_overrun=log_overrun)
-    loop = _running_loop()
+    loop = running_loop()
     if loop is None and (iscoroutinefunction(on_elected) or iscoroutinefunction(on_revoked)):
         raise RuntimeError("elect() must be called from a running event loop if a callback is a coroutine function")
     if is_preloading():
@@ -105,7 +104,7 @@ class Election:
 
         It does not wait if that would deadlock: in a callback, or in the event loop that has to run a callback.
         """
-        is_callback_loop = self._needs_loop and _running_loop() is self._loop
+        is_callback_loop = self._needs_loop and running_loop() is self._loop
         block(self._close(wait=threading.get_ident() != self._thread_id and not is_callback_loop))
 
     async def aclose(self) -> None:
@@ -177,9 +176,3 @@ class Election:
     async def _await(self, result: Awaitable[object]) -> None:
         self._callback_task = asyncio.current_task()
         await result
-
-
-def _running_loop() -> asyncio.AbstractEventLoop | None:
-    with suppress(RuntimeError):
-        return asyncio.get_running_loop()
-    return None

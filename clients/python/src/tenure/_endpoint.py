@@ -5,15 +5,18 @@ import logging
 import socket
 from contextlib import suppress
 from functools import lru_cache
+from http.client import HTTPConnection
 from math import inf
-from typing import TYPE_CHECKING
-from urllib.parse import urlsplit
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, urlsplit
 
 from ._reactor import log_later, mutex, reactor
 from ._runtime import monotonic
 
 if TYPE_CHECKING:
     from ._hold import Hold
+
+Body = dict[str, Any]
 
 DEFAULT_PORT = 4040
 #: How long the sidecar may take for a response that it can send immediately, in seconds.
@@ -36,6 +39,10 @@ class RejectedError(Exception):
         return self.code in ("too_many_locks", "too_many_waiters", "too_many_jobs")
 
 
+class NotFoundError(ValueError):
+    """The route does not exist, because the sidecar is older than it or another server is at the address."""
+
+
 def response_error(status: int, body: bytes) -> Exception:
     """Returns a RejectedError for a capacity limit or a permanent error, and otherwise an error that is retried."""
     with suppress(ValueError, LookupError, TypeError):
@@ -43,7 +50,12 @@ def response_error(status: int, body: bytes) -> Exception:
         error = RejectedError(details["code"], details["message"])
         if error.is_temporary or (400 <= status < 500 and status not in (404, 408, 429)):
             return error
-    return ValueError(f"unexpected response: {status} {body[:200].decode(errors='replace')}")
+    kind = NotFoundError if status == 404 else ValueError
+    return kind(f"unexpected response: {status} {body[:200].decode(errors='replace')}")
+
+
+def lock_path(name: str | None) -> str:
+    return "" if name is None else f"/locks/{quote(name, safe='')}"
 
 
 @lru_cache(maxsize=64)
@@ -115,3 +127,33 @@ class Endpoint:
         if now - self._rejected_at.get(error.code, -inf) > _LOG_INTERVAL:
             log_later(logging.WARNING, f"{error}. Retrying.")
         self._rejected_at[error.code] = now
+
+
+class Connection(HTTPConnection):
+    """A persistent connection. It opens again if it is used after `close`."""
+
+    def __init__(self, endpoint: Endpoint) -> None:
+        super().__init__(endpoint.host, endpoint.port)
+        self._endpoint = endpoint
+
+    def connect(self) -> None:
+        self.sock = self._endpoint.connect()
+
+    def exchange(self, method: str, path: str, body: Body | None, timeout: float = RESPONSE_TIMEOUT) -> Body:
+        if self.sock is None:
+            self.connect()
+        self.sock.settimeout(timeout)
+        self.request(method, path, None if body is None else json.dumps(body), {"Content-Type": "application/json"})
+        response = self.getresponse()
+        text = response.read()
+        with suppress(ValueError):
+            parsed = json.loads(text)
+            if isinstance(parsed, dict) and "error" not in parsed:
+                return parsed
+        raise response_error(response.status, text)
+
+    def interrupt(self) -> None:
+        """Makes a pending exchange of another thread fail."""
+        if sock := self.sock:
+            with suppress(OSError):
+                sock.shutdown(socket.SHUT_RDWR)  # Closing the socket would not wake the thread that reads from it.

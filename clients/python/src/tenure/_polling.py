@@ -4,25 +4,20 @@ Each request has its own client ID, connection and thread. The methods of the `C
 polling thread holds it only between its HTTP requests.
 """
 
-import json
 import logging
-import socket
 from contextlib import closing, suppress
-from http.client import HTTPConnection
 from math import inf
-from typing import Any
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
-from ._endpoint import RESPONSE_TIMEOUT, RETRY_DELAY, Endpoint, RejectedError, response_error
+from ._endpoint import RESPONSE_TIMEOUT, RETRY_DELAY, Body, Connection, Endpoint, RejectedError, lock_path
 from ._hold import Hold
 from ._names import new_client_id
+from ._priority import restore_priority
 from ._reactor import log_later, mutex
 from ._request import TRY_TIMEOUT, UNREACHABLE_JOB_TIMEOUT, Channel, Denial, Request
 from ._runtime import are_threads_disabled, has_green_threads, monotonic, spawn
 from ._waiting import Notifier, Operation, block, until
-
-Body = dict[str, Any]
 
 #: The sidecar rounds the remaining time down by less than this many seconds.
 _ROUNDING = 0.0015
@@ -30,33 +25,14 @@ _ROUNDING = 0.0015
 MAX_POLLING_KEEP_MS = 3_600_000
 #: The timeout of a long poll while no lock is held, in seconds.
 _IDLE_WAIT = 10.0
+_LOCKS_ONLY = (
+    "this pod cannot become the leader, because TENURE_LOCKS_ONLY is true, which is the default in a Job. "
+    "Use a named lock, or set it to false"
+)
 
 #: The newest channel for each lock. A channel sends its first request only after its predecessor has been queued, which
 #: keeps the callers of one process in order.
 _newest: WeakValueDictionary[tuple[Endpoint, str | None], "PollingChannel"] = WeakValueDictionary()
-
-
-class _Connection(HTTPConnection):
-    def __init__(self, endpoint: Endpoint) -> None:
-        super().__init__(endpoint.host, endpoint.port)
-        self._endpoint = endpoint
-
-    def connect(self) -> None:
-        self.sock = self._endpoint.connect()
-
-    def exchange(self, method: str, path: str, body: Body | None) -> Body:
-        self.request(method, path, None if body is None else json.dumps(body), {"Content-Type": "application/json"})
-        response = self.getresponse()
-        text = response.read()
-        with suppress(ValueError):
-            parsed = json.loads(text)
-            if isinstance(parsed, dict) and "error" not in parsed:
-                return parsed
-        raise response_error(response.status, text)
-
-
-def _lock_path(name: str | None) -> str:
-    return "" if name is None else f"/locks/{quote(name, safe='')}"
 
 
 class PollingChannel(Channel):
@@ -64,8 +40,8 @@ class PollingChannel(Channel):
         super().__init__(request)
         spec = request.spec
         self._client_id = new_client_id()
-        self._connection = _Connection(request.endpoint)
-        path = f"{_lock_path(spec.name)}/leader" if spec.of is None else f"/shares/{quote(spec.name or '', safe='')}"
+        self._connection = Connection(request.endpoint)
+        path = f"{lock_path(spec.name)}/leader" if spec.of is None else f"/shares/{quote(spec.name or '', safe='')}"
         self._target = f"{path}?client={self._client_id}"
         if spec.name is None:
             self._target += "&stretch=true"
@@ -89,6 +65,7 @@ class PollingChannel(Channel):
         self._abandoned: set[Hold] = set()
         #: Whether the sidecar may have granted a named lock in a response that was not read.
         self._may_be_granted = False
+        self._has_failed = False
         self._has_sent_decline = False
         self._has_logged_other_process = False
         self._is_queued = False
@@ -108,7 +85,7 @@ class PollingChannel(Channel):
         self._abandoned.add(hold)
         for other in list(self.request.holds.values()):
             self.request.on_lost(other)
-        self._interrupt_poll()
+        self._connection.interrupt()
 
     def give_back(self, hold: Hold) -> None:
         # If the sidecar has stopped responding, the next response shows whether there is anything to release.
@@ -124,13 +101,8 @@ class PollingChannel(Channel):
 
     def release(self, confirm: bool) -> None:
         self._is_closed = True
-        self._interrupt_poll()
+        self._connection.interrupt()
         self._changed.notify()
-
-    def _interrupt_poll(self) -> None:
-        if sock := self._connection.sock:
-            with suppress(OSError):
-                sock.shutdown(socket.SHUT_RDWR)  # Closing the socket would not wake the thread that reads from it.
 
     def _try_time_left(self) -> float:
         return self.request.created_at + (self.job_timeout() if self.request.spec.job else TRY_TIMEOUT) - monotonic()
@@ -181,6 +153,9 @@ class PollingChannel(Channel):
         sent_at = monotonic()
         try:
             response = self._send(query, body, wait + RESPONSE_TIMEOUT)
+            if self._has_failed and spec.name is None:
+                restore_priority(self.request.endpoint)
+            self._has_failed = False
             with mutex:
                 self._on_response(response, sent_at, is_try)
                 self._has_sent_decline = not takes_more
@@ -191,7 +166,7 @@ class PollingChannel(Channel):
                 return RETRY_DELAY if is_try and self._deadline is None else 0
         except Exception as error:
             with mutex:
-                self._index = None
+                self._index, self._has_failed = None, True
                 if isinstance(error, RejectedError):
                     self.request.endpoint.record_response()
                     self.request.on_rejected(error)
@@ -220,13 +195,12 @@ class PollingChannel(Channel):
             try:
                 if not is_reused:
                     connection.connect()
-                # The socket exists before this check, so either the check or `_interrupt_poll` ends the poll.
+                # The socket exists before this check, so either the check or `interrupt` ends the poll.
                 if self._is_closed or self._abandoned:
                     raise ConnectionAbortedError("polling has stopped")
-                connection.sock.settimeout(timeout)
                 # The default lock is not released by client ID, so a release without a token could hit another process.
                 self._may_be_granted = name is not None
-                return connection.exchange("GET" if name is None else "PUT", self._target + query, body)
+                return connection.exchange("GET" if name is None else "PUT", self._target + query, body, timeout)
             except Exception as error:
                 connection.close()
                 # The sidecar may have closed an idle connection just as it was reused.
@@ -235,6 +209,8 @@ class PollingChannel(Channel):
 
     def _on_response(self, response: Body, sent_at: float, is_try: bool) -> None:
         request, spec = self.request, self.request.spec
+        if response["reason"] == "locks-only":
+            raise RejectedError("locks_only", _LOCKS_ONLY)
         if spec.of is not None:
             rows = {row["name"]: row for row in response["locks"]}
         else:
@@ -339,11 +315,11 @@ class PollingChannel(Channel):
         else:
             query = "?expiring=true" if token == self.request.lapsed_token else ""
         try:
-            self._exchange_once("POST", f"{_lock_path(name)}/resign{query}", body)
+            self._exchange_once("POST", f"{lock_path(name)}/resign{query}", body)
         except RejectedError:
             return False
         return True
 
     def _exchange_once(self, method: str, path: str, body: Body) -> Body:
-        with closing(_Connection(self.request.endpoint)) as connection:
+        with closing(Connection(self.request.endpoint)) as connection:
             return connection.exchange(method, path, body)

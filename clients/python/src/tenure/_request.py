@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import Literal
 
+from ._drain import DrainExtender
 from ._endpoint import RESPONSE_TIMEOUT, Endpoint, RejectedError
 from ._errors import LockUnknownError
 from ._hold import Hold
@@ -117,6 +118,8 @@ class Request:
         self.endpoint = endpoint
         self.changed = changed or Notifier()
         self.channel = Channel(self)
+        #: Set if the work keeps a valid deadline while it stops in a planned handover.
+        self.extender: DrainExtender | None = None
         self.created_at = monotonic()
         #: The latest grant of each lock, whether or not its work has started.
         self.holds: dict[str | None, Hold] = {}
@@ -174,7 +177,10 @@ class Request:
         return hold
 
     def on_lost(self, hold: Hold) -> None:
+        is_new = not hold._is_revoked
         hold._revoke()
+        if self.extender and is_new and self.running.get(hold.name) is hold:
+            self.extender.add(hold)
         self.changed.notify()
 
     def on_waiting(self, holder: str | None, reason: str) -> None:
@@ -266,6 +272,7 @@ class Request:
         return None
 
     def abandon(self, hold: Hold) -> None:
+        self._stop_extending(hold)
         if not hold._is_revoked:
             hold._revoke()
             self.channel.abandon(hold)
@@ -312,6 +319,7 @@ class Request:
         for hold in list(self.running.values()):
             hold._has_returned = True
             hold._expire()
+            self._stop_extending(hold)
         self.running.clear()
         self.changed.notify()
 
@@ -332,7 +340,12 @@ class Request:
                 f"{self.stop_time:.1f} s to stop. Lengthen TENURE_LEASE_DURATION, or reduce stop_time or at_least."
             )
 
+    def _stop_extending(self, hold: Hold) -> None:
+        if self.extender:
+            self.extender.discard(hold)
+
     def _on_work_stopped(self, hold: Hold) -> None:
+        self._stop_extending(hold)
         hold._timer.cancel()
         self.running.pop(hold.name, None)
         if self.endpoint.local_holds.get(hold.name) is hold:

@@ -100,6 +100,12 @@ def checking_signals() -> Iterator[None]:
             timer.cancel()
 
 
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    with suppress(RuntimeError):
+        return asyncio.get_running_loop()
+    return None
+
+
 def running_task() -> object:
     """Returns the caller's asyncio task, or None outside of one."""
     return asyncio.current_task() if asyncio._get_running_loop() else None

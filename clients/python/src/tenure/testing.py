@@ -16,6 +16,7 @@ from typing import Self
 from ._client import interceptors
 from ._endpoint import RejectedError
 from ._hold import Hold
+from ._leader import Leader, LeaderWatch
 from ._reactor import Timer, mutex, reactor
 from ._request import Channel, Denial, Job, Outcome, Request
 from ._runtime import monotonic
@@ -57,6 +58,10 @@ class FakeSidecar:
     """
 
     def __init__(self) -> None:
+        #: The latest value that was passed to `tenure.set_priority`, or 0.
+        self.priority = 0
+        self._leader: Leader | None = None
+        self._watches: list[LeaderWatch] = []
         self._tokens = count(1)
         #: The open requests, in the order in which they are served.
         self._channels: list[_FakeChannel] = []
@@ -68,14 +73,14 @@ class FakeSidecar:
 
     def install(self) -> Self:
         with mutex:
-            interceptors.append(self._submit)
+            interceptors.append(self)
         return self
 
     def close(self) -> None:
         """Uninstalls the fake. Calls that have already started continue to use it."""
         with mutex:
-            if self._submit in interceptors:
-                interceptors.remove(self._submit)
+            if self in interceptors:
+                interceptors.remove(self)
 
     def __enter__(self) -> Self:
         return self.install()
@@ -109,10 +114,32 @@ class FakeSidecar:
         The next waiter acquires the lock immediately. Call `deny` first to prevent that.
         """
         with mutex:
-            holds = [hold for hold in self._holds.values() if _selects(name, hold.name)]
-            if not holds:
-                raise LookupError(f"cannot revoke lock {name!r}, because it is not held")
-            self._expire(holds)
+            self._expire(self._select_holds("revoke", name))
+
+    def drain(self, name: str | None = None) -> None:
+        """Starts a planned handover: the holder must stop, and keeps the lock until it has stopped."""
+        with mutex:
+            for hold in self._select_holds("drain", name):
+                hold._request.on_lost(hold)
+
+    def set_leader(self, leader: Leader | None) -> None:
+        """Sets the leader that `tenure.watch_leader` reports, which is initially None. It does not affect any lock.
+
+        Callbacks that are plain functions run in the calling thread.
+        """
+        self._leader = leader
+        for watch in list(self._watches):
+            watch._publish(leader)
+
+    def _watch(self, watch: LeaderWatch) -> None:
+        self._watches.append(watch)
+        watch._publish(self._leader)
+
+    def _select_holds(self, action: str, name: str | None) -> list[Hold]:
+        holds = [hold for hold in self._holds.values() if _selects(name, hold.name)]
+        if not holds:
+            raise LookupError(f"cannot {action} lock {name!r}, because it is not held")
+        return holds
 
     def _expire(self, holds: list[Hold]) -> None:
         for hold in holds:
