@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,10 +18,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import tenure.Election;
 import tenure.Hold;
+import tenure.Leader;
+import tenure.LeaderWatch;
 import tenure.LockLostException;
 import tenure.LockTimeoutException;
 import tenure.LockUnknownException;
 import tenure.Step;
+import tenure.Tenure;
 import tenure.TenureLock;
 import tenure.testing.FakeSidecar;
 
@@ -35,11 +39,12 @@ public final class Driver {
     private static final Queue<Thread> RUNS = new ConcurrentLinkedQueue<>();
     private static final FakeSidecar FAKE = "1".equals(System.getenv("DRIVER_FAKE")) ? FakeSidecar.install() : null;
     private static Election election;
+    private static LeaderWatch leaderWatch;
 
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         String first = input.readLine();
-        if (wordOf(first, "program").matches("locks|elects|schedules|denies|grants|revokes")) {
+        if (wordOf(first, "program").matches("locks|elects|schedules|denies|grants|revokes|watches|sets the priority")) {
             dispatch(first);
             readOn(input);
         }
@@ -70,6 +75,15 @@ public final class Driver {
             case "denies" -> FAKE.deny(fakeLock);
             case "grants" -> FAKE.grant(fakeLock);
             case "revokes" -> FAKE.revoke(fakeLock);
+            case "drains" -> FAKE.drain(fakeLock);
+            case "sets the leader" -> FAKE.setLeader(leaderOf(order));
+            case "reads the priority" -> say("priority", ",\"priority\":" + FAKE.priority());
+            case "watches" -> leaderWatch = Tenure.watchLeader(Driver::reportLeader);
+            case "stops watching" -> {
+                leaderWatch.close();
+                say("closed", "");
+            }
+            case "sets the priority" -> setPriority(Integer.parseInt(wordOf(order, "priority")));
             case "schedules" -> CALLS.put(call, spawn(() -> scheduleJob(order, call)));
             case "runs" -> RUNS.add(spawn(() -> start(order)));
             case "locks" -> CALLS.put(call, spawn(() -> callMutex(order, call)));
@@ -82,6 +96,27 @@ public final class Driver {
                 say("closed", "");
             });
             default -> ordersFor(CALLS.containsKey(call) ? call : wordOf(order, "lock")).add(order);
+        }
+    }
+
+    private static Leader leaderOf(String order) {
+        String name = wordOf(order, "name");
+        return name == null ? null : new Leader(name, wordOf(order, "address"), "true".equals(wordOf(order, "isSelf")));
+    }
+
+    private static void reportLeader(Optional<Leader> change) {
+        change.ifPresentOrElse(leader -> say("leader", ",\"name\":" + quote(leader.name()) + ",\"address\":"
+                + (leader.address() == null ? null : quote(leader.address())) + ",\"isSelf\":" + leader.isSelf()),
+                () -> say("no leader", ""));
+    }
+
+    private static void setPriority(int priority) {
+        try {
+            Tenure.setPriority(priority);
+            say("returned", "");
+        } catch (InterruptedException | RuntimeException e) {
+            System.err.println(e.getMessage());
+            say(resultOf(e), "");
         }
     }
 

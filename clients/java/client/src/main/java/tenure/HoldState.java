@@ -8,8 +8,10 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import tenure.internal.Clock;
+import tenure.internal.Control;
 import tenure.internal.JobResult;
 import tenure.internal.JobResult.Outcome;
 import tenure.internal.Lease;
@@ -27,6 +29,9 @@ final class HoldState {
 
     /** After a pause of the process, how long a renewal may take before the loss is signaled. */
     private static final long PAUSE_GRACE = Clock.SECOND;
+    /** An extension is requested this many times per lease, like a renewal of the default lock. */
+    private static final int EXTENSIONS_PER_LEASE = 8;
+    private static final long MIN_EXTENSION_INTERVAL = 50 * Clock.MS;
     private static final AtomicLong SEQUENCE = new AtomicLong();
     /** The open holds of each thread, in order of acquisition. Any thread may close them, in any order. */
     private static final ThreadLocal<ConcurrentNavigableMap<Long, HoldState>> OPEN_HOLDS =
@@ -63,6 +68,7 @@ final class HoldState {
     private volatile boolean isLost;
     private volatile boolean isFinished;
     private boolean isAbandoned;
+    private boolean isExtending;
     private boolean hasOverrun;
     private long graceEnd;
     private long graceDeadline = -1;
@@ -293,6 +299,29 @@ final class HoldState {
         if (lease.isLost()) signalLoss();
         // A loss ends a grace period early, and a renewal during one can leave less time than the grace period.
         checkAt(lease.stopAt());
+        if (kind == Kind.MANAGED && lease.isLost() && !isExtending && needsExtension()) {
+            isExtending = true;
+            Threads.startDaemon("tenure-drain", this::extendDrain);
+        }
+    }
+
+    private synchronized boolean needsExtension() {
+        return (!isFinished || !steps.isEmpty()) && Clock.now() < Math.min(lease.deadline(), abandonAt);
+    }
+
+    /**
+     * Keeps the deadline valid while the work stops. The sidecar refuses unless the loss was planned, and never extends
+     * beyond its drain timeout.
+     */
+    private void extendDrain() {
+        while (needsExtension()) {
+            long sentAt = Clock.now();
+            Control.Extension extension = key.transport().control().extend(lease);
+            if (extension.remaining() > 0) lease.extendTo(sentAt + extension.remaining());
+            if (extension.isFinal()) return;
+            long pause = Math.max(MIN_EXTENSION_INTERVAL, extension.remaining() / EXTENSIONS_PER_LEASE);
+            Threads.uninterruptibly(() -> TimeUnit.NANOSECONDS.sleep(pause));
+        }
     }
 
     /** Makes sure that {@link #check} runs no later than the given time. */

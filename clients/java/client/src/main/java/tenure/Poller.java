@@ -31,6 +31,8 @@ final class Poller implements Transport.Request {
     private static final long ROUNDING = 1_500_000;
     /** Declares that this client accepts a stretched lease, and keeps polling whatever the application is doing. */
     private static final String DEFAULT_LOCK_QUERY = "&stretch=true&continuous=true";
+    private static final String LOCKS_ONLY = "this pod cannot become the leader, because TENURE_LOCKS_ONLY is true, "
+            + "which is the default in a Job. Use a named lock, or set it to false";
 
     private final Address address;
     private final Transport.Spec spec;
@@ -238,6 +240,7 @@ final class Poller implements Transport.Request {
         HttpResponse response = via.send(spec.name() == null ? "GET" : "PUT", target, body, wait);
         Json status = response.json();
         if (status.string("reason") == null || !status.has("index")) throw response.unexpected();
+        if (status.string("reason").equals("locks-only")) throw new Rejection("locks_only", LOCKS_ONLY);
         return status;
     }
 
@@ -247,6 +250,7 @@ final class Poller implements Transport.Request {
         index = status.integer("index");
         respondedAt = Clock.now();
         leaseLength = spec.name() == null ? Math.max(0, status.integer("leaseMs")) * Clock.MS : 0;
+        if (outage.problem() != null && spec.name() == null) Session.of(address).control().restorePriority();
         outage.end();
         listener.onConnected();
         Map<String, Json> listed = listedLocks(status);
@@ -400,7 +404,7 @@ final class Poller implements Transport.Request {
         }
     }
 
-    private static String pathOf(String name) {
+    static String pathOf(String name) {
         return name == null ? "" : "/locks/" + Names.percentEncode(name);
     }
 }

@@ -35,6 +35,7 @@ final class Session implements Transport {
     private final Address address;
     private final String clientId = Names.newClientId();
     private final Outage outage;
+    private final HttpControl control;
     /** The active requests by ID, in the order in which they must be sent again after a reconnect. */
     private final Map<Long, Entry> entries = new LinkedHashMap<>();
     /** The grants that renewals extend: those that were granted, and not lost, on the current connection. */
@@ -59,10 +60,16 @@ final class Session implements Transport {
     private Session(Address address) {
         this.address = address;
         outage = new Outage(address);
+        control = new HttpControl(address);
     }
 
     static Session of(Address address) {
         return SESSIONS.computeIfAbsent(address, Session::new);
+    }
+
+    @Override
+    public HttpControl control() {
+        return control;
     }
 
     @Override

@@ -34,6 +34,16 @@ public final class Tenure {
         return new TenureLock().elect(onElected, onRevoked);
     }
 
+    /** Follows the leader without requesting leadership. See {@link TenureLock#watchLeader}. */
+    public static LeaderWatch watchLeader(Consumer<Optional<Leader>> onChange) {
+        return new TenureLock().watchLeader(onChange);
+    }
+
+    /** Sets the priority of this pod. See {@link TenureLock#setPriority}. */
+    public static void setPriority(int priority) throws InterruptedException {
+        new TenureLock().setPriority(priority);
+    }
+
     /** {@link TenureLock#run} for the lock without a name. */
     public static <E extends Exception> void run(Work<E> work) throws E {
         new TenureLock().run(work);

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
+import tenure.internal.Control;
 import tenure.internal.JobResult;
 
 /**
@@ -18,6 +19,8 @@ import tenure.internal.JobResult;
  * options that its own thread has set since its previous call, as in {@code lock.due(time).tryRun(work)}.
  */
 public final class TenureLock {
+    private static final int MAX_PRIORITY = 100;
+
     private volatile String name;
     /** Into how many locks the set of this name is shared out. 0: it is no set. */
     private volatile int of;
@@ -167,6 +170,32 @@ public final class TenureLock {
     }
 
     /**
+     * Follows the holder of the default lock in the background, and returns immediately. It does not request
+     * leadership.
+     *
+     * @param onChange called on a daemon thread of the watch as soon as a leader is known, and after each change. An
+     *     exception is logged
+     */
+    public LeaderWatch watchLeader(Consumer<Optional<Leader>> onChange) {
+        return new LeaderWatch(defaultLockControl("watchLeader"), onChange);
+    }
+
+    /**
+     * Sets the priority of this pod, from 0 to 100. A pod with a higher priority is preferred as the leader. If the
+     * sidecar restarts while {@link #run} or {@link #elect} is active for the default lock, the client sets the
+     * priority again.
+     *
+     * @throws LockUnknownException if the sidecar is older than 0.7.0, or is unreachable for 10 s
+     */
+    public void setPriority(int priority) throws InterruptedException {
+        if (priority < 0 || priority > MAX_PRIORITY) {
+            throw new IllegalArgumentException(
+                    "tenure: the priority must be between 0 and " + MAX_PRIORITY + ", but is " + priority);
+        }
+        defaultLockControl("setPriority").setPriority(priority);
+    }
+
+    /**
      * Waits for the lock, and calls {@code work} while this process has it, of all in all pods. Only when {@code work}
      * has returned may another one begin. After a loss, it waits for the lock again, and ignores what {@code work}
      * throws.
@@ -221,6 +250,11 @@ public final class TenureLock {
     private TenureLock set(String option, Consumer<Settings> change) {
         store.set(option, change);
         return this;
+    }
+
+    private Control defaultLockControl(String call) {
+        if (name != null) throw new IllegalStateException("tenure: " + call + " applies only to the default lock");
+        return Options.of(null, store.take()).transport().control();
     }
 
     private Hold acquireMutex(Duration timeout) throws InterruptedException {

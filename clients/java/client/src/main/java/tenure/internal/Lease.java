@@ -136,9 +136,14 @@ public final class Lease {
         if (ttl <= 0) return;
         if (firstDeadline < 0) firstDeadline = Clock.now() + ttl;
         longestTtl = Math.max(longestTtl, ttl);
-        deadline = Math.max(deadline, newDeadline);
+        extendTo(newDeadline);
         if (sentAt > firstDeadline) hasOutlivedFirstDeadline = true;
         notifyObserver();
+    }
+
+    /** Extends the deadline without notifying the observer. The deadline never moves back. */
+    public synchronized void extendTo(long newDeadline) {
+        deadline = Math.max(deadline, newDeadline);
     }
 
     public void setConfiguredLength(long length) {

@@ -16,6 +16,8 @@ public interface Transport {
     /** Starts a request without blocking. */
     Request open(Spec spec, Listener listener);
 
+    Control control();
+
     /**
      * Describes a request.
      *

@@ -13,7 +13,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import tenure.Leader;
 import tenure.internal.Clock;
+import tenure.internal.Control;
 import tenure.internal.JobResult.Outcome;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
@@ -30,8 +32,8 @@ import tenure.internal.Transport.Denial;
  * }
  * }</pre>
  *
- * <p>In {@link #deny}, {@link #grant} and {@link #revoke}, a name selects that lock and its numbered locks, which are
- * the slots of a semaphore or the partitions of a set.
+ * <p>In {@link #deny}, {@link #grant}, {@link #drain} and {@link #revoke}, a name selects that lock and its numbered
+ * locks, which are the slots of a semaphore or the partitions of a set.
  *
  * <p>One fake serves the whole JVM, so tests that install one cannot run in parallel.
  */
@@ -49,7 +51,18 @@ public final class FakeSidecar implements AutoCloseable {
     private static final Pattern NUMBER_SUFFIX = Pattern.compile("(?<=.)/\\d+$");
     private static final String OTHER_POD = "other-pod";
 
-    private final Transport transport = this::open;
+    private final FakeControl control = new FakeControl();
+    private final Transport transport = new Transport() {
+        @Override
+        public Request open(Spec spec, Listener listener) {
+            return FakeSidecar.this.open(spec, listener);
+        }
+
+        @Override
+        public Control control() {
+            return control;
+        }
+    };
     /** The open requests, in order of arrival. */
     private final Set<FakeRequest> requests = new LinkedHashSet<>();
     private final Map<String, Lease> held = new HashMap<>();
@@ -95,12 +108,30 @@ public final class FakeSidecar implements AutoCloseable {
      * @throws IllegalStateException if none of the locks is held
      */
     public synchronized void revoke(String name) {
-        List<String> selected = held.keySet().stream().filter(lock -> selects(name, lock)).toList();
-        if (selected.isEmpty()) {
-            throw new IllegalStateException("tenure: cannot revoke \"" + name + "\": it is not held");
-        }
-        for (String lock : selected) held.remove(lock).simulateExpiry();
+        for (String lock : selectHeld("revoke", name)) held.remove(lock).simulateExpiry();
         assignLocks();
+    }
+
+    /**
+     * Starts a planned handover of the selected locks: each holder must stop, and keeps its lock until it has stopped.
+     *
+     * @throws IllegalStateException if none of the locks is held
+     */
+    public synchronized void drain(String name) {
+        for (String lock : selectHeld("drain", name)) held.get(lock).lose();
+    }
+
+    /**
+     * Sets the leader that watches report, or null for none, which is the initial state. It does not affect any lock.
+     * The callbacks run in the calling thread.
+     */
+    public void setLeader(Leader leader) {
+        control.setLeader(leader);
+    }
+
+    /** Returns the latest priority that the code under test has set, or 0. */
+    public int priority() {
+        return control.priority();
     }
 
     /** Returns a snapshot of the names of the held locks, in alphabetical order. */
@@ -135,6 +166,14 @@ public final class FakeSidecar implements AutoCloseable {
         assignLocks();
         if (request.leases.isEmpty() && requests.contains(request)) request.waitOrDeny();
         return request;
+    }
+
+    private List<String> selectHeld(String action, String name) {
+        List<String> selected = held.keySet().stream().filter(lock -> selects(name, lock)).toList();
+        if (selected.isEmpty()) {
+            throw new IllegalStateException("tenure: cannot " + action + " \"" + name + "\": it is not held");
+        }
+        return selected;
     }
 
     private void setDenied(String name, boolean isDenied) {
