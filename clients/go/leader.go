@@ -25,8 +25,8 @@ func WatchLeader(ctx context.Context, onChange func(Leader)) error {
 }
 
 // WatchLeader calls onChange as soon as a leader is known, and again after each change, until ctx is done. It then
-// returns nil. It passes the zero [Leader] when the group has no leader or the sidecar is unreachable. Watching does not
-// request leadership, so it works in any pod.
+// returns nil. It passes the zero [Leader] when the group has no leader or the sidecar is unreachable. Watching does
+// not request leadership, so it works in any pod.
 func (l *Lock) WatchLeader(ctx context.Context, onChange func(Leader)) error {
 	source, err := l.prepareDefaultLock("WatchLeader")
 	if err != nil {

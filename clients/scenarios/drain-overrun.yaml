@@ -1,4 +1,6 @@
-# The function does not return during a drain. The client never releases the lock, and exits at the deadline.
+# The function does not return during a drain that the sidecar does not extend. The client requests an extension only
+# once, never releases the lock, and exits at the deadline.
+- { versions: [current, 0.6.0] }
 - { sidecar: holds, token: 7 }
 - { program: runs }
 - { seen: held, token: 7 }
@@ -8,3 +10,4 @@
 - { seen: lost, by: deadline }
 - { seen: time is up, by: deadline }
 - { seen: exit, status: 1, after: deadline }
+- { until: { extensions: 1 } }

@@ -20,6 +20,26 @@ retryTimeouts();
 
 const FAKE_COMMANDS = new Set(["denies", "grants", "revokes", "drains"]);
 
+/** These controls of the fakes have no counterpart in a real sidecar. */
+const LEADER_CONTROLS: readonly Line[] = [
+  { program: "sets the priority", priority: 30 },
+  { seen: "returned" },
+  { program: "reads the priority" },
+  { seen: "priority", priority: 30 },
+  { program: "sets the leader", name: "web-1", address: "127.0.0.2" },
+  { program: "watches" },
+  { seen: "leader", name: "web-1", address: "127.0.0.2", isSelf: false },
+  { program: "sets the leader", name: "web-1", address: "127.0.0.2" },
+  { program: "sets the leader" },
+  { seen: "no leader" },
+  { program: "sets the leader", name: "web-2", isSelf: true },
+  { seen: "leader", name: "web-2", address: null, isSelf: true },
+  { program: "stops watching" },
+  { seen: "closed" },
+  { program: "sets the leader" },
+  { quiet: 100 },
+];
+
 let group: Promise<LocalGroup> | undefined;
 afterAll(async () => (await group)?.stop());
 
@@ -81,7 +101,8 @@ describe.each(LANGUAGES)("the client for $name", ({ name, needs, command, lacksC
     return () => directory.remove();
   }, 240_000);
 
-  it.concurrent.for(scenarios)("with its fake passes %s", async ([title, lines], context) => {
+  const fakeScenarios = [...scenarios, ["the controls for the leader", LEADER_CONTROLS] as const];
+  it.concurrent.for(fakeScenarios)("with its fake passes %s", async ([title, lines], context) => {
     context.skip(missing !== null, `needs ${missing}`);
     // A link without a target resets the connection of a call that bypasses the fake.
     const deadEnd = await Link.open();

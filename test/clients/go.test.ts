@@ -1,6 +1,6 @@
-/** Runs the Go client's own tests under the race detector, and installs the client from a Git repository. */
+/** Runs the Go client's own tests under the race detector, compiles its README, and installs it from Git. */
 import { execFile } from "node:child_process";
-import { cpSync, globSync, mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -28,6 +28,42 @@ async function run(cwd: string, env: NodeJS.ProcessEnv, program: string, ...args
   }
 }
 
+/** The declarations that the examples in the README assume. */
+const README_CONTEXT = `package readme
+import (
+  "context"; "errors"; "log"; "net/http"; "os/signal"; "sync/atomic"; "syscall"; "testing"; "time"
+  tenure "example.com/tenure/clients/go"
+  "example.com/tenure/clients/go/tenuretest"
+)
+var (
+  ctx context.Context
+  request *http.Request
+  id string
+  compactor interface { Start(int64); Stop() }
+  charge func(context.Context, string, int64) error
+  write func(context.Context, int64) error
+  writeReport tenure.Work
+  fakeGateway func(func()) any
+  chargeOrder func(any, string) error
+)
+`;
+
+/** Turns the Go blocks of a page into one source file. Statements get a function, and a use for each variable. */
+function programOfExamples(page: string): string {
+  const blocks = [...page.matchAll(/^```go\n(?<code>.*?)^```$/gmsu)].map(({ groups }) => groups?.["code"] ?? "");
+  const importLine = /^import .*\n/gmu;
+  const declarations = blocks.map((code) => {
+    if (code.startsWith("func ")) return code;
+    const names = [...code.matchAll(/^(?<names>[\w, ]+) :=/gmu)].flatMap(
+      ({ groups }) => groups?.["names"]?.split(",") ?? [],
+    );
+    const uses = names.map((name) => `_ = ${name}\n`).join("");
+    return `func _() error {\n${code.replaceAll(importLine, "")}${uses}return nil\n}\n`;
+  });
+  const imports = blocks.flatMap((code) => code.match(importLine) ?? []).join("");
+  return README_CONTEXT.replace("var (", `${imports}var (`) + declarations.join("");
+}
+
 describe("the Go client", { timeout: TIMEOUT_MS }, () => {
   it.for(modulesWithTests)("passes the tests of the module in %s with the race detector", async (module, context) => {
     const missing = missingProgram(["go", "gcc"]);
@@ -45,6 +81,17 @@ describe("the Go client", { timeout: TIMEOUT_MS }, () => {
     const output = await run(CLIENT, env, "go", "test", "-race", "-count=1", "-v", "-run=^TestSidecar", ".");
     expect(output).toContain("--- PASS");
     expect(output).not.toContain("--- SKIP");
+  });
+
+  it("has examples in its README that compile", async (context) => {
+    const missing = missingProgram(["go"]);
+    context.skip(missing !== null, `needs ${missing}`);
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const source = join(directory.path, "readme.go");
+    writeFileSync(source, programOfExamples(readFileSync(join(CLIENT, "README.md"), "utf8")));
+    // The gocron module can import every package that the README uses.
+    expect(await run(join(CLIENT, "gocron"), {}, "go", "build", source)).toBe("");
   });
 
   it("can be installed from a Git URL, as its README describes", async (context) => {

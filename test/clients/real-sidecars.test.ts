@@ -1,13 +1,15 @@
-/** Tests every client library against real sidecars: handover, crashes, jobs, shares and a contended mutex. */
-import { describe, expect, it, onTestFinished } from "vitest";
+/** Tests every client library against real sidecars: handover, priority, crashes, jobs, shares and a mutex. */
+import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { deadlineMs } from "../support/holder-journal.ts";
 import { monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { Driver } from "./driver.ts";
-import { LANGUAGES } from "./languages.ts";
-import { expectWithin } from "../support/timeout.ts";
+import { expectOutput } from "./expectations.ts";
+import { type Language, LANGUAGES } from "./languages.ts";
+import type { Line } from "./scenario.ts";
+import { expectWithin, Timeout } from "../support/timeout.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 import {
   areBalanced,
@@ -24,6 +26,27 @@ retryTimeouts();
 const LEASE_MS = 4_000;
 /** The limit for a handover: much shorter than a lease, but long enough for a busy machine. */
 const HANDOVER_MS = LEASE_MS / 2;
+
+const directory = await createTemporaryDirectory();
+afterAll(() => directory.remove());
+const builtPrograms = new Map<Language["command"], readonly string[]>();
+
+/** Builds each driver once for all tests. */
+function programOf(command: Language["command"]): readonly string[] {
+  const program = builtPrograms.get(command) ?? command(directory.path);
+  builtPrograms.set(command, program);
+  return program;
+}
+
+const expectLine = (driver: Driver, line: Line): Promise<void> => expectOutput(driver, line, () => null);
+
+/** Waits until a watch reports this leader. A pod that has just joined may learn the name before the address. */
+async function untilWatched(watcher: Driver, { name }: Sidecar): Promise<void> {
+  for (let event = await watcher.next(); event !== null; event = await watcher.next()) {
+    if (event.name === name && event.address === "127.0.0.1" && event.isSelf === false) return;
+  }
+  throw new Timeout(`the watch did not report ${name} with its address\n${watcher.stderr}`);
+}
 
 /** Starts a job in all pods at the same time, and expects it to run in exactly one. */
 async function expectJobRunsOnce(members: readonly Sidecar[], program: readonly string[]): Promise<void> {
@@ -45,9 +68,7 @@ describe("with real sidecars", () => {
     async ({ needs, command }, context) => {
       const missing = missingProgram(needs);
       context.skip(missing !== null, `needs ${missing}`);
-      const directory = await createTemporaryDirectory();
-      onTestFinished(() => directory.remove());
-      const program = command(directory.path);
+      const program = programOf(command);
       const group = await startGroup({ size: 3 });
       const drivers = group.members.map(({ ports }) => new Driver(program, `http://127.0.0.1:${ports.api}`));
       onTestFinished(() => drivers.forEach((driver) => driver.kill("SIGKILL")));
@@ -64,9 +85,7 @@ describe("with real sidecars", () => {
   it.for(LANGUAGES)("the client for $name fails over", { timeout: 240_000 }, async ({ needs, command }, context) => {
     const missing = missingProgram(needs);
     context.skip(missing !== null, `needs ${missing}`);
-    const directory = await createTemporaryDirectory();
-    onTestFinished(() => directory.remove());
-    const program = command(directory.path);
+    const program = programOf(command);
     const group = await startGroup({ size: 3, leaseDuration: `${LEASE_MS}ms`, heartbeatInterval: "200ms" });
     const drivers = new Map<Sidecar, Driver>();
     for (const sidecar of group.members) {
@@ -113,11 +132,50 @@ describe("with real sidecars", () => {
     expect((await nextHolder(second.sidecar.name)).token).toBeGreaterThan(second.token);
   });
 
+  it.for(LANGUAGES)(
+    "the client for $name finishes its work when a higher priority takes over, while a locks-only pod watches",
+    { timeout: 240_000 },
+    async ({ needs, command }, context) => {
+      const missing = missingProgram(needs);
+      context.skip(missing !== null, `needs ${missing}`);
+      const program = programOf(command);
+      const env = (name: string): Record<string, string> => ({
+        TENURE_DRAIN_TIMEOUT: "60s",
+        TENURE_PRIORITY_TAKEOVER_DELAY: "1s",
+        TENURE_LOCKS_ONLY: String(name === "app-2"),
+      });
+      const group = await startGroup({ size: 2, leaseDuration: `${LEASE_MS}ms`, heartbeatInterval: "200ms", env });
+      const start = ({ ports }: Sidecar, first: string): Driver => {
+        const driver = new Driver(program, `http://127.0.0.1:${ports.api}`);
+        onTestFinished(() => driver.kill("SIGKILL"));
+        driver.send(first, { blocks: true });
+        return driver;
+      };
+      const leader = await group.untilAgreed();
+      const follower = group.member(leader.name === "app-0" ? "app-1" : "app-0");
+      const first = start(leader, "elects");
+      await expectLine(first, { seen: "elected" });
+      const second = start(follower, "elects");
+      const watcher = start(await group.startMember("app-2"), "watches");
+      await untilWatched(watcher, leader);
+      watcher.send("elects");
+      await expectLine(watcher, { logs: "TENURE_LOCKS_ONLY" });
+
+      second.send("sets the priority", { priority: 50 });
+      await expectLine(second, { seen: "returned" });
+      await expectLine(first, { seen: "revoked" });
+      await expectLine(second, { quiet: LEASE_MS });
+      // Every library logs an overrun with one of these words.
+      expect(first.stderr).not.toMatch(/deadline|expired/u);
+      first.send("continues");
+      await expectLine(second, { seen: "elected" });
+      await untilWatched(watcher, follower);
+    },
+  );
+
   it("a mutex excludes callers in all languages, with increasing tokens", { timeout: 240_000 }, async () => {
-    const directory = await createTemporaryDirectory();
-    onTestFinished(() => directory.remove());
     const languages = LANGUAGES.filter(({ needs }) => missingProgram(needs) === null);
-    const programs = languages.map(({ name, command }) => ({ name, program: command(directory.path) }));
+    const programs = languages.map(({ name, command }) => ({ name, program: programOf(command) }));
     const { members } = await startGroup({ size: 3, leaseDuration: `${LEASE_MS}ms`, heartbeatInterval: "200ms" });
     const sections: Section[] = [];
     checkSafetyAtEnd(() => findExclusionViolations(sections));

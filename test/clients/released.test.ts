@@ -175,6 +175,18 @@ describe.each([
       // A waiter that had only disconnected would block the slot for 2 s.
       expectWithin("acquiring the free slot", performance.now() - timedOutMs, 1_500);
     });
+
+    if (clients !== "current") return;
+
+    it("watch the leader without its address, and cannot set the priority", async () => {
+      const [watcher, other] = startDrivers();
+      watcher.send("watches");
+      other.send("sets the priority", { priority: 50 });
+      const leader = await expectEvent(watcher, "leader");
+      expect(group.names).toContain(leader.name);
+      expect(leader).toMatchObject({ address: null, isSelf: leader.name === "app-0" });
+      await expectEvent(other, "unknown");
+    });
   });
 
   if (!hasMutex) return;

@@ -1,0 +1,14 @@
+# Each partition is extended separately, and only up to the drain timeout. The overrun follows the extended deadline.
+- { share: orders, transport: session }
+- { assigns: { orders/2: 7, orders/5: 8 } }
+- { program: runs, tellsOverrun: true }
+- { seen: held, times: 2 }
+- { sidecar: drains, lock: orders/2, drainTimeoutMs: 60000 }
+- { seen: lost, lock: orders/2, by: deadline }
+- { sidecar: drains, lock: orders/5, drainTimeoutMs: 7000 }
+- { seen: lost, lock: orders/5, by: deadline }
+- { quiet: 4200 }
+- { seen: overrun }
+- { quiet: 500 }
+- { program: returns, lock: orders/2 }
+- { seen: release, lock: orders/2, token: 7 }

@@ -1,0 +1,11 @@
+# In a planned handover, the deadline remains valid for as long as `onRevoked` runs.
+- { sidecar: holds, token: 7 }
+- { program: elects, blocks: true }
+- { seen: elected, token: 7 }
+- { sidecar: drains, drainTimeoutMs: 60000 }
+- { seen: revoked, by: deadline }
+- { quiet: 4500 }
+- { program: checks }
+- { seen: not leading, by: deadline }
+- { program: continues }
+- { seen: release, token: 7, expiring: false }

@@ -1,0 +1,11 @@
+# In a planned handover, the lock moves only after `onRevoked` has returned, even if that takes longer than a lease.
+- { lock: compactor }
+- { program: elects, blocks: true }
+- { seen: elected }
+- { program: drains }
+- { seen: revoked }
+- { quiet: 4500 }
+- { program: locks, timeoutMs: 300 }
+- { seen: timed out }
+- { program: continues }
+- { seen: elected }

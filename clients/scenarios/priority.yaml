@@ -1,0 +1,18 @@
+# Setting the priority outlasts a short outage. After a restart of the sidecar, an election restores the latest value.
+- { sidecar: is unreachable }
+- { program: elects }
+- { program: sets the priority, priority: 30 }
+- { quiet: 300 }
+- { sidecar: recovers }
+- { seen: returned }
+- { until: { priority: 30 } }
+- { program: sets the priority, priority: 101 }
+- { seen: invalid }
+- { program: sets the priority, priority: 100 }
+- { seen: returned }
+- { until: { priority: 100, waiters: 1 } }
+- { sidecar: is unreachable }
+- { sidecar: forgets the priority }
+- { until: failed connection }
+- { sidecar: recovers }
+- { until: { priority: 100 } }

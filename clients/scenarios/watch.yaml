@@ -1,0 +1,18 @@
+# A watch reports each change of the leader once, and does not request leadership. No leader is known during an outage.
+- { program: watches }
+- { seen: leader, name: app-0, address: 10.0.0.7, isSelf: false }
+- { sidecar: denies }
+- { quiet: 300 }
+- { sidecar: awaits an election }
+- { seen: no leader }
+- { sidecar: holds, token: 7 }
+- { seen: leader, name: app-1, address: "fd00::8", isSelf: true }
+- { sidecar: is unreachable }
+- { seen: no leader }
+- { sidecar: recovers }
+- { seen: leader, name: app-1 }
+- { until: { holds: 0, waiters: 0 } }
+- { program: stops watching }
+- { seen: closed }
+- { sidecar: denies }
+- { quiet: 300 }
