@@ -44,7 +44,7 @@ public final class Driver {
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         String first = input.readLine();
-        if (wordOf(first, "program").matches("locks|elects|schedules|denies|grants|revokes|watches|sets the priority")) {
+        if (!wordOf(first, "program").matches("runs|tries")) {
             dispatch(first);
             readOn(input);
         }
