@@ -22,7 +22,7 @@ add_node() { # root, directory
 }
 
 add_shell() { # root
-  mkdir -p "$1"/{bin,root,usr/bin}
+  mkdir -p "$1"/{bin,cache,usr/bin}
   cp /bin/busybox "$1/bin/"
   chroot "$1" /bin/busybox --install -s /bin
   ln -s /bin/env "$1/usr/bin/env"
@@ -35,7 +35,7 @@ fill_build() { # root
   cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." "$1/usr/local/lib/npm"
   ln -s ../lib/npm/bin/npm-cli.js "$1/usr/local/bin/npm"
   install -D -m 644 "$certificates" "$1$certificates"
-  printf 'registry=%s\nprefer-offline=true\n' "$(npm config get registry)" >"$1/root/.npmrc"
+  printf 'registry=%s\ncache=/cache/npm\nprefer-offline=true\n' "$(npm config get registry)" >"$1/cache/.npmrc"
 }
 
 fill_go() { # root
@@ -54,21 +54,21 @@ base_image() { # name, options of `buildah config`
   root=$(buildah mount "$container")
   mkdir -p "$root/etc"
   mkdir -m 1777 "$root/tmp"
-  printf '%s\n' root:x:0:0::/root:/bin/sh nonroot:x:65532:65532::/home/nonroot:/sbin/nologin >"$root/etc/passwd"
+  printf '%s\n' root:x:0:0::/cache:/bin/sh nonroot:x:65532:65532::/home/nonroot:/sbin/nologin >"$root/etc/passwd"
   "fill_$1" "$root"
   buildah config --env "PATH=$path" "${@:2}" "$container"
   buildah commit --quiet --rm "$container" "localhost/$1" >/dev/null
 }
 
-base_image build --env "NODE_EXTRA_CA_CERTS=$certificates"
-base_image go --env GOTOOLCHAIN=local
+base_image build --env HOME=/cache --env "NODE_EXTRA_CA_CERTS=$certificates"
+base_image go --env GOCACHE=/cache/go --env GOTOOLCHAIN=local
 base_image runtime --user 65532 --entrypoint '["/nodejs/bin/node"]'
 
 # The build shares this machine's caches, so that it downloads and compiles only what has changed.
 npm_cache=$(npm config get cache) go_cache=$(go env GOCACHE)
 mkdir -p "$npm_cache" "$go_cache"
 buildah build --format docker --pull-never --tag "$name" \
-  --volume "$npm_cache:/root/.npm" --volume "$go_cache:/root/.cache/go-build" \
+  --volume "$npm_cache:/cache/npm" --volume "$go_cache:/cache/go" \
   --build-arg "TARGETARCH=$(go env GOARCH)" \
   --build-arg BUILD_IMAGE=localhost/build --build-arg GO_IMAGE=localhost/go --build-arg RUNTIME_IMAGE=localhost/runtime \
   "$project" >&2
