@@ -1,5 +1,5 @@
 /**
- * Liveness of the application in this pod, inferred from its requests (docs/guides/multi-process.md).
+ * Liveness of the application in this pod, inferred from its requests (docs/guides/leader-election.md).
  *
  * A sidecar could renew the lease forever for an application that has crashed or hangs, so it tracks requests: polls,
  * pending long polls and open watches. `ClientSessions` does so for each process that sends a client ID. Only one
