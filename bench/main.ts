@@ -9,7 +9,7 @@ import { hasEtcd, measureEtcdHandovers, withEtcd } from "./etcd.ts";
 import { type Footprint, measureFootprint, measureStarts } from "./footprint.ts";
 import { measureFullTable } from "./full-table.ts";
 import { withGroup } from "./group.ts";
-import { measureLeaderThroughput, measureServers } from "./leader-throughput.ts";
+import { measureLeaderCost } from "./leader-throughput.ts";
 import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
 import { type LargeGroupCost, measureLargeGroup, measureRollingRestart } from "./members.ts";
@@ -83,17 +83,9 @@ async function etcd(): Promise<readonly Row[]> {
   return [rowOf("handover, etcd election API", await measureEtcdHandovers(quick ? 20 : 200), "ms", "")];
 }
 
-async function leader(): Promise<readonly Row[]> {
-  const rounds = quick ? 5 : 15;
+function leader(): Promise<readonly Row[]> {
   log("GET /leader with keep-alive, alternating with a bare node:http server …");
-  const alone = await measureLeaderThroughput(rounds);
-  const real = await withGroup(async (group) => measureServers((await group.holder()).ports.api, rounds));
-  const show = (value: { readonly ratio: number; readonly tenure: number; readonly bare: number }): string =>
-    `${value.ratio.toFixed(2)} x (${value.tenure.toFixed(0)} vs. ${value.bare.toFixed(0)}/s)`;
-  return [
-    scalarRow("GET /leader on the leader, vs. bare node:http", show(real), "0.8 x", rounds),
-    scalarRow("GET /leader with a fake node, vs. bare node:http", show(alone), "", rounds),
-  ];
+  return measureLeaderCost(quick ? 5 : 15);
 }
 
 async function footprint(): Promise<readonly Row[]> {

@@ -11,24 +11,20 @@
 import type { IncomingMessage } from "node:http";
 import { TenureError } from "../base/errors.ts";
 
-const AUTHORITY = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/;
-const LOOPBACK_V4 = /^127(?:\.(?:0|[1-9]\d{0,2})){3}$/;
+const OCTET = String.raw`(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)`;
+/** A name or an IPv4 address may end with a dot. */
+const LOOPBACK_AUTHORITY = new RegExp(String.raw`^(?:(?:localhost|127(?:\.${OCTET}){3})\.?|\[::1\])(?::\d*)?$`, "i");
 /** A request target may be an absolute URL (RFC 9112, section 3.2.2). */
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)/i;
 
 /** Whether `authority` (host and optional port, as in a Host header) is a loopback name. */
 export function isLoopbackAuthority(authority: string): boolean {
-  const host = AUTHORITY.exec(authority)?.[1]?.toLowerCase();
-  if (host === undefined) return false;
-  if (host === "[::1]") return true;
-  const name = host.endsWith(".") ? host.slice(0, -1) : host;
-  if (name === "localhost") return true;
-  return LOOPBACK_V4.test(name) && name.split(".").every((part) => Number(part) <= 255);
+  return LOOPBACK_AUTHORITY.test(authority);
 }
 
 /** Whether the Host header, and the request target if it is an absolute URL, are both loopback names. */
 export function isLoopbackRequest({ url = "", headers: { host = "" } }: IncomingMessage): boolean {
-  const [, authority = host] = url.startsWith("/") ? [] : (ABSOLUTE_FORM.exec(url) ?? []);
+  const authority = url.startsWith("/") ? host : (ABSOLUTE_FORM.exec(url)?.[1] ?? host);
   return isLoopbackAuthority(host) && (authority === host || isLoopbackAuthority(authority));
 }
 

@@ -1,6 +1,6 @@
 /**
  * The HTTP routes of named locks and shares. An application may acquire and release thousands of locks per second, so
- * these routes bypass Express, as a plain `GET /leader` does.
+ * these routes bypass Express, as `/leader` does.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { TenureError } from "../base/errors.ts";
@@ -18,7 +18,7 @@ import {
   pathOf,
   queryOf,
 } from "./request.ts";
-import { sendFailure, sendError, sendJson } from "./reply.ts";
+import { sendFailure, sendJson, sendMethodNotAllowed } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
 import { SESSION_PATH, type SessionServer } from "./session.ts";
@@ -54,10 +54,7 @@ export function createLockRoutes(
   ): Promise<void> => {
     rejectCrossOrigin(req);
     const methods = ALLOWED_METHODS[action] ?? [];
-    if (!methods.includes(req.method ?? "")) {
-      const allowed = methods.join(", ");
-      return sendError(res, "method_not_allowed", `method not allowed; use ${allowed}`, ["Allow", allowed]);
-    }
+    if (!methods.includes(req.method ?? "")) return sendMethodNotAllowed(res, methods.join(", "));
     if (action === "") return sendJson(res, 200, locks.list());
     const query = queryOf(req);
     if (action === "shares") {

@@ -84,6 +84,11 @@ export async function sendStatusPage(res: ServerResponse): Promise<void> {
   res.end(page);
 }
 
+/** @param allowed the methods of the route, separated by commas. */
+export function sendMethodNotAllowed(res: ServerResponse, allowed: string): void {
+  sendError(res, "method_not_allowed", `method not allowed; use ${allowed}`, ["Allow", allowed]);
+}
+
 /** Sends an error as JSON with the HTTP status of its code, or with 500 if the code has no status. */
 export function sendError(
   res: ServerResponse,

@@ -35,6 +35,7 @@ export function createClientTracker(sessions: Pick<Application, "trackConnection
       const name = parseClient(query);
       if (name === null || socket.destroyed) return name;
       const clients = clientsBySocket.get(socket) ?? track(socket);
+      if (clients.size === 1 && clients.has(name)) return name;
       const disconnect = clients.get(name) ?? sessions.trackConnection(name);
       clients.delete(name);
       clients.set(name, disconnect);
@@ -145,8 +146,9 @@ export function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
 
 /** Returns the path of the request target, which may be an absolute URL. */
 export function pathOf({ url = "" }: IncomingMessage): string {
-  const [path = ""] = url.replace(/^https?:\/\/[^/?#]*/iu, "").split("?", 1);
-  return path;
+  const target = url.startsWith("/") ? url : url.replace(/^https?:\/\/[^/?#]*/iu, "");
+  const queryStart = target.indexOf("?");
+  return queryStart < 0 ? target : target.slice(0, queryStart);
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The express routes of the lock API: everything except the plain `GET /leader` and the named-lock routes. Requests
- * have already passed the Host check. Responses have no ETag, because they must never be served from a cache.
+ * The express routes of the lock API: everything except `/leader` and the named-lock routes. Requests have already
+ * passed the Host check. Responses have no ETag, because they must never be served from a cache.
  */
 import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../base/errors.ts";
@@ -18,10 +18,10 @@ import {
   parseTarget,
   readJson,
 } from "./body.ts";
-import { createClientTracker, hasDisconnected, parseFlag, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
-import { sendFailure, sendError, sendJson, sendLeader, sendStatusPage } from "./reply.ts";
+import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll, queryOf } from "./request.ts";
+import { sendFailure, sendJson, sendMethodNotAllowed, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
-import { handleHolderRequest, handleLeaderPoll } from "./long-poll.ts";
+import { handleHolderRequest } from "./long-poll.ts";
 import type { Waiters } from "./waiters.ts";
 import { watch, type WatchLimits } from "./watch.ts";
 
@@ -29,14 +29,15 @@ export interface RouteContext {
   readonly application: Application;
   readonly overview: Overview;
   readonly operator: Operator;
+  readonly callers: ClientTracker;
   readonly waiters: Waiters;
   readonly limits: WatchLimits;
   readonly onFault: OnFault;
 }
 
-export function createRoutes({ application, overview, operator, waiters, limits, onFault }: RouteContext): Express {
+export function createRoutes(context: RouteContext): Express {
+  const { application, overview, operator, callers, waiters, limits, onFault } = context;
   const app = express();
-  const callers = createClientTracker(application);
   // If the error handler below fails, express's default handler responds. In production mode it hides the stack.
   app.set("env", "production");
   for (const setting of ["x-powered-by", "etag", "query parser"]) app.disable(setting);
@@ -64,12 +65,6 @@ export function createRoutes({ application, overview, operator, waiters, limits,
       ? sendStatusPage(res)
       : sendJson(res, 200, { name: application.leader().name ?? "" }),
   );
-  route(app, "/leader", "GET, HEAD").get((req, res) => {
-    const query = queryOf(req);
-    const [poll, terms, client] = [parseLongPoll(query), parsePollTerms(query), callers.clientIdOf(req, query)];
-    if (poll === null) sendLeader(res, application.leader(client, terms));
-    else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
-  });
   route(app, "/holder", "GET, HEAD").get((req, res) =>
     handleHolderRequest(res, parseLongPoll(queryOf(req)), application, waiters),
   );
@@ -146,6 +141,6 @@ function addOperatorRoutes(app: Express, operator: Operator): void {
 function route(app: Express, path: string, allowed: string): IRoute {
   return app.route(path).all((req, res, next) => {
     if (allowed.split(", ").includes(req.method)) next();
-    else sendError(res, "method_not_allowed", `method not allowed; use ${allowed}`, ["Allow", allowed]);
+    else sendMethodNotAllowed(res, allowed);
   });
 }

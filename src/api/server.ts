@@ -2,8 +2,7 @@
  * The lock API server, which the application calls on loopback or on a Unix socket. Every response is computed from the
  * clocks at the moment it is written; none is cached.
  *
- * A plain `GET /leader` is handled here, because applications send it constantly and express has a fifth of the
- * throughput of node:http. The other routes are in routes.ts, named-lock-routes.ts and session.ts.
+ * The routes are in leader-route.ts, named-lock-routes.ts, routes.ts and session.ts.
  */
 import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
@@ -25,8 +24,10 @@ import type { NamedLocks } from "../ports/named-locks.ts";
 import type { Operator } from "../ports/operator.ts";
 import type { Sessions } from "../ports/session.ts";
 import { isLoopbackRequest } from "./host.ts";
+import { createLeaderRoute, LEADER_PATH } from "./leader-route.ts";
 import { createLockRoutes } from "./named-lock-routes.ts";
-import { sendFailure, sendError, sendLeader } from "./reply.ts";
+import { sendError } from "./reply.ts";
+import { createClientTracker, pathOf } from "./request.ts";
 import { createRoutes } from "./routes.ts";
 import { SessionServer } from "./session.ts";
 import { createWaiters } from "./waiters.ts";
@@ -82,21 +83,15 @@ export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
   const { application, overview, operator, locks, host, port, socketPath, onFault } = options;
   const limits = { ...DEFAULT_LIMITS, ...options.limits };
   const waiters = createWaiters(application, limits.maxWaiters);
-  const routes = createRoutes({ application, overview, operator, waiters, limits, onFault });
+  const callers = createClientTracker(application);
+  const leaderRoute = createLeaderRoute(application, callers, waiters, onFault);
+  const routes = createRoutes({ application, overview, operator, callers, waiters, limits, onFault });
   const lockWaiters = createWaiters(application, limits.maxLockWaiters);
   const sessions = new SessionServer(locks, limits.maxSessions);
   const lockRoutes = createLockRoutes(locks, sessions, lockWaiters, onFault);
   const handle: RequestListener = (req, res) => {
-    const isPlainLeaderRequest = req.url === "/leader" && (req.method === "GET" || req.method === "HEAD");
-    if (!isPlainLeaderRequest || req.headers.origin !== undefined) {
-      if (!lockRoutes(req, res)) routes(req, res);
-      return;
-    }
-    try {
-      sendLeader(res, application.leader());
-    } catch (error) {
-      sendFailure(error, "/leader", res, onFault);
-    }
+    if (pathOf(req) === LEADER_PATH) leaderRoute(req, res);
+    else if (!lockRoutes(req, res)) routes(req, res);
   };
   const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, isSingleRequest: false, lifetimeMs: null };
   const portOptions = { ...limits, ...requestLimits, name: "lock API", onFault };

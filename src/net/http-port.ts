@@ -96,7 +96,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
     }
     client.requests += 1;
     client.hasRequest = true;
-    res.once("close", () => {
+    res.on("close", () => {
       client.requests -= 1;
       if (isClosing && client.requests === 0) req.socket.destroySoon();
     });

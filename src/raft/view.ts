@@ -106,11 +106,11 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
     current: held?.tenure ?? reported,
     currentUntil: reported === null ? null : (state.leaderHolding?.until ?? null),
     groupLeaseEnd: state.groupLeaseEnd,
-    ...(awaitsRevocation(state, now) && { awaitsRevocation: true }),
     isLeaseValid: isLeaseValid(state, now),
     revoked: state.leadership?.claimState.revoked ?? false,
     leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.lastQuorumAt,
     leaderLeaseMs: state.leaderLeaseMs,
+    ...(awaitsRevocation(state, now) && { awaitsRevocation: true }),
   };
 }
 

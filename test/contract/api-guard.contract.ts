@@ -80,6 +80,8 @@ describe("paths and methods", () => {
   it.each([
     ["/", "GET, HEAD"],
     ["/leader", "GET, HEAD"],
+    ["/holder", "GET, HEAD"],
+    ["/extend", "POST"],
     ["/watch", "GET"],
     ["/cluster", "GET, HEAD"],
     ["/history", "GET, HEAD"],

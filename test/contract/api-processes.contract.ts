@@ -31,6 +31,14 @@ describe("a client with an ID", () => {
     expect(json(await request(`/leader?${query}`))).toMatchObject({ error: { code: "query_invalid" } });
   });
 
+  it("accepts a stretch when it extends a drain only if it says so", async () => {
+    const { application, request } = await startApiFixture();
+    application.hold(7);
+    for (const path of ["/extend", "/extend?stretch=true"])
+      await request({ path, method: "POST", body: '{"token":7}' });
+    expect(application.calls).toEqual(["extends", "extends with a stretch"]);
+  });
+
   it("reports that it resigns because its deadline was not renewed", async () => {
     const { application, request } = await startApiFixture();
     application.hold(7, 5_000);

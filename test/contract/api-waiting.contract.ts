@@ -135,6 +135,17 @@ describe("long poll", () => {
   });
 });
 
+describe("GET /holder", () => {
+  it("waits for a change without reporting any activity", async () => {
+    const { application, request: send } = await startApiFixture();
+    const response = send("/holder?index=0&wait=30s&client=a");
+    await expect.poll(() => application.listeners(), { timeout: 20_000 }).toBe(1);
+    application.follow("app-2");
+    expect(json(await response)).toMatchObject({ name: "app-2", address: "10.0.0.3", self: "app-1", index: 1 });
+    expect(application.calls).toEqual([]);
+  });
+});
+
 describe("GET /watch", () => {
   it("sends the current state and each change, but no event for a renewal", async () => {
     const { application, api } = await startApiFixture();

@@ -3,6 +3,8 @@
  * release, no other pod may lead, and the sidecar reports to its application that it is not the leader.
  */
 import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import type { ExtensionResponse, HolderResponse } from "../../src/ports/application.ts";
 import { respondedAtMs, deadlineMs } from "../support/holder-journal.ts";
 import { HEARTBEAT_MS, journalOf, monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Leader, LogLine, Sidecar } from "../support/sidecar.ts";
@@ -49,6 +51,30 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
     const next = await group.untilAgreed(holder.name);
     expect((await next.leader()).token).toBeGreaterThan(last.token ?? Number.NaN);
     expect(holder.stderr).toBe("");
+  });
+
+  it("extends deadlines over new connections, and notifies a follower's long poll of the successor", async () => {
+    const group = await startGroup({ size: 3, leaseDuration: "10s", env: LONG_DRAIN });
+    const holder = await group.untilAgreed();
+    const follower = present(group.othersThan(holder)[0], "the group must have a follower");
+    const holderSeen = async (query = ""): Promise<HolderResponse> =>
+      JSON.parse((await follower.request("GET", `/holder${query}`)).text) as HolderResponse;
+    const { token, deadlineMonotonicNs } = await drain(holder);
+    const before = await holderSeen();
+    expect(before).toMatchObject({ name: holder.name, address: "127.0.0.1", token, self: follower.name });
+    const changed = holderSeen(`?index=${before.index}&wait=60s`);
+
+    await group.until("a deadline beyond the last poll's", async () => {
+      const response = await holder.request("POST", "/extend", { body: { token } });
+      expect(response.status).toBe(200);
+      const extension = JSON.parse(response.text) as ExtensionResponse;
+      const gainedNs = BigInt(extension.deadlineMonotonicNs) - BigInt(deadlineMonotonicNs ?? "");
+      return gainedNs > 100_000_000n ? true : null;
+    });
+    await holder.request("POST", "/resign", { body: { token } });
+    expect((await changed).index).toBeGreaterThan(before.index);
+    const next = await group.untilAgreed(holder.name);
+    expect(await holderSeen()).toMatchObject({ name: next.name, address: "127.0.0.1" });
   });
 
   it("hands over to the pod that the confirmation names", async () => {

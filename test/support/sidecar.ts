@@ -15,7 +15,7 @@ import { Timeout } from "./timeout.ts";
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
 /** The Node.js flags and the environment of the container image, except for its PATH. */
-const FLAGS = DOCKERFILE.match(/^ENTRYPOINT .*/mu)?.[0].match(/--[\w=-]+/gu) ?? [];
+export const FLAGS = DOCKERFILE.match(/^ENTRYPOINT .*/mu)?.[0].match(/--[\w=-]+/gu) ?? [];
 const IMAGE_ENV = Object.fromEntries<string>(
   (DOCKERFILE.match(/^ENV .*/gmu) ?? [])
     .flatMap((line) => [...line.matchAll(/(\w+)=(\S+)/gu)])

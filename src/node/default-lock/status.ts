@@ -65,13 +65,15 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
     };
   }
   const { owner } = context;
+  const { deadline, remainingMs } = deadlineOf(held.end, now, context.maxLeftMs);
   return {
     isLeader: true,
     name,
     holderToken,
     token: held.tenure.token,
     term,
-    ...deadlineOf(held.end, now, context.maxLeftMs),
+    remainingMs,
+    deadline,
     reason: "holder",
     client: owner?.token === held.tenure.token ? owner.name : null,
   };
@@ -175,7 +177,7 @@ export class DeadlineIssuer {
     const ownerGoneAt = client === null ? this.ownerGoneAt(token) : null;
     const issued = ownerGoneAt === null ? status : capDeadline(ownerGoneAt, status, now);
     this.#issued.record(issued.deadline ?? deadline);
-    return { ...issued, client: name };
+    return issued.client === name ? issued : { ...issued, client: name };
   }
 
   /** Whether the session of the token's owner has expired and all issued deadlines have passed. */

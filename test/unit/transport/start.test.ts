@@ -52,6 +52,23 @@ async function connects(host: string, port: number): Promise<boolean> {
   });
 }
 
+describe("the host of a pod", () => {
+  it.each(hasIpv6 ? ["127.0.0.2", "::1"] : ["127.0.0.2"])("is %s if it is reached there", async (host) => {
+    const [here, there, seen] = [world.make({ host: "::" }), world.make({ host }), new Recorder()];
+    const other = localPeer("app-1", 2);
+    await here.start(LOCAL, seen);
+    await there.start(other, new Recorder());
+    expect([there.hostOf("app-1"), here.hostOf("app-1")]).toEqual([host, null]);
+    here.setPeers([{ ...other.self, address: there.address }]);
+    await seen.until(() => seen.of("connected").length > 0);
+    // The inbound connection has the source address 127.0.0.1, at which the other pod does not listen.
+    there.setPeers([{ ...LOCAL.self, address: `127.0.0.1:${here.port}` }]);
+    await expect.poll(() => there.sendTo("app-0", { kind: "joinRequest" }), { timeout: 20_000 }).toBe(true);
+    await seen.until(() => seen.of("message").length > 0);
+    expect(here.hostOf("app-1")).toBe(host);
+  });
+});
+
 describe("peer port", () => {
   it('listens on IPv4 and, if available, IPv6 for "::"', async () => {
     const transport = world.make({ host: "::" });

@@ -1,0 +1,36 @@
+/**
+ * `GET /leader`. Applications send it constantly, and express has a fifth of the throughput of node:http, so this route
+ * bypasses express.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { OnFault } from "../net/http-port.ts";
+import type { Application } from "../ports/application.ts";
+import { rejectCrossOrigin } from "./host.ts";
+import { handleLeaderPoll } from "./long-poll.ts";
+import { sendFailure, sendLeader, sendMethodNotAllowed } from "./reply.ts";
+import { type ClientTracker, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
+import type { Waiters } from "./waiters.ts";
+
+export const LEADER_PATH = "/leader";
+
+export function createLeaderRoute(
+  application: Application,
+  callers: ClientTracker,
+  waiters: Waiters,
+  onFault: OnFault,
+): (req: IncomingMessage, res: ServerResponse) => void {
+  return (req, res) => {
+    try {
+      rejectCrossOrigin(req);
+      if (req.method !== "GET" && req.method !== "HEAD") return sendMethodNotAllowed(res, "GET, HEAD");
+      const query = queryOf(req);
+      const poll = parseLongPoll(query);
+      const terms = parsePollTerms(query);
+      const client = callers.clientIdOf(req, query);
+      if (poll === null) sendLeader(res, application.leader(client, terms));
+      else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
+    } catch (error) {
+      sendFailure(error, LEADER_PATH, res, onFault);
+    }
+  };
+}
