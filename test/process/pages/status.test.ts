@@ -32,7 +32,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     const group = await startGroup({ size: 3 });
     const holder = await group.holder();
     const other = group.members.find((member) => member !== holder) ?? holder;
-    const page = await openPage(browser, `http://localhost:${other.ports.api}/`, { deviceScaleFactor: 1.5 });
+    const page = await openPage(browser, `http://localhost:${other.ports.api}/`);
     await page.getByText(`${holder.name} holds the lock`).waitFor();
     expect(await page.locator("#members tr").count()).toBe(3);
     expect(await page.locator("#troubles li").count()).toBe(0);
@@ -43,9 +43,14 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     await page.locator("#tenures .current", { hasNotText: holder.name }).waitFor();
     expect(await page.locator("#tenures i").count()).toBeGreaterThan(1);
     expect(await page.evaluate(IS_TIME_LINE)).toBe(true);
-    const [api = "", otherApi = ""] = [other, ...group.othersThan(holder).filter((member) => member !== other)].map(
-      ({ ports }) => `http://127.0.0.1:${ports.api}/`,
-    );
+  });
+
+  it("shows the named locks of a healthy group", async () => {
+    const group = await startGroup({ size: 3, secure: true, defaultTiming: true, env: { TENURE_GROUP: "app" } });
+    const [api = "", otherApi = ""] = group.members.map(({ ports }) => `http://127.0.0.1:${ports.api}/`);
+    const page = await openPage(browser, api, { deviceScaleFactor: 1.5 });
+    await page.getByText("holds the lock").first().waitFor();
+    await page.getByText("none yet").waitFor({ state: "hidden", timeout: 60_000 });
     const requests = [
       [otherApi, "orders/4711", "worker-7f3a"],
       [api, "nightly-report", "worker-91c2"],
@@ -58,6 +63,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
       return (await page.locator("#locks tr:first-child td").allTextContents()).join("|");
     };
     await expect.poll(firstRow, { timeout: 20_000 }).toMatch(/^orders\/4711\|app-\d\|worker-7f3a\|\d+\|.+\|1 \(/u);
+    expect(await page.locator("#troubles li").count()).toBe(0);
     await page.setViewportSize({ width: 1280, height: 1020 });
     await takePicture(page, "status");
   });
@@ -110,7 +116,14 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     const page = await openPage(browser, `http://127.0.0.1:${port}/`, { viewport: { width: 360, height: 800 } });
     await page.getByText(`${HOSTILE} holds the lock`).waitFor();
     await page.getByText("Showing 25 of 4,000").waitFor();
-    expect(await page.locator("th").allTextContents()).toEqual(["Lock", "Pod", "Process", "Token", "Age", "Waiters"]);
+    expect(await page.locator("#named-locks th").allTextContents()).toEqual([
+      "Lock",
+      "Pod",
+      "Process",
+      "Token",
+      "Age",
+      "Waiters",
+    ]);
     expect(await page.locator("#locks td").first().textContent()).toBe(`${HOSTILE}\uFFFD`);
     expect(await page.locator("#lock-warnings").textContent()).toContain("app-4 did not respond");
     const jobRow = page.locator("#jobs tr", { hasText: HOSTILE });
