@@ -4,7 +4,7 @@
 hub:
   labels: { tenure/inject: hub-lock, tenure/singleton: "yes" }
   annotations:
-    tenure/command: tini -s -- # the image's entrypoint, to which the chart's args are appended
+    tenure/command: env # runs the chart's args; tenure-run does the job of the image's entrypoint, tini
     tenure/relay: http
     tenure/run-options: --relay-wait=2m
   db: { type: postgres, url: "postgresql+psycopg2://hub@postgres/hub" }

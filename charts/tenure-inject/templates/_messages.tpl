@@ -1,7 +1,7 @@
 {{- define "tenure-inject.noCommand" -}}
 tenure/singleton is set, but the first container has no command, and an admission policy cannot read the image's.
 Set the pod annotation tenure/command, for example to "redis-server --port 6379".
-Use the Entrypoint and Cmd that `docker inspect` prints.
+Use the Entrypoint that `docker inspect` prints, followed by the Cmd unless the container sets args.
 {{- end -}}
 
 {{- define "tenure-inject.invalidCommand" -}}
