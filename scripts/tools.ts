@@ -3,7 +3,8 @@
  *
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
- * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd and Node-RED.
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd and
+ *   Node-RED.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them

@@ -21,7 +21,9 @@ describe("the image", () => {
   });
 
   it("exposes the ports of the chart", () => {
-    const ports = Object.values(at(VALUES, "sidecar", "ports") ?? {}).map(String);
+    // The relay listens in the application's container.
+    const { relay: _, ...own } = at(VALUES, "sidecar", "ports") as Readonly<Record<string, number>>;
+    const ports = Object.values(own).map(String);
     expect(
       instructions("EXPOSE")
         .flatMap((list) => list.split(" "))

@@ -1,6 +1,6 @@
 /**
- * Tests the Node-RED recipe of docs/guides/high-availability.md. Injection makes the unmodified program a singleton, and
- * a client sends continuous requests to the program's own Service.
+ * Tests the Node-RED recipe of docs/guides/high-availability.md. Injection makes the unmodified program a singleton,
+ * and a client sends continuous requests to the program's own Service.
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -27,14 +27,16 @@ describe.skipIf(reason !== "")(`the Redis example${reason}`, () => {
     const rendering = render({ args: ["--values", join(ROOT, "examples", "kubernetes", "redis.yaml")] });
     const command = at(podSpecOf(rendering.get("StatefulSet")), "containers", 0, "command") as readonly string[];
     const [port, relayPort, peerPort] = (await Promise.all([freePort(), freePort(), freePort()])).map(String);
-    const args = command.slice(1).map((argument) =>
-      argument
-        .replace("=17400:6379", `=${relayPort}:${port}`)
-        .replace("=7401", `=${peerPort}`)
-        .replace("redis-cli ping", `redis-cli -h ${POD_IP} -p ${port} ping`)
-        .replace('"redis-cli"', `"redis-cli","-h","${POD_IP}","-p","${port}"`)
-        .replace("/data", group.directory),
-    );
+    const args = command
+      .slice(1)
+      .map((argument) =>
+        argument
+          .replace("=17400:6379", `=${relayPort}:${port}`)
+          .replace("=7401", `=${peerPort}`)
+          .replace("redis-cli ping", `redis-cli -h ${POD_IP} -p ${port} ping`)
+          .replace('"redis-cli"', `"redis-cli","-h","${POD_IP}","-p","${port}"`)
+          .replace("/data", group.directory),
+      );
     // The official image disables the protected mode too.
     args.push("--bind", POD_IP, "--port", String(port), "--protected-mode", "no");
 

@@ -1,6 +1,6 @@
 /**
- * Builds an image of Node-RED from its npm package, which `npm run tools -- node-red` installs. The package has the same
- * path as in the official image.
+ * Builds an image of Node-RED from its npm package, which `npm run tools -- node-red` installs. The package has the
+ * same path as in the official image.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -41,11 +41,10 @@ async function write(writer) {
   for (let count = 0; ; count++) {
     const id = `${writer}_${count}`;
     const socket = await open();
-    if (socket !== null) {
-      await post(socket, id).then(
-        (body) => log({ kind: "acknowledged", id, token: Number(body.join("")) }),
-        (error) => log({ kind: "interrupted", id, cause: error.message }),
-      );
+    try {
+      if (socket !== null) log({ kind: "acknowledged", id, token: Number((await post(socket, id)).join("")) });
+    } catch (error) {
+      log({ kind: "interrupted", id, cause: error.message });
     }
     await delay(INTERVAL_MS);
   }
