@@ -20,7 +20,13 @@ const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/tra
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/lease/": CORE_TESTS,
   "src/job-records/": ["test/unit/job-records", "test/integration/jobs"],
-  "src/raft/": [...CORE_TESTS, "test/integration/jobs", "test/integration/stretching-lease"],
+  "src/raft/": [
+    ...CORE_TESTS,
+    "test/integration/jobs",
+    "test/integration/stretching-lease",
+    "test/integration/succession",
+    "test/integration/takeover",
+  ],
   "src/storage/": ["test/unit/storage"],
   "src/transport/": ["test/unit/transport/retained-locks"],
   "src/lock-protocol/": [
