@@ -127,11 +127,9 @@ function parseWait(name: "wait" | "try", text: string): number {
 }
 
 function singleValue(parameters: URLSearchParams, name: string): string | null {
-  const value = parameters.get(name);
-  if (value === null) return null;
   const all = parameters.getAll(name);
   if (all.length > 1) throw invalidParameter(name, all.join(", "), "one value");
-  return value;
+  return all[0] ?? null;
 }
 
 function invalidParameter(name: string, text: string, expected: string): TenureError {

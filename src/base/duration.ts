@@ -23,7 +23,9 @@ export function parseDuration(input: string): number {
   const text = input.trim();
   if (text === "0") return 0;
   let [totalMs, parsedLength] = [0, 0];
-  for (const [term, amount, unit = ""] of text.matchAll(TERM)) {
+  // Every long poll has a duration, and `matchAll` would copy the expression. The final, failed match resets it.
+  for (let match = TERM.exec(text); match !== null; match = TERM.exec(text)) {
+    const [term, amount, unit = ""] = match;
     totalMs += Number(amount) * (UNIT_MS.get(unit) ?? Number.NaN);
     parsedLength += term.length;
   }
