@@ -36,7 +36,7 @@ export type LockInput =
   | { readonly kind: "release"; readonly name: string; readonly token: FencingToken; readonly keepMs: number }
   /** The group has recorded the keep time of this release, so the pod need not retain the lock any longer (J3). */
   | { readonly kind: "endKeep"; readonly name: string; readonly token: FencingToken }
-  /** The current hold of this lock is drained. Its client may extend its deadline up to `drainUntil`, if that is set. */
+  /** The current hold of this lock is drained. Its client may extend its deadline up to `drainUntil`, if given. */
   | { readonly kind: "revoke"; readonly name: string; readonly drainUntil?: number }
   /**
    * A pod that is ineligible or shutting down requests no locks, and drains those that it holds, as for `revoke`. The

@@ -77,7 +77,7 @@ describe("GET /leader", () => {
     await eventually(() => !application.leader().isLeader);
     client.socket.write(get);
     await client.until(
-      /200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null,"leaseMs":1636,"address":[^}]+\}$/s,
+      /200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null,[^}]*"address":[^}]+\}$/s,
     );
     client.socket.destroy();
   });

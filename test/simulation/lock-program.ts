@@ -108,8 +108,8 @@ export abstract class LockProgram<S extends Session> {
   }
 
   /**
-   * The lock is lost, and the client calls `stop` when its work has finished. During the fault phase it may first extend
-   * its deadline a few times, whatever the reason for the loss.
+   * The lock is lost, and the client calls `stop` when its work has finished. During the fault phase it may first
+   * extend its deadline a few times, whatever the reason for the loss.
    */
   protected finishWork(session: S, hold: Hold, stop: () => void): void {
     const { prng, checks, swarm, counters, isFaultPhase } = this.env;
