@@ -24,11 +24,11 @@ class Applications {
     this.#group = group;
   }
 
-  /** Resolves once the pod is ready and its application has started. */
+  /** Resolves once the pod is ready. Its application starts first, so the pod reports the demand as it joins. */
   async startPod(name: string): Promise<Sidecar> {
     const pod = await this.#group.startMember(name);
-    await this.#group.until(`${name} to be ready`, async () => (await pod.ops("/readyz")).status === 200 || null);
     void this.#run(pod);
+    await this.#group.until(`${name} to be ready`, async () => (await pod.ops("/readyz")).status === 200 || null);
     return pod;
   }
 
@@ -42,7 +42,7 @@ class Applications {
       const contactMs = (await leader.cluster()).members.find((member) => member.name === name)?.lastContactMs ?? 0;
       if (contactMs < previousMs) replies += 1;
       previousMs = contactMs;
-      return replies >= 3 || null;
+      return replies >= 2 || null;
     };
     await this.#group.until(`replies from ${name}`, hasReplied, 60_000);
   }

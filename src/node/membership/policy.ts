@@ -301,8 +301,7 @@ function groupOf(input: MembershipInput): Group {
     .filter(({ member, locksOnly }) => !locksOnly && !hasVoter(member.name))
     // On a tie the newest wins, so that a rolling update does not give seats to the pods that it stops next.
     .toReversed()
-    // In a rollout, an older learner would soon give its seat up again.
-    .toSorted((a, b) => byPreference(a, b) || b.joinOrder - a.joinOrder);
+    .toSorted(byPreference);
   return { ...input, others, voters, standbys };
 }
 
