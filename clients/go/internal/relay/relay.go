@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,8 @@ const (
 	// These limit the wait for established connections in a terminating pod, and in a container that will be restarted.
 	terminationCloseTimeout = 5 * time.Second
 	restartCloseTimeout     = time.Second
+	// gcPercent trades a little CPU time for memory, which counts against the limit of the program's container.
+	gcPercent = 40
 )
 
 // Relay is safe for concurrent use. Its exported methods do nothing on a nil Relay.
@@ -87,6 +90,7 @@ func Start(config Config) (*Relay, error) {
 		r.close()
 		return nil, fmt.Errorf("the relay cannot listen: %w", err)
 	}
+	debug.SetGCPercent(gcPercent)
 	go r.directory.watchLeader(r.ctx)
 	go r.directory.watchMembers(r.ctx)
 	return r, nil

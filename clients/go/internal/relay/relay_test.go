@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -53,6 +54,24 @@ func TestForwardsTheProgramsHalfClose(t *testing.T) {
 	client.Close()
 	if data := <-received; string(data) != "late" {
 		t.Errorf("the program received %q", data)
+	}
+}
+
+func TestAcceptedConnectionsInheritKeepAlive(t *testing.T) {
+	a, _, _ := startGroup(t, Config{})
+	a.client()
+	a.waitForHeld(1)
+	a.open.mu.Lock()
+	defer a.open.mu.Unlock()
+	for conn := range a.open.conns {
+		raw, _ := conn.SyscallConn()
+		_ = raw.Control(func(fd uintptr) {
+			isEnabled, _ := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
+			idle, _ := syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE)
+			if isEnabled == 0 || idle != keepAliveSeconds {
+				t.Errorf("SO_KEEPALIVE is %d and TCP_KEEPIDLE is %d", isEnabled, idle)
+			}
+		})
 	}
 }
 

@@ -17,6 +17,8 @@ import (
 const (
 	// dialTimeout allows for one lost SYN.
 	dialTimeout = 2 * time.Second
+	// keepAliveSeconds is Go's default. The probes end the connections of clients that have vanished.
+	keepAliveSeconds = 15
 	// reservedDescriptors are left for the supervisor, which needs them to renew the lock and to find processes.
 	reservedDescriptors = 128
 	maxDescriptors      = 1 << 20
@@ -65,13 +67,23 @@ func (l *listener) openLocked() error {
 	if l.socket != nil || l.relay.ctx.Err() != nil {
 		return nil
 	}
-	socket, err := net.Listen("tcp", l.address)
+	config := net.ListenConfig{KeepAlive: -1, Control: enableKeepAlive}
+	socket, err := config.Listen(context.Background(), "tcp", l.address)
 	if err != nil {
 		return err
 	}
 	l.socket = socket.(*net.TCPListener)
 	go l.accept(l.socket)
 	return nil
+}
+
+// enableKeepAlive configures a listener, whose connections inherit the options. That saves three system calls for each.
+func enableKeepAlive(_, _ string, raw syscall.RawConn) error {
+	return raw.Control(func(fd uintptr) {
+		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, 1)
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE, keepAliveSeconds)
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPINTVL, keepAliveSeconds)
+	})
 }
 
 // reopen retries until close, because the connections of a program without SO_REUSEADDR block its port for a minute.
