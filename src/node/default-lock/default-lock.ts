@@ -4,8 +4,8 @@
  *
  * Invariants:
  * - Once a drain has started, no response reports leadership until a new tenure begins; see drain.ts.
- * - Of the processes that send a client ID, only one owns a given token (docs/guides/leader-election.md). Another process
- *   in the same pod may own the next token.
+ * - Of the processes that send a client ID, only one owns a given token (docs/guides/leader-election.md). Another
+ *   process in the same pod may own the next token.
  */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
