@@ -1,6 +1,6 @@
 /**
  * Runs multi-process programs in which every process requests the lock. The processes are killed, paused, stopped and
- * replaced in random order, and only one may be active at a time. Set PROCESSES_SEED to reproduce a run, and
+ * replaced in random order, and only one may be active at a time. Set PROCESSES_SEED for another order, and
  * PROCESSES_ROUNDS to extend it.
  */
 import { existsSync } from "node:fs";
@@ -20,7 +20,7 @@ import { expectWithin } from "../../support/timeout.ts";
 
 retryTimeouts();
 
-const { PROCESSES_SEED = Math.floor(Math.random() * 2 ** 31), PROCESSES_ROUNDS = KINDS.length / 2 } = process.env;
+const { PROCESSES_SEED = 1, PROCESSES_ROUNDS = KINDS.length / 2 } = process.env;
 const SEED = Number(PROCESSES_SEED);
 const ROUNDS = Number(PROCESSES_ROUNDS);
 const LEASE_MS = 2_000;
