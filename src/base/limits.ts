@@ -186,7 +186,10 @@ export const TOKEN_HEADROOM = 2 ** 22;
 export const LEGACY_TOKEN_RANGE = 2 ** 36;
 /** Maximum token base. It leaves space for a full legacy range below 2^53. */
 export const MAX_TOKEN_BASE = 2 ** 53 - LEGACY_TOKEN_RANGE;
-/** Maximum voters plus learners in a configuration, equal to the number of peers that can be connected. */
+/**
+ * Maximum voters plus learners in a configuration, equal to the number of peers that can be connected. The supported
+ * maximum of 50 pods leaves room for a rollout that doubles their number, and for lost members until their eviction.
+ */
 export const MAX_MEMBERS = 128;
 /**
  * Number of removed incarnations that the group remembers, so that it can notify one that returns. An incarnation that
@@ -200,6 +203,11 @@ export const MAX_REJECTION_REASON_LENGTH = 512;
 export const MAX_INPUT_QUEUE = 4_096;
 /** Maximum heartbeat rounds for which acknowledgements are accepted. Older rounds can no longer extend a lease. */
 export const MAX_OPEN_ROUNDS = 1_024;
+/**
+ * A network error with a peer is a warning once it has recurred for this long. A pod that has left the group is dialled
+ * for 10 s more, and the last attempt may take several seconds to time out.
+ */
+export const PERSISTENT_PEER_ERROR_MS = 15_000;
 /** A repeated error is logged once at `warn`, and then at `debug` until this much time has passed. */
 export const ERROR_SUPPRESSION_MS = 60_000;
 /**

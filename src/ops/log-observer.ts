@@ -5,7 +5,8 @@
  * background or at exit.
  *
  * Repeated errors are rate-limited: after an error is logged, others with the same code and location are demoted to
- * `debug` for ERROR_SUPPRESSION_MS.
+ * `debug` for ERROR_SUPPRESSION_MS. Network errors with a peer occur whenever a pod starts or stops, so they are logged
+ * at `info` until they have persisted.
  */
 import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
@@ -15,6 +16,7 @@ import {
   MAX_LOG_TEXT_LENGTH,
   MAX_SUPPRESSED_ERRORS,
   ERROR_SUPPRESSION_MS,
+  PERSISTENT_PEER_ERROR_MS,
 } from "../base/limits.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
 import { type Level, logLineFor } from "./log-lines.ts";
@@ -42,6 +44,25 @@ function createErrorRateLimiter(): ErrorRateLimiter {
       return last?.suppressed ?? 0;
     },
   };
+}
+
+/** Distinguishes the network errors of a pod that is starting or has just stopped from those that persist. */
+class PeerErrorAges {
+  /** Ordered by their latest error, so the first entry is the one to evict. */
+  readonly #failing = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>();
+
+  /** Records the event, and returns whether it is a network error that has not yet persisted. */
+  isTransient(event: NodeEvent, nowMs: () => number): boolean {
+    if (event.kind === "peerConnected") this.#failing.delete(event.peer);
+    if (event.kind !== "fault" || (event.code !== "peer_unreachable" && event.code !== "peer_timeout")) return false;
+    const [last, lastMs] = [this.#failing.get(event.where), nowMs()];
+    const sinceMs = last !== undefined && lastMs - last.lastMs < PERSISTENT_PEER_ERROR_MS ? last.sinceMs : lastMs;
+    this.#failing.delete(event.where);
+    this.#failing.set(event.where, { sinceMs, lastMs });
+    const [oldest = event.where] = this.#failing.keys();
+    if (this.#failing.size > MAX_SUPPRESSED_ERRORS) this.#failing.delete(oldest);
+    return lastMs - sinceMs < PERSISTENT_PEER_ERROR_MS;
+  }
 }
 
 export interface LogObserverOptions {
@@ -92,6 +113,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
     },
   );
   const rateLimiter = createErrorRateLimiter();
+  const peerErrors = new PeerErrorAges();
   const last = new Map<NodeEvent["kind"], NodeEvent>();
   let isEnded = false;
   return {
@@ -99,8 +121,11 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       if (isEnded) return;
       const { level: defaultLevel, text } = logLineFor(event, last.get(event.kind));
       if (event.kind === "waitingForGroup" || event.kind === "roleChanged") last.set(event.kind, event);
-      const repeated = event.kind === "fault" ? rateLimiter.admit(event.code, event.where, nowMs()) : 0;
-      const lineLevel: Level = repeated === null ? "debug" : defaultLevel;
+      const firstLevel: Level = peerErrors.isTransient(event, nowMs) ? "info" : defaultLevel;
+      // The key includes the level, so that the line at `info` does not suppress the warning.
+      const repeated =
+        event.kind === "fault" ? rateLimiter.admit(`${firstLevel} ${event.code}`, event.where, nowMs()) : 0;
+      const lineLevel: Level = repeated === null ? "debug" : firstLevel;
       if (!logger.isLevelEnabled(lineLevel)) return;
       const { kind, ...fields } = event;
       const repeatField = repeated === null || repeated === 0 ? {} : { repeated };

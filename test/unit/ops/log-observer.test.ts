@@ -4,8 +4,13 @@ import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { afterEach, describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { MAX_LOG_TEXT_LENGTH, MAX_SUPPRESSED_ERRORS, ERROR_SUPPRESSION_MS } from "../../../src/base/limits.ts";
-import { fencingToken, term } from "../../../src/base/types.ts";
+import {
+  MAX_LOG_TEXT_LENGTH,
+  MAX_SUPPRESSED_ERRORS,
+  ERROR_SUPPRESSION_MS,
+  PERSISTENT_PEER_ERROR_MS,
+} from "../../../src/base/limits.ts";
+import { fencingToken, memberId, term } from "../../../src/base/types.ts";
 import { createLogObserver, type LogObserver, type LogObserverOptions } from "../../../src/ops/log-observer.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 
@@ -37,7 +42,7 @@ function start(level: LogObserverOptions["level"] = "info"): Fixture {
   return { log, clock, texts, lines: (): Line[] => texts.map((text) => JSON.parse(text) as Line) };
 }
 
-const fault = (where: string, code: "peer_timeout" | "discovery_failed" = "peer_timeout"): NodeEvent => ({
+const fault = (where: string, code: "peer_group" | "peer_timeout" | "discovery_failed" = "peer_group"): NodeEvent => ({
   kind: "fault",
   code,
   where,
@@ -102,7 +107,7 @@ describe("log lines", () => {
     const { log, lines } = start();
     log.observe(fault("app-2"));
     log.observe({ kind: "fatal", code: "storage_corrupt", message: "bad checksum", stack: null });
-    expect(lines()[0]).toMatchObject({ code: "peer_timeout", where: "app-2", message: "no response from app-2" });
+    expect(lines()[0]).toMatchObject({ code: "peer_group", where: "app-2", message: "no response from app-2" });
     expect(lines()[1]).toMatchObject({ code: "storage_corrupt", message: "bad checksum" });
   });
 
@@ -169,6 +174,23 @@ describe("repeated events", () => {
     ).toEqual(["debug", "warn", "debug"]);
     expect(lines()[7]).toMatchObject({ repeated: 4 });
     expect(lines()[0]).not.toHaveProperty("repeated");
+  });
+
+  it("log a network error with a peer at info, and warn only once it has persisted", () => {
+    const { log, clock, lines } = start();
+    const failFor = (durationMs: number): readonly unknown[] => {
+      const [from, endMs] = [lines().length, clock.nowMs + durationMs];
+      for (; clock.nowMs < endMs; clock.nowMs += 1_000) log.observe(fault("app-2", "peer_timeout"));
+      return lines()
+        .slice(from)
+        .map(({ level }) => level);
+    };
+    expect(failFor(PERSISTENT_PEER_ERROR_MS)).toEqual(["info"]);
+    log.observe({ kind: "peerConnected", peer: "app-2", incarnation: memberId("0".repeat(32)), version: "1" });
+    expect(failFor(PERSISTENT_PEER_ERROR_MS), "after a connection").toEqual([]);
+    clock.nowMs += PERSISTENT_PEER_ERROR_MS;
+    expect(failFor(PERSISTENT_PEER_ERROR_MS), "after a pause").toEqual([]);
+    expect(failFor(5_000)).toEqual(["warn"]);
   });
 
   it("are tracked for a bounded number of errors, evicting the oldest", () => {
