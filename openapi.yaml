@@ -1249,9 +1249,9 @@ components:
         - no-group-lease
         - draining
         - ineligible
-        - locks-only
         - joining
         - starting
+        - locks-only
       description: |
         Why the caller does or does not hold the lock.
 
@@ -1812,6 +1812,15 @@ components:
           description: The highest log index replicated to this member. Known only to the Raft leader.
           minimum: 0
         eligible: { type: [boolean, "null"] }
+        wantsLeadership:
+          type: [boolean, "null"]
+          description: |
+            Whether the member's application requests leadership. The Raft leader knows this of every member. Another
+            pod knows it of itself, and of a leader that is idle. Added in 0.7.0.
+        locksOnly:
+          type: [boolean, "null"]
+          description: |
+            Whether `TENURE_LOCKS_ONLY` is true in the member. Known to the member and to the Raft leader. Added in 0.7.0.
         address:
           type: [string, "null"]
           description: The member's IP address, in the format of `/leader`. Absent before 0.7.0.

@@ -43,10 +43,11 @@ const VERIFY_TASKS = {
   model: [["test/model/main.ts"]],
   mutants: [["test/mutants/main.ts"]],
   recipes: [["scripts/build.ts", "--if-stale"], ["test/recipes/main.ts"]],
+  rollout: [["scripts/build.ts", "--if-stale"], ["bench/rollout-main.ts"]],
 };
 
 /** These tasks start sidecars, which run only on Linux. */
-const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos"]);
+const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos", "rollout"]);
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 

@@ -68,7 +68,7 @@ export const ERRORS = {
   job_not_found: { status: 404, meaning: "The group has no record of a job with this name." },
   job_unrecorded: { status: 503, meaning: "The job was not started because it may already have run. Either its occurrence is older than those that the record lists, or the group has a sidecar older than 0.6.0 and half of the keep time has passed. The message says which." },
   not_holder: { status: 409, meaning: "The caller does not hold the lock, an operator command found no holder, or the token in the request is not the current one." },
-  unknown_target: { status: 409, meaning: "The pod named in `to` is not a reachable, eligible voter, or no other pod can take over." },
+  unknown_target: { status: 409, meaning: "The pod named in `to` is unreachable, ineligible or locks-only, or is a learner that could not be promoted, or no other pod can take over." },
   pod_unavailable: { status: 503, meaning: "An operator command needs a pod that does not respond, is not in a group, runs a version older than 0.6.0, or does not release the lock in time. The message names the pod." },
   init_refused: { status: 409, meaning: "Groups bootstrap automatically. No manual action is needed." },
   rescue_refused: { status: 409, meaning: "A group that has lost its quorum is replaced automatically. No manual action is needed." },

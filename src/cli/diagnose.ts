@@ -5,7 +5,7 @@
  * A healthy group of several voters produces no diagnosis. Every hint can be run as it is, given the right
  * namespace.
  */
-import type { ClusterResponse } from "../ports/application.ts";
+import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";
 
 export interface Diagnosis {
@@ -20,14 +20,23 @@ const MAX_HINTED_PODS = 3;
 /** A shorter wait for a new group ends before an operator could verify that `recover` is safe. */
 const MIN_RECOVERABLE_WAIT_MS = 30_000;
 
+/** Leadership normally leaves an idle application sooner, and an anonymous one counts as active by then. */
+const MIN_IDLE_TENURE_MS = 30_000;
+
 /** How the API server names the caller in a 403 response. */
 const DENIED_USER = /\b403, .*User "(?<user>system:serviceaccount:[a-z\d.:-]+)"/u;
+
+/** Learners connect only to voters, so one learner has no contact with another by design. */
+export function expectsConnection(member: ClusterMember, members: readonly ClusterMember[]): boolean {
+  return member.voter || members.some(({ self, voter }) => self && voter);
+}
 
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [
     checkPeers,
     checkConnectivity,
     checkVacancy,
+    checkIdleLeader,
     checkGroupLease,
     checkBootstrapWait,
     checkRedundancy,
@@ -67,6 +76,9 @@ function checkVacancy({ holder, leader, trouble, members, self, standing }: Clus
     const text = `no pod holds the lock: all pods are ineligible (${members.map(({ name }) => name).join(", ")})`;
     return { kind: "trouble", text, hints: [] };
   }
+  if (members.every(({ locksOnly }) => locksOnly === true)) {
+    return { kind: "note", text: "no pod is the leader, because all pods are locks-only. Named locks work", hints: [] };
+  }
   if (leader === null || trouble !== null || standing.reason === "waiting") return null;
   // A Raft leader of version 0.3.0 or older does not share the members' eligibility.
   if (leader !== self && members.some(({ eligible }) => eligible === null)) {
@@ -77,8 +89,28 @@ function checkVacancy({ holder, leader, trouble, members, self, standing }: Clus
   return null;
 }
 
+/** The leader's application is idle, while that of another pod waits for leadership. */
+function checkIdleLeader({ holder, holderForMs, members }: ClusterResponse): Diagnosis | null {
+  const isIdle = members.some(({ name, wantsLeadership }) => name === holder && wantsLeadership === false);
+  const waiting = members.filter(
+    ({ wantsLeadership, eligible, connected }) => wantsLeadership === true && eligible === true && connected,
+  );
+  const [first] = waiting;
+  if (!isIdle || first === undefined || (holderForMs ?? 0) < MIN_IDLE_TENURE_MS) return null;
+  const text =
+    `the application in the leader, ${holder}, is not requesting leadership, so no leader's work is being done. ` +
+    `Waiting: ${waiting.map(({ name }) => name).join(", ")}`;
+  return {
+    kind: "trouble",
+    text,
+    hints: [`kubectl exec ${first.name} -c tenure -- tenure transfer --to ${first.name}`],
+  };
+}
+
 function checkConnectivity({ trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
-  const disconnected = members.filter(({ connected }) => !connected).map(({ name }) => name);
+  const disconnected = members
+    .filter((member) => !member.connected && expectsConnection(member, members))
+    .map(({ name }) => name);
   if (trouble !== null) {
     const pods = disconnected
       .slice(0, MAX_HINTED_PODS)
@@ -122,7 +154,8 @@ function checkBootstrapWait(cluster: ClusterResponse): Diagnosis | null {
 
 /** The group removes a lost member after a minute, and nothing else shows the loss from then on. */
 function checkRedundancy({ members }: ClusterResponse): Diagnosis | null {
-  if (members.filter(({ voter }) => voter).length !== 1) return null;
+  if (members.filter(({ voter }) => voter).length !== 1 || members.every(({ locksOnly }) => locksOnly === true))
+    return null;
   const text = "the group has only one voter, so it cannot fail over. If it should have more pods, check them:";
   return { kind: "note", text, hints: ["kubectl get pods -o wide"] };
 }

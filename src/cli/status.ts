@@ -10,7 +10,7 @@ import type { LockListResponse } from "../ports/named-locks.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
-import { diagnose } from "./diagnose.ts";
+import { diagnose, expectsConnection } from "./diagnose.ts";
 import { describeTickets } from "./tickets.ts";
 
 const LABEL_WIDTH = 10;
@@ -35,7 +35,7 @@ export function renderStatus(
     ...stretchLines(cluster),
     ...tableBelow(
       MEMBER_HEADERS,
-      cluster.members.map((member) => memberRow(member, cluster.holder)),
+      cluster.members.map((member) => memberRow(member, cluster)),
     ),
     ...(locks === undefined ? [] : lockLines(locks)),
     ...tableBelow(
@@ -107,11 +107,16 @@ function stretchLines({ standing, leaseDurationMs, currentLeaseDurationMs }: Clu
 
 export const MEMBER_HEADERS = ["NAME", "ROLE", "MEMBER", "CONTACT", "VERSION", "MATCH"];
 
-export function memberRow(member: ClusterMember, holder: string | null): readonly string[] {
+export function memberRow(member: ClusterMember, { holder, members }: ClusterResponse): readonly string[] {
   const { name, role, voter, self, connected, lastContactMs, version, matchIndex, eligible } = member;
-  const labels = [role, ...(name === holder ? ["holder"] : []), ...(eligible === false ? ["ineligible"] : [])];
+  const labels = [
+    role,
+    ...(name === holder ? ["holder"] : []),
+    ...(eligible === false ? ["ineligible"] : []),
+    ...(member.locksOnly === true ? ["locks only"] : []),
+  ];
   const lost = lastContactMs === null ? "never" : `lost, ${formatElapsed(lastContactMs)} ago`;
-  const contact = self ? "this pod" : connected ? "connected" : lost;
+  const contact = self ? "this pod" : connected ? "connected" : expectsConnection(member, members) ? lost : "-";
   return [name, labels.join(", "), voter ? "voter" : "learner", contact, version ?? "-", String(matchIndex ?? "-")];
 }
 

@@ -46,7 +46,7 @@ async function dispatch(command: ClientCommand, args: readonly string[], env: En
     case "members": {
       const cluster = await callSidecar(env, "/cluster");
       const rows = cluster.members.map((member) => [
-        ...memberRow(member, cluster.holder),
+        ...memberRow(member, cluster),
         member.id.slice(0, SHOWN_ID_LENGTH),
       ]);
       return printResult(cluster, json, [[...MEMBER_HEADERS, "INCARNATION"], ...rows]);

@@ -22,12 +22,12 @@ export interface ClusterSources {
   readonly peers: Peers;
 }
 
-export function membersOf(
-  view: CoreView,
-  sources: ClusterSources,
-  eligible: boolean,
-  now: Now,
-): readonly ClusterMember[] {
+interface OwnRole {
+  readonly eligible: boolean;
+  readonly locksOnly: boolean;
+}
+
+export function membersOf(view: CoreView, sources: ClusterSources, pod: OwnRole, now: Now): readonly ClusterMember[] {
   const { voters, learners } = view.configuration;
   const rows = [
     ...voters.map((member) => ({ member, voter: true })),
@@ -46,10 +46,29 @@ export function membersOf(
       lastContactMs: isSelf ? 0 : elapsedMs(sources.peers.lastContactOf(member), now),
       version: isSelf ? sources.version : sources.peers.versionOf(member),
       matchIndex: isSelf ? view.lastIndex : (peer?.matchIndex ?? null),
-      eligible: isSelf ? eligible : (peer?.eligible ?? reportedEligibility(view, member)),
+      ...(isSelf ? ownCandidacy(view, pod) : peerCandidacy(view, member, peer)),
       address: sources.peers.hostOf(member),
     };
   });
+}
+
+type Candidacy = Required<Pick<ClusterMember, "eligible" | "wantsLeadership" | "locksOnly">>;
+
+function ownCandidacy({ wantsLock }: CoreView, pod: OwnRole): Candidacy {
+  const { eligible, locksOnly } = pod;
+  return { eligible, wantsLeadership: wantsLock && !locksOnly, locksOnly };
+}
+
+/** @param peer undefined unless this node is the Raft leader */
+function peerCandidacy(view: CoreView, member: Member, peer: PeerView | undefined): Candidacy {
+  if (peer === undefined) {
+    const isIdle = view.leader === member.id && view.isLeaderIdle;
+    return { eligible: reportedEligibility(view, member), wantsLeadership: isIdle ? false : null, locksOnly: null };
+  }
+  const { eligible, wantsLock, locksOnly, lastContactAt } = peer;
+  if (lastContactAt === null) return { eligible, wantsLeadership: null, locksOnly: null };
+  // A locks-only member never reports that it is eligible, although it may hold named locks.
+  return { eligible: eligible || locksOnly, wantsLeadership: wantsLock && !locksOnly, locksOnly };
 }
 
 /** The member's eligibility according to the Raft leader, or null if the leader does not report it. */
@@ -141,7 +160,7 @@ export function describeIdleApplication(
 export function describeLearnerTarget({ member: { name }, locksOnly, eligible }: PeerView): string {
   if (locksOnly) return `"${name}" cannot become the leader because TENURE_LOCKS_ONLY is true there; name another pod`;
   if (!eligible) return `"${name}" is ineligible or shutting down; name another pod`;
-  return `"${name}" is a learner. Check that it is connected, and run "tenure transfer --to ${name}", which promotes it`;
+  return `"${name}" is a learner. If it is connected, run "tenure transfer --to ${name}", which promotes it`;
 }
 
 export function historyOf({ history }: CoreView, seenAgo: (claim: LogIndex) => SeenAgo): readonly PastTenure[] {

@@ -1,7 +1,7 @@
 /** Derives from the state of the node why the Raft leader has not reported the status of a named lock. */
 import type { Member, Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
-import type { Reason } from "../ports/application.ts";
+import type { CommonReason } from "../ports/application.ts";
 import { MIN_REVISION_LOCKS } from "../ports/transport.ts";
 import type { GroupHealth } from "./locks/status.ts";
 import type { Peers } from "./peers.ts";
@@ -21,13 +21,17 @@ export class NodeGroupHealth implements GroupHealth {
     this.#node = node;
   }
 
-  explainUnknown(revision: number, now: Now): Reason | "old-version" {
+  explainUnknown(revision: number, now: Now): CommonReason | "old-version" {
     const { replica, isOutsideGroup } = this.#node;
     if (replica === null) return isOutsideGroup ? "joining" : "starting";
     const { reason } = replica.lock.status(now);
     const isGroupHealthy = reason === "holder" || reason === "other-process" || reason === "follower";
     if (!isGroupHealthy) return reason;
     return this.#isUnsupported(replica, revision, now) ? "old-version" : "waiting";
+  }
+
+  isGroupLeaseExpired(now: Now): boolean {
+    return this.#node.replica?.core.lockView(now).isGroupLeaseExpired === true;
   }
 
   /** Whether the leader lacks the revision, or fewer than a quorum of the voters support named locks. */

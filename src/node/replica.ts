@@ -27,14 +27,14 @@ import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-ti
 import { HolderWatch } from "./holder-watch.ts";
 import { JobDriver } from "./jobs/driver.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
-import { JoinRequests } from "./membership/join-requests.ts";
+import { checkIntervalMs, JoinRequests } from "./membership/join-requests.ts";
 import { SeatRequests } from "./membership/seat-requests.ts";
 import { NamedLockDriver } from "./locks/driver.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
 import { type Departure, GracefulShutdown } from "./shutdown.ts";
-import { DeadlineTimer } from "./timers.ts";
+import { DeadlineTimer, Debouncer } from "./timers.ts";
 
 /** Core events after which the Lease may need to be written. */
 const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
@@ -373,7 +373,11 @@ export class Replica {
   #createJoinRequests(): JoinRequests {
     const { node, self, snapshots } = this.#options;
     const { core, seats, groupId, tokenBase } = this;
+    const later = new Debouncer(node.clock, checkIntervalMs(node.timing), () => {
+      if (!this.#isStopped) this.reconcileMembership(node.clock.now());
+    });
     return new JoinRequests({
+      reconcileLater: () => later.trigger(),
       core,
       self,
       timing: node.timing,

@@ -5,7 +5,7 @@
 import { holderOf } from "../cli/holder.ts";
 import { jobRows } from "../cli/jobs.ts";
 import { formatElapsed, printable } from "../cli/format.ts";
-import { diagnose } from "../cli/diagnose.ts";
+import { diagnose, expectsConnection } from "../cli/diagnose.ts";
 import { describeTickets } from "../cli/tickets.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { ClusterLocksResponse } from "../ports/operator.ts";
@@ -83,22 +83,23 @@ function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
   setChildren(byId("tenures"), tenureRows(history, holder !== null, atMs - historyAtMs));
   setChildren(
     byId("members"),
-    cluster.members.map((member) => memberRow(member, member.name === cluster.holder)),
+    cluster.members.map((member) => memberRow(member, cluster)),
   );
 }
 
-function memberRow(member: ClusterMember, isHolder: boolean): HTMLElement {
+function memberRow(member: ClusterMember, { holder, members }: ClusterResponse): HTMLElement {
   const { self, connected, lastContactMs, voter, version, eligible } = member;
   const lost = lastContactMs === null ? "never connected" : `disconnected for ${formatElapsed(lastContactMs)}`;
   const role = ROLE_LABELS[member.role] ?? "unknown";
+  const isMissing = !connected && expectsConnection(member, members);
   const cells = [
     member.name,
-    isHolder ? `${role}, holds the lock` : eligible === false ? `${role}, ineligible` : role,
-    self ? "this pod" : connected ? "connected" : lost,
+    member.name === holder ? `${role}, holds the lock` : eligible === false ? `${role}, ineligible` : role,
+    self ? "this pod" : connected ? "connected" : isMissing ? lost : "",
     voter ? "voter" : "learner",
     version ?? "",
   ];
-  return element("tr", connected ? "" : "trouble", ...cells.map((text) => element("td", "", text)));
+  return element("tr", isMissing ? "trouble" : "", ...cells.map((text) => element("td", "", text)));
 }
 
 /** Called on every animation frame, so that the leases count down between polls. */

@@ -8,8 +8,8 @@ import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
 
-/** Why this node is, or is not, the leader. */
-export const REASONS = [
+/** The reasons that apply to the default lock and to named locks alike. */
+export const COMMON_REASONS = [
   "holder",
   "other-process",
   "follower",
@@ -18,10 +18,13 @@ export const REASONS = [
   "no-group-lease",
   "draining",
   "ineligible",
-  "locks-only",
   "joining",
   "starting",
 ] as const;
+export type CommonReason = (typeof COMMON_REASONS)[number];
+
+/** Why this node is, or is not, the leader. */
+export const REASONS = [...COMMON_REASONS, "locks-only"] as const;
 export type Reason = (typeof REASONS)[number];
 
 /** The response of `/leader`. The field names and their order are part of the public contract. */
@@ -83,6 +86,10 @@ export interface ClusterMember {
   /** Null unless this node is the Raft leader. */
   readonly matchIndex: number | null;
   readonly eligible: boolean | null;
+  /** Whether the member's application requests leadership. Null if unknown; versions before 0.7.0 omit the field. */
+  readonly wantsLeadership?: boolean | null;
+  /** Null if unknown; versions before 0.7.0 omit the field. */
+  readonly locksOnly?: boolean | null;
   /** The member's IP address, or null if it is unknown. Versions before 0.7.0 omit the field. */
   readonly address?: string | null;
 }

@@ -5,17 +5,17 @@
  * The response types are serialized directly, so their property names and reasons are frozen.
  */
 import type { FencingToken, Term } from "../base/types.ts";
-import { type ExtensionResponse, type LeaderResponse, REASONS } from "./application.ts";
+import { type ExtensionResponse, type LeaderResponse, COMMON_REASONS } from "./application.ts";
 
 /** Why a client does or does not hold a named lock. */
-export const LOCK_REASONS = [...REASONS, "free", "kept", "old-version"] as const;
+export const LOCK_REASONS = [...COMMON_REASONS, "free", "kept", "old-version"] as const;
 export type LockReason = (typeof LOCK_REASONS)[number];
 
 /** The response of `/locks/NAME/leader`: that of `/leader`, with more reasons and fewer fields. */
 export type LockResponse = Omit<LeaderResponse, "reason" | "leaseMs" | "address"> & { readonly reason: LockReason };
 
 /** Why a client does or does not hold partitions of a set. */
-export const SHARE_REASONS = [...REASONS, "old-version", "other-size"] as const;
+export const SHARE_REASONS = [...COMMON_REASONS, "old-version", "other-size"] as const;
 export type ShareReason = (typeof SHARE_REASONS)[number];
 
 /** The response of `/shares/SET`: the partitions that one client holds. */

@@ -130,6 +130,9 @@ export interface NodeSample {
   /** Total time during which this node knew of no holder. */
   readonly leaderlessMs: number;
   readonly eligible: boolean;
+  readonly locksOnly: boolean;
+  /** Whether the application requests leadership, and this pod may become the leader. */
+  readonly wantsLeadership: boolean;
   readonly draining: boolean;
   /** Time since the application's last request, or 0 while it has a long poll pending. */
   readonly applicationIdleMs: number;

@@ -24,6 +24,7 @@ export function onAppendRequest(state: CoreState, from: Member, request: AppendR
   if (!acceptLeaderMessage(state, from, request, now, out)) return;
   state.ineligible = request.ineligible ?? null;
   state.isLeaderIdle = request.isIdle ?? false;
+  state.isLeaderGroupLeaseExpired = request.isGroupLeaseExpired ?? false;
 
   const entries = entriesAfterSnapshot(state, request);
   if (entries !== null) storeEntries(state, entries, out);

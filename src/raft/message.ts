@@ -99,6 +99,8 @@ export interface AppendRequest extends LeaseTerms {
   readonly ineligible?: readonly MemberId[];
   /** The leader's application is not polling for the lock, which followers display. Added in 0.7.0. */
   readonly isIdle?: true;
+  /** The leader's group lease has expired, so it can grant no lock. Followers display this. Added in 0.7.0. */
+  readonly isGroupLeaseExpired?: true;
   /** Absent if the group uses no tickets. */
   readonly pledge?: PledgeRequest;
 }

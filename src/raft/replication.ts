@@ -84,6 +84,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
     holding: heldClaim(state, now),
     ineligible: ineligibleOf(state),
     ...(!state.wantsLock && { isIdle: true }),
+    ...(now.holderMs >= (state.groupLeaseEnd ?? Infinity) && { isGroupLeaseExpired: true }),
     ...pledgeRequestFor(state, progress, now),
   });
 }

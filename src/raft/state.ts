@@ -219,6 +219,8 @@ export class CoreState {
   ineligible: readonly MemberId[] | null = null;
   /** Whether the leader last reported that its application is not polling for the lock. */
   isLeaderIdle = false;
+  /** Whether the leader last reported that its group lease has expired. */
+  isLeaderGroupLeaseExpired = false;
   /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
   handedOverTo: Member | null = null;
   campaign: Campaign | null = null;

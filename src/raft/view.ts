@@ -60,6 +60,8 @@ export interface LockView {
   readonly currentUntil: MonotonicMs | null;
   /** The expiry of the group lease on this node, or null if it has none. */
   readonly groupLeaseEnd: HolderMs | null;
+  /** The leader's group lease has expired. That of a follower also expires if it alone cannot read the Lease. */
+  readonly isGroupLeaseExpired?: true;
   /** This leader cannot hold the lock until it has revoked the ticket of an unresponsive voter (R4). */
   readonly awaitsRevocation?: true;
   /** Whether this node is the leader and its leader lease is valid. */
@@ -106,6 +108,7 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
     current: held?.tenure ?? reported,
     currentUntil: reported === null ? null : (state.leaderHolding?.until ?? null),
     groupLeaseEnd: state.groupLeaseEnd,
+    ...(isGroupLeaseExpired(state, now) && { isGroupLeaseExpired: true }),
     isLeaseValid: isLeaseValid(state, now),
     revoked: state.leadership?.claimState.revoked ?? false,
     leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.lastQuorumAt,
@@ -162,6 +165,11 @@ function peersOf({ self }: CoreState, { progress, lease }: Leadership): readonly
 export function awaitsRevocation(state: CoreState, now: Now): boolean {
   const { leadership } = state;
   return leadership !== null && leadership.revoking.size > 0 && now.holderMs >= defaultLockCover(state, leadership);
+}
+
+function isGroupLeaseExpired(state: CoreState, now: Now): boolean {
+  if (state.leadership === null) return state.leader !== null && state.isLeaderGroupLeaseExpired;
+  return now.holderMs >= (state.groupLeaseEnd ?? Infinity);
 }
 
 function heldNow(state: CoreState, now: Now): LockView["held"] {

@@ -69,6 +69,7 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["isManual", 5],
   ["locksOnly", 5],
   ["isIdle", 5],
+  ["isGroupLeaseExpired", 5],
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */

@@ -46,6 +46,7 @@ const appendRequest: Schema<AppendRequest> = v.pipe(
     ...leaseTerms,
     holding: v.nullable(entryIndex),
     ineligible: v.exactOptional(list(memberId, 0, MAX_MEMBERS)),
+    isGroupLeaseExpired: v.exactOptional(v.literal(true)),
     isIdle: v.exactOptional(v.literal(true)),
     pledge: v.exactOptional(
       v.object({

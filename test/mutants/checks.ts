@@ -42,6 +42,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   "stopped disk": "a failed write does not stop the node",
   storage: "the runner loop runs twice concurrently",
   bounds: "a log is never compacted",
+  seats: "seats ignore demand",
   liveness: "nextIndex is not decremented after a rejected append",
   heals: "a leaderless member renews the group lease",
   recovery: "a ticket is never used",

@@ -24,6 +24,9 @@ const MAX_STEPS_PER_EVENT = 100_000;
 /** How long the kubelet lets containers run after their grace period has ended. */
 export const MAX_SURVIVAL_MS = 2_000;
 
+/** Only the application of a worker requests leadership. A Job pod is locks-only. */
+export type PodRole = "worker" | "web" | "job";
+
 export class Machine {
   readonly position: number;
   readonly name: string;
@@ -31,6 +34,7 @@ export class Machine {
   readonly #processes: ApplicationProcesses;
   readonly requests: Requests;
   disk = new Disk();
+  role: PodRole = "worker";
   settings: NodeSettings;
   /** The settings of its next pod, if a rollout has changed them. */
   nextSettings: NodeSettings | null = null;
@@ -253,7 +257,7 @@ export class Machine {
         checks.onView(sidecar, sidecar.lastView, view);
         sidecar.lastView = view;
       }
-      if (this.#env.swarm.readEveryMs === 0) return;
+      if (this.#env.swarm.readEveryMs === 0 || this.role !== "worker") return;
       for (const process of this.#processes.current) if (!process.ended) this.#pollAs(sidecar, process);
       // A health check sends no client ID and does not act on the response.
       if (this.application.name !== null) sidecar.application.leader();

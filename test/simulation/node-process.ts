@@ -92,6 +92,7 @@ export class NodeProcess {
       priority: swarm.takeoverDelayMs > 0 ? 0 : settings.priority,
       priorityTakeoverDelayMs: swarm.takeoverDelayMs > 0 ? swarm.takeoverDelayMs : null,
       handoverOnApiLoss: swarm.handoverOnApiLoss,
+      locksOnly: machine.role === "job",
       drainTimeoutMs: swarm.drainTimeoutMs,
       applicationTimeoutMs: 0,
       groupLease: this.groupLease,

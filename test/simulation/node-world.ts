@@ -25,7 +25,7 @@ import { World } from "./world.ts";
 
 const STEP_MS = 10;
 const LATENCY_MS = 0.25;
-const MAX_PODS = 30;
+const DEFAULT_SLOTS = 30;
 const STARTS_AT_MS = 1_000;
 const SEED = 1;
 
@@ -50,8 +50,9 @@ export class NodeWorld {
   /** The undo actions of the active cuts. */
   readonly #cuts: (() => void)[] = [];
 
-  constructor() {
-    const nodes = Array.from({ length: MAX_PODS }, () => ({ timing: TIMING, priority: 0 }));
+  /** @param slots the number of ordinals that pods can have */
+  constructor(slots = DEFAULT_SLOTS) {
+    const nodes = Array.from({ length: slots }, () => ({ timing: TIMING, priority: 0 }));
     const onNodeEvent = ({ name }: Machine, event: NodeEvent): void => void this.events.push({ name, event });
     this.#world = new World(
       SEED,
@@ -274,7 +275,7 @@ export class NodeWorld {
   }
 
   machine(ordinal: number): Machine {
-    return present(this.#world.machines[ordinal], `${nameOf(ordinal)} must be one of the first ${MAX_PODS} pods`);
+    return present(this.#world.machines[ordinal], `${nameOf(ordinal)} must have a slot`);
   }
 
   #sidecarOf(ordinal: number): NodeProcess {

@@ -10,6 +10,7 @@ import { checkLockLiveness } from "./lock-liveness.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { scheduleOperatorCommands } from "./operator-commands.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
+import { checkRoles, scheduleRoleChanges, withRoles } from "./roles.ts";
 import { withScenario } from "./scenario.ts";
 import { checkSlowEpisodes } from "./slow-episodes.ts";
 import type { Swarm, Counters } from "./swarm.ts";
@@ -51,6 +52,7 @@ export function play(world: World): LivenessResult {
   try {
     return withSimulatedTimers(env, () => {
       clients.start();
+      scheduleRoleChanges(env);
       world.begin();
       jobs?.start();
       scheduleOperatorCommands(env);
@@ -81,6 +83,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
+  checkRoles(world);
   checkTakeovers(world);
   checkSlowEpisodes(world);
   // A client whose deadline passed during a stall may have abandoned locks that its sidecar still renews.
@@ -96,7 +99,8 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
 /** Must be called outside of microtasks; see microtasks.ts. */
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
   assertOutsideMicrotasks();
-  const configure = (drawn: Swarm): Swarm => alter(withScenario(drawn, new Prng(seed + SCENARIO_STREAM)));
+  const prng = new Prng(seed + SCENARIO_STREAM);
+  const configure = (drawn: Swarm): Swarm => alter(withRoles(withScenario(drawn, prng), prng));
   const world = new World(seed, configure, WIRE_CHECKS);
   let violation: Violation | null = null;
   let liveness: LivenessResult | null = null;

@@ -140,6 +140,10 @@ export const COVERAGE_COUNTERS = [
   "ticketRevoked",
   "slowEpisode",
   "ticketWaived",
+  "seatSwapped",
+  "workerFailover",
+  "locksOnlyPromoted",
+  "locksOnlyDemoted",
   "revokedFromPoller",
   "revokedFromSession",
   "transferredRemotely",
@@ -283,6 +287,8 @@ export interface Swarm {
   readonly legacyMember: number;
   /** Whether the liveness phase times the recovery from the loss of all pods but one. */
   readonly endsWithQuorumLoss: boolean;
+  /** How often a pod changes its role; see roles.ts. 0: all pods are workers. */
+  readonly roleChangeEveryMs: number;
   /** How often the liveness phase times a failure under a slow fault. Requires the default settings. */
   readonly slowEpisodes: number;
   /** Pods start with the first template, and each rollout moves to the next. Empty: `nodes` applies unchanged. */
@@ -358,6 +364,7 @@ export const NO_SCENARIO = {
   fastRecovery: true,
   legacyMember: 0,
   endsWithQuorumLoss: false,
+  roleChangeEveryMs: 0,
   slowEpisodes: 0,
   templates: [],
   awaitRecovery: 0,

@@ -44,6 +44,7 @@ export const RULES = [
   "slow faults",
   "quiet",
   "joins",
+  "seats",
   "connections",
   "refusal",
   "named exclusion",

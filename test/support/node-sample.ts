@@ -21,6 +21,8 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     ],
     leaderlessMs: 2_500,
     eligible: true,
+    locksOnly: false,
+    wantsLeadership: true,
     draining: false,
     applicationIdleMs: 1_500,
     locksHeld: 2,

@@ -62,8 +62,15 @@ groups:
           unless resets(tenure_clock_monotonic_seconds_total{group!=""}[10m]) > 0
           unless count_over_time(tenure_clock_monotonic_seconds_total{group!=""}[10m]) < 10
 
+      # A group of locks-only pods needs no leader, unless it has had one and its other pods are missing.
       - alert: TenureNoHolder
-        expr: group:tenure_is_leader:sum{group!=""} == 0
+        expr: |-
+          group:tenure_is_leader:sum{group!=""} == 0
+          unless (
+            count by (namespace, group) (tenure_is_leader{group!=""})
+            == sum by (namespace, group) (tenure_locks_only{group!=""})
+            unless max_over_time(group:tenure_is_leader:sum{group!=""}[1d]) > 0
+          )
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -72,6 +79,22 @@ groups:
           description: >-
             Group {{ $labels.namespace }}/{{ $labels.group }} has had no leader for 1 minute. Work that runs only on the
             leader has stopped.
+
+      - alert: TenureLeaderIdle
+        expr: |-
+          max by (namespace, group) (
+            tenure_wants_leadership{group!=""} == 0
+            and on (namespace, group, pod) tenure_is_leader{group!=""} == 1
+          )
+          and max by (namespace, group) (tenure_wants_leadership{group!=""}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/TenureLeaderIdle.md
+          summary: The leader of group {{ $labels.group }} is idle while another pod waits.
+          description: >-
+            For 2 minutes, the application in the leader of {{ $labels.namespace }}/{{ $labels.group }} has not
+            requested leadership, while that of another pod has. Work that runs only on the leader has stopped.
 
       # Detects an old token reported after a newer one, or the same token on two pods. Handovers cause neither, however
       # frequent they are, because the old leader stops reporting its token before the new leader starts.

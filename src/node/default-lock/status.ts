@@ -10,7 +10,7 @@
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
-import type { Reason } from "../../ports/application.ts";
+import type { CommonReason } from "../../ports/application.ts";
 import type { LockView } from "../../raft/view.ts";
 import type { ClientSessions } from "../client-liveness.ts";
 
@@ -25,7 +25,7 @@ export interface LeaderStatus {
   readonly remainingMs: number;
   /** The expiry of the lease on CLOCK_MONOTONIC. Null unless `isLeader` is true. */
   readonly deadline: MonotonicMs | null;
-  readonly reason: Reason;
+  readonly reason: CommonReason;
   /** The client ID of the process that owns the token, if any. */
   readonly client: string | null;
 }
@@ -118,7 +118,7 @@ export function wrongTokenError(token: FencingToken): TenureError {
   return new TenureError("not_holder", `token ${token} does not match the token of this pod's current tenure`);
 }
 
-function reasonOf(view: LockView, context: StatusContext, now: Now): Reason {
+function reasonOf(view: LockView, context: StatusContext, now: Now): CommonReason {
   if (context.draining) return "draining";
   if (!context.member) return "joining";
   if (!context.eligible) return "ineligible";
@@ -130,6 +130,7 @@ function reasonOf(view: LockView, context: StatusContext, now: Now): Reason {
     return view.isLeaseValid || hasRecentLeader ? "waiting" : "no-quorum";
   }
   if (!hasRecentLeader) return "no-quorum";
+  if (view.isGroupLeaseExpired === true) return "no-group-lease";
   return view.leaderSeenAt === null ? "starting" : "follower";
 }
 

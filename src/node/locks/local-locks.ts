@@ -222,7 +222,8 @@ export class LocalLocks {
     }
     const refusal = this.#requests.isActive(interest) ? null : this.request(interest);
     if (refusal !== null) return refusal;
-    const { holder, reason: known } = statusNow() ?? UNKNOWN_LOCK;
+    const status = statusNow();
+    const { holder, reason: known } = status === undefined || this.#isStale(status, now) ? UNKNOWN_LOCK : status;
     if (known === "too-many-locks") return this.#refuse(interest);
     const isLocal = known === "follower" && holder === this.#options.podName;
     const reason = isLocal ? "other-process" : this.#reasonOf(known, MIN_REVISION_PERMITS, now);
@@ -327,7 +328,8 @@ export class LocalLocks {
     this.#notify(this.#requests.attach(driver), "change");
   }
 
-  #explain(interest: LockInterest, status: Pick<LockStatus, keyof typeof UNKNOWN_LOCK>, now: Now): Waiting | Refused {
+  #explain(interest: LockInterest, known: Pick<LockStatus, keyof typeof UNKNOWN_LOCK>, now: Now): Waiting | Refused {
+    const status = this.#isStale(known, now) ? UNKNOWN_LOCK : known;
     if (status.reason === "too-many-locks") return this.#refuse(interest);
     const { holder, client } = status;
     const isOwnKeep = status.reason === "follower" && this.#keepTimes.isOwnKeep(interest.name, holder);
@@ -335,6 +337,11 @@ export class LocalLocks {
     const isTaken = status.isAnswered && (holder !== null || reason === "kept");
     const isAnswered = status.isAnswered || LASTING_REASONS.has(reason);
     return { kind: "waiting", holder, client, reason, isAnswered, isTaken };
+  }
+
+  /** Whether the status repeats a report of the leader from before the expiry of the group lease. */
+  #isStale({ reason }: { readonly reason: string }, now: Now): boolean {
+    return reason === "follower" && this.#options.group.isGroupLeaseExpired(now);
   }
 
   /** A share that holds partitions is never refused. */

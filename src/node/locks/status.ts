@@ -2,13 +2,15 @@
 import type { TenureError } from "../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import type { ShareStatus } from "../../lock-protocol/effect.ts";
-import type { Reason } from "../../ports/application.ts";
+import type { CommonReason } from "../../ports/application.ts";
 import type { LockReason, ShareReason } from "../../ports/named-locks.ts";
 
 /** Explains why the leader has not reported the status of a lock. */
 export interface GroupHealth {
   /** @param revision the protocol revision that the leader needs for the request. */
-  explainUnknown(revision: number, now: Now): Reason | "old-version";
+  explainUnknown(revision: number, now: Now): CommonReason | "old-version";
+  /** If so, no pod holds a lock, and the leader sends no updates that could correct an earlier one. */
+  isGroupLeaseExpired(now: Now): boolean;
 }
 
 /** Why the pod acquires no locks: it has been made ineligible, or it is shutting down. */

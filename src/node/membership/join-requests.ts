@@ -19,6 +19,11 @@ const JOIN_REQUEST_TTL_MS = 1_500;
 /** Above this many members, the leader processes hundreds of inputs per second and rate-limits the policy. */
 const SMALL_GROUP_SIZE = 10;
 
+/** The shortest interval between two evaluations of the policy in a larger group. */
+export function checkIntervalMs({ heartbeatIntervalMs }: LeaseTiming): number {
+  return heartbeatIntervalMs / 8;
+}
+
 export interface JoinRequestsOptions {
   readonly core: Core;
   readonly self: Member;
@@ -28,6 +33,11 @@ export interface JoinRequestsOptions {
   /** Returns null if the acceptance is too large for one message, and is being sent in parts. */
   readonly acceptanceOf: (snapshot: CoreSnapshot, to: Member) => MembershipMessage | null;
   readonly sendTo: (name: string, message: MembershipMessage) => void;
+  /**
+   * Has `reconcile` called again after `checkIntervalMs`. All responses to a heartbeat can arrive within that interval,
+   * so the policy would otherwise never see that a learner has acknowledged the latest round.
+   */
+  readonly reconcileLater: () => void;
 }
 
 interface JoinRequest {
@@ -84,12 +94,12 @@ export class JoinRequests {
     // Fast path: this runs after every heartbeat.
     if (this.#pending.size === 0 && core.isMembershipStable && now.monotonicMs < this.#settledUntilMs) return null;
     this.#expireRequests(now);
-    for (const { member } of this.#pending.values()) {
-      if (!this.#isCommitted(member.id)) continue;
-      this.#pending.delete(member.name);
-      this.#accept(member);
+    this.#acceptCommitted();
+    if (now.monotonicMs < this.#nextCheckAtMs && !seats.isAwaited) {
+      this.#options.reconcileLater();
+      return null;
     }
-    if ((now.monotonicMs < this.#nextCheckAtMs && !seats.isAwaited) || !core.mayChange(now)) return null;
+    if (!core.mayChange(now)) return null;
     const members = core.members;
     const joiners = [...this.#pending.values()]
       .map(({ member }) => member)
@@ -107,7 +117,7 @@ export class JoinRequests {
       return change;
     }
     const isSmall = members.length <= SMALL_GROUP_SIZE;
-    this.#nextCheckAtMs = now.monotonicMs + (isSmall ? 0 : timing.heartbeatIntervalMs / 8);
+    this.#nextCheckAtMs = now.monotonicMs + (isSmall ? 0 : checkIntervalMs(timing));
     // A silent voter may have to be demoted in the very next round, which can be the last before the lease expires.
     const silentSince = now.monotonicMs - 2 * timing.heartbeatIntervalMs;
     const isAnySilent = view.peers.some(({ lastContactAt }) => (lastContactAt ?? -Infinity) < silentSince);
@@ -153,6 +163,14 @@ export class JoinRequests {
     const { core, sendTo } = this.#options;
     const known = core.members.find(({ id }) => id === leader);
     if (known !== undefined) sendTo(from.name, { kind: "joinElsewhere", leader: known });
+  }
+
+  #acceptCommitted(): void {
+    for (const { member } of this.#pending.values()) {
+      if (!this.#isCommitted(member.id)) continue;
+      this.#pending.delete(member.name);
+      this.#accept(member);
+    }
   }
 
   #accept(member: Member): void {

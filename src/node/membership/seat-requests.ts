@@ -56,7 +56,7 @@ export class SeatRequests {
   /**
    * Has the pod promoted if it needs a seat, in exchange for another voter if necessary.
    *
-   * @returns whether the pod is a voter of the committed configuration. If it is not by the timeout, the request stands.
+   * @returns whether the pod is a voter of the committed configuration. The request outlasts the timeout.
    */
   async request(name: string): Promise<boolean> {
     const { core, clock, timeoutMs, reconcile } = this.#options;

@@ -115,7 +115,8 @@ export class NodeApplication implements Application {
       term: status.term,
       remainingMs: status.remainingMs,
       deadlineMonotonicNs: deadline === null ? null : clock.toMonotonicNs(deadline).toString(),
-      reason: status.reason,
+      // Any other reason would suggest that waiting can help.
+      reason: this.#node.pod.locksOnly ? "locks-only" : status.reason,
       index: this.#index,
       client: status.client,
       leaseMs: Math.floor(usableLeaseMs(timing.leaseDurationMs, timing.clockDrift)),
@@ -199,9 +200,7 @@ export class NodeApplication implements Application {
   }
 
   /** Increments the index and notifies listeners if the status differs from the previous one. */
-  #recordStatus(ofLock: LeaderStatus): LeaderStatus {
-    // Any other reason would suggest that waiting can help.
-    const status: LeaderStatus = this.#node.pod.locksOnly ? { ...ofLock, reason: "locks-only" } : ofLock;
+  #recordStatus(status: LeaderStatus): LeaderStatus {
     const last = this.#last;
     const address = status.name === null ? null : this.#node.options.transport.hostOf(status.name);
     const isUnchanged =

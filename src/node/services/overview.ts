@@ -75,7 +75,7 @@ export class NodeOverview implements Overview {
       return { ...base, ...noGroup, groupLease, term: term(0), trouble: this.#node.joinWaitReason };
     }
     const view = replica.core.view(now);
-    const members = membersOf(view, { self, version, peers }, pod.eligible, now);
+    const members = membersOf(view, { self, version, peers }, pod, now);
     const hasLeader = view.leader !== null && replica.lock.status(now).reason !== "no-quorum";
     return {
       ...base,
@@ -136,7 +136,7 @@ export class NodeOverview implements Overview {
         .filter(({ id }) => !isLearner || configuration.voters.some((voter) => voter.id === id))
         .map(({ name, id }) => ({ name, connected: this.#node.peers.isConnected({ name, id }) })),
       leaderlessMs: replica?.leaderlessMs(now) ?? now.monotonicMs - this.#startedAtMs,
-      eligible: pod.eligible,
+      ...sampleCandidacy(pod, now),
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
       ...sampleJobs(this.#jobRecords),
@@ -158,9 +158,14 @@ export class NodeOverview implements Overview {
 }
 
 /** An application that has only ever used named locks has no reason to send requests while it needs none. */
-function usesNamedLocks({ activity, locks }: PodState, now: Now): boolean {
-  if (locks.hasBeenUsed && !activity.hasSeenRequest) return true;
+function usesNamedLocks({ activity, locks, locksOnly }: PodState, now: Now): boolean {
+  if (locksOnly || (locks.hasBeenUsed && !activity.hasSeenRequest)) return true;
   return locks.isInUse(now);
+}
+
+function sampleCandidacy(pod: PodState, now: Now): Pick<NodeSample, "eligible" | "locksOnly" | "wantsLeadership"> {
+  const { eligible, locksOnly, mayHold, activity } = pod;
+  return { eligible, locksOnly, wantsLeadership: mayHold && !locksOnly && activity.wantsLock(now.monotonicMs) };
 }
 
 function sampleJobs(records: readonly JobRecord[]): Pick<NodeSample, "jobs" | "jobRecords"> {

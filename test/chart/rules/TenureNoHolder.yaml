@@ -48,3 +48,54 @@ tests:
       - eval_time: 5m
         alertname: TenureNoHolder
         exp_alerts: []
+  - name: does not fire for a Job that runs alone
+    interval: 15s
+    input_series:
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="job-0"}'
+        values: 0x28
+      - series: 'tenure_locks_only{namespace="shop",group="app",pod="job-0"}'
+        values: 1x28
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TenureNoHolder
+        exp_alerts: []
+  - name: fires when only locks-only pods are left
+    interval: 15s
+    input_series:
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="web-0"}'
+        values: 0x28
+      - series: 'tenure_locks_only{namespace="shop",group="app",pod="web-0"}'
+        values: 1x28
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="worker-0"}'
+        values: 1x8 stale
+      - series: 'tenure_locks_only{namespace="shop",group="app",pod="worker-0"}'
+        values: 0x8 stale
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TenureNoHolder
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: shop, group: app }
+            exp_annotations:
+              runbook: docs/runbooks/TenureNoHolder.md
+              summary: Group app has no leader.
+              description: >-
+                Group shop/app has had no leader for 1 minute. Work that runs only on the leader has stopped.
+  - name: fires when a pod that is not locks-only never becomes the leader
+    interval: 15s
+    input_series:
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="job-0"}'
+        values: 0x28
+      - series: 'tenure_locks_only{namespace="shop",group="app",pod="job-0"}'
+        values: 1x28
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="worker-0"}'
+        values: 0x28
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TenureNoHolder
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: shop, group: app }
+            exp_annotations:
+              runbook: docs/runbooks/TenureNoHolder.md
+              summary: Group app has no leader.
+              description: >-
+                Group shop/app has had no leader for 1 minute. Work that runs only on the leader has stopped.

@@ -26,6 +26,26 @@ export class MemberChecks {
       if (entry.kind !== "config" || !isOwn || before === null) continue;
       this.#appended(sidecar, before.configuration, entry);
       this.#checkRemoval(sidecar, before, entry.configuration, now.monotonicMs);
+      this.#checkSeats(sidecar, before, entry.configuration);
+    }
+    check(
+      view.held === null || !sidecar.node.pod.locksOnly,
+      "seats",
+      () => `n${sidecar.machine.position} holds the default lock although it is locks-only`,
+    );
+  }
+
+  /** Only a leaving leader promotes a member that it knows to be locks-only. */
+  #checkSeats({ machine, leaving }: NodeProcess, before: CoreView, after: Configuration): void {
+    const { counters } = this.#context;
+    const [old, next] = [idsOf(before.configuration.voters), idsOf(after.voters)];
+    const demoted = idsOf(after.learners).find((id) => old.includes(id));
+    if (demoted !== undefined && old.length > MAX_VOTERS) counters.seatSwapped += 1;
+    for (const { member } of before.peers.filter(({ locksOnly }) => locksOnly)) {
+      if (member.id === demoted) counters.locksOnlyDemoted += 1;
+      if (old.includes(member.id) || !next.includes(member.id)) continue;
+      counters.locksOnlyPromoted += 1;
+      check(leaving, "seats", () => `n${machine.position} promotes ${member.name}, which is locks-only`);
     }
   }
 

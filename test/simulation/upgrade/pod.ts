@@ -2,6 +2,7 @@
  * A slot for one pod at a time. Its application polls for leadership and for every named lock, and works until the last
  * deadline that it received, even if the sidecar has exited or the pod has been deleted.
  */
+import type { LeaderResponse } from "../../../src/ports/application.ts";
 import type { LockResponse } from "../../../src/ports/named-locks.ts";
 import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
 import type { MachineClock } from "../clocks.ts";
@@ -137,7 +138,7 @@ export class Pod {
     });
   }
 
-  #request(lock: string): LockResponse | null {
+  #request(lock: string): LeaderResponse | LockResponse | null {
     if (this.sidecar === null || this.paused) return null;
     const { scheduler, holds } = this.#world;
     const { application, requestLock } = this.sidecar.services;

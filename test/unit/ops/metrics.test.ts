@@ -61,6 +61,8 @@ describe("sampled metrics", () => {
       'tenure_peer_connected{peer="app-0"}': 1,
       'tenure_peer_connected{peer="app-2"}': 0,
       tenure_eligible: 1,
+      tenure_locks_only: 0,
+      tenure_wants_leadership: 1,
       tenure_draining: 0,
       tenure_ready: 1,
       [`tenure_build_info{version="1.2.3",node="${process.versions.node}"}`]: 1,

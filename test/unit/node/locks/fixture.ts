@@ -80,7 +80,7 @@ export class LocksFixture {
       applicationTimeoutMs: APPLICATION_TIMEOUT_MS,
       limits: this.#limits,
       jobs: jobs as unknown as JobOperations,
-      group: { explainUnknown: () => (this.driver === null ? "joining" : "waiting") },
+      group: { explainUnknown: () => (this.driver === null ? "joining" : "waiting"), isGroupLeaseExpired: () => false },
       observe: () => undefined,
     });
   }

@@ -30,6 +30,7 @@ function fixtureOf(node: CoreFixture): Fixture {
     self: memberAt(node.self),
     timing: TIMING,
     groupId: GROUP_ID,
+    reconcileLater: () => undefined,
     seats: { isAwaited: false, update: () => ({ requested: null, recentDemandOf: () => 0 }) },
     acceptanceOf: (snapshot) => ({ kind: "joinAccepted", snapshot: { ...snapshot, groupId: GROUP_ID, tokenBase: 7 } }),
     sendTo: (to, message) => void sent.push({ to, message }),

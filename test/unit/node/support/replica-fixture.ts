@@ -67,7 +67,7 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
       podName: node.name,
       applicationTimeoutMs: 0,
       limits: capacityLimits(node),
-      group: { explainUnknown: () => "waiting" },
+      group: { explainUnknown: () => "waiting", isGroupLeaseExpired: () => false },
       observe: () => undefined,
     }),
     snapshots: { prepare: (_to, message) => message },
