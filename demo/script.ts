@@ -1,6 +1,6 @@
 /**
- * The scripted sequence of faults. Each step waits until the next holder writes and the group has recovered. A step that
- * is slow is reported as such, because the machine may be busy. It fails the demo only if it does not finish.
+ * The scripted sequence of faults. Each step waits until the next holder writes and the group has recovered. A step
+ * that is slow is reported as such, because the machine may be busy. It fails the demo only if it does not finish.
  */
 import { unreachable } from "../src/base/assert.ts";
 import type { Entry } from "./history.ts";

@@ -15,7 +15,8 @@ export function renderLimits(): string {
     ({ groups: { comment = "", constants = "" } = {} }) => {
       const names = constants.match(/(?<=export const )\w+/gu) ?? [];
       const description = comment.replaceAll(/\s*\n\s*\*?\s*/gu, " ").trim();
-      return `| ${names.map((name) => `\`${name}\``).join(", ")} | ${names.map(valueOf).join(", ")} | ${escaped(description)} |`;
+      const cells = [names.map((name) => `\`${name}\``), names.map(valueOf)].map((list) => list.join(", "));
+      return `| ${cells.join(" | ")} | ${escaped(description)} |`;
     },
   );
   return `${[

@@ -157,8 +157,11 @@ describe("the end of the output", () => {
       { project: "fast", file: "a.test.ts", title: ["a pod", "holds"], messages: ["expected 1\nreceived 2"] },
       { project: "", file: "", title: null, messages: ["socket hang up"] },
     ];
-    expect(failureLines(failures).join("\n")).toBe(
-      "\nFAILED: a.test.ts > a pod > holds\n  expected 1\n  received 2\n\nFAILED: an error outside any test\n  socket hang up",
-    );
+    expect(failureLines(failures)).toEqual([
+      "\nFAILED: a.test.ts > a pod > holds",
+      "  expected 1\n  received 2",
+      "\nFAILED: an error outside any test",
+      "  socket hang up",
+    ]);
   });
 });
