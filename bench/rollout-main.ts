@@ -1,4 +1,5 @@
 /** The entry point of `npm run verify -- rollout`. */
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { readOptions } from "../test/support/options.ts";
 import { type ChangeCost, measureRollout } from "./rollout.ts";
 import { median, percentile } from "./statistics.ts";
@@ -7,6 +8,7 @@ const MUTEX_TIMEOUT_MS = 2_000;
 /** The costs are reported as medians over ranges of this many sizes. */
 const SIZES_PER_ROW = 10;
 const SHOWN_PROBLEMS = 10;
+const NS_PER_MS = 1e6;
 
 const { number } = readOptions({
   name: "rollout",
@@ -34,6 +36,9 @@ function costRows(change: string, costs: readonly ChangeCost[]): readonly object
 }
 
 const size = number("size", 2);
+// All applications run in this process, so its stalls show whether the machine was overloaded.
+const stalls = monitorEventLoopDelay();
+stalls.enable();
 const result = await measureRollout({ size, mutexTimeoutMs: MUTEX_TIMEOUT_MS });
 const { durationMs, waitsMs, errors, violations, leaderChanges, warnings, joins, leaves } = result;
 const [p50, p99, max] = [0.5, 0.99, 1].map((part) => percentile(waitsMs, part).toFixed(0));
@@ -41,6 +46,7 @@ console.log(`rolling update of ${size} pods in ${(durationMs / 1_000).toFixed(1)
 console.log(`leader changes: ${leaderChanges}`);
 console.log(`mutex calls: ${waitsMs.length}; wait p50 ${p50} ms, p99 ${p99} ms, max ${max} ms`);
 console.log(`errors: ${errors.length}; violations of exclusion: ${violations}; warnings: ${warnings.length}`);
+console.log(`longest stall of the applications: ${(stalls.max / NS_PER_MS).toFixed(0)} ms`);
 for (const problem of [...errors.slice(0, SHOWN_PROBLEMS), ...warnings.slice(0, SHOWN_PROBLEMS)]) console.log(problem);
 console.table([...costRows("join", joins), ...costRows("leave", leaves)]);
 process.exitCode = errors.length + violations + warnings.length === 0 ? 0 : 1;

@@ -44,7 +44,7 @@ export interface RolloutResult {
 
 /** The default `maxSurge` of a Deployment. */
 const SURGE = 0.25;
-const CALL_INTERVAL_MS = 250;
+const CALL_INTERVAL_MS = 500;
 const HOLD_MS = 2;
 const READY_TIMEOUT_MS = 120_000;
 
