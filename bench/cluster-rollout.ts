@@ -16,7 +16,7 @@ Starts the test cluster, and rolls a Deployment with 25% surge and 25% unavailab
 leadership, and acquires a shared lock and a lock of its own up to four times a second, with a timeout of 2 s.
 
   --pods N          the number of pods (default: 12)
-  --rollouts N      the number of rollouts (default: 3)
+  --rollouts N      the number of rollouts (default: 2)
   --set KEY=VALUE   a value of examples/shop, such as tenure.leader.deletionCost=1000 or rollingUpdate.maxUnavailable=0
   --help            print this help
 `;
@@ -26,7 +26,7 @@ const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 const { values: options } = parseArgs({
   options: {
     pods: { type: "string", default: "12" },
-    rollouts: { type: "string", default: "3" },
+    rollouts: { type: "string", default: "2" },
     set: { type: "string", multiple: true, default: [] },
     help: { type: "boolean" },
   },
@@ -62,7 +62,11 @@ async function measureRollout(shop: Shop): Promise<number> {
   const seconds = (nowMs() - startMs) / 1_000;
   // A call that began during the rollout may still time out.
   await delay(MUTEX_TIMEOUT_MS);
-  const calls = (await shop.group.records<MutexCall>("lock")).filter(({ calledMs }) => calledMs >= startMs);
+  const logged = await shop.group.records<MutexCall>("lock");
+  const calls = logged.filter(({ calledMs }) => calledMs >= startMs);
+  if (calls.length === logged.length) {
+    throw new Error("the kubelet rotated the journal's log, so errors could be missing: use fewer pods or rollouts");
+  }
   const errors = calls.filter((call) => "error" in call);
   const waitsMs = calls.flatMap((call) => ("token" in call ? [call.fromMs - call.calledMs] : []));
   const changes = (await shop.group.records<{ atMs: number }>("elected")).filter(({ atMs }) => atMs >= startMs);

@@ -76,23 +76,33 @@ describe.skipIf(reason !== null)(`several workloads in one group${reason === nul
 
   it("runs the migration as a pre-install hook, whose group makes way for the application's", async () => {
     await shop.deploy(VALUES);
-    expect(await runsOf("migration", "shop-migration-")).not.toEqual([]);
     await expectService();
+    expect(await runsOf("migration", "shop-migration-")).not.toEqual([]);
   });
 
   it("completes the CronJob's pod as a lock user", async () => {
     await kubectl("create", "job", "report", "--from=cronjob/shop-report");
     await kubectl("wait", "--for=condition=Complete", "job/report", "--timeout=2m");
-    expect((await runsOf("report", "report-")).at(-1)).toMatchObject({ reason: "locks-only" });
+    const run = await waitFor(
+      async () => {
+        const [first] = await runsOf("report", "report-");
+        if (first === undefined) throw new Error("the journal has no run of the report");
+        return first;
+      },
+      TIMEOUT_MS,
+      500,
+    );
+    expect(run.reason).toBe("locks-only");
   });
 
   it("rolls all pods, with the migration as a pre-upgrade hook and at startup", async () => {
     const before = await runsOf("migration", "shop-migration-");
     await shop.deploy(VALUES, "--set=migration.atStartup=true");
+    // Newer records in the journal also show that it has caught up with the migrations.
+    await expectService();
     expect((await runsOf("migration", "shop-migration-")).length).toBeGreaterThan(before.length);
     const migrated = (await runsOf("migration", "shop-w")).map(({ name }) => name);
     expect(migrated).toEqual(expect.arrayContaining([...(await shop.pods())]));
-    await expectService();
   });
 
   it("drains a worker's node although completed Job pods exist", async () => {
