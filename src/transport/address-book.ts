@@ -26,8 +26,9 @@ export class AddressBook {
     return [...candidates].flatMap((text) => parseHostPort(text) ?? []);
   }
 
-  /** The IP address that would be dialled first, or null if there is none. */
-  hostOf(name: string, members: readonly Member[]): string | null {
-    return this.addressesOf(name, members)[0]?.host ?? null;
+  /** The IP address that the peer last advertised, or null if it has not been seen. */
+  advertisedHostOf(name: string): string | null {
+    const [, advertised = ""] = this.#addresses.get(name) ?? [];
+    return parseHostPort(advertised)?.host ?? null;
   }
 }

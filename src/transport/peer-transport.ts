@@ -162,10 +162,10 @@ export class PeerTransport implements Transport {
     return this.#diallers.get(name)?.peer?.member.id ?? null;
   }
 
-  /** A verified address takes precedence, because the source of an inbound connection may be a proxy. */
+  /** Never the unverified source of an inbound connection, which may be a proxy. */
   hostOf(name: string): string | null {
     if (name === this.#local?.self.name) return this.#host;
-    return this.#diallers.get(name)?.host ?? this.#addressBook.hostOf(name, this.#members);
+    return this.#diallers.get(name)?.host ?? this.#addressBook.advertisedHostOf(name);
   }
 
   async close(): Promise<void> {

@@ -16,6 +16,12 @@ describe("AddressBook", () => {
     expect(book.addressesOf("app-2", [])).toEqual([]);
   });
 
+  it("reports the advertised host, not the one from which the peer connected", () => {
+    const book = new AddressBook();
+    book.record(memberAt(4), at(3));
+    expect([book.advertisedHostOf("app-1"), book.advertisedHostOf("app-2")]).toEqual(["10.0.0.4", null]);
+  });
+
   it("skips missing and invalid addresses", () => {
     const { id, name } = memberAt(1);
     expect(new AddressBook().addressesOf("app-1", [{ id, name }, peerAt("app-1", 2, "app-1:7400")])).toEqual([]);
