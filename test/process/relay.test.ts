@@ -210,7 +210,7 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
     expect(await next.run.exited).toBe(137);
   });
 
-  it("serves its peer port only to the addresses that the sidecar reports as members", async () => {
+  it("serves its peer port only to the addresses that the sidecar reports as other members", async () => {
     const application = await Application.start();
     const { all } = application.pods;
     application.clients.start();
@@ -218,7 +218,10 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
     const outsider = newLoopbackAddress();
     expect(await requestAtPeerPort(leader, outsider)).toBe("");
     await application.until("the log message", () => leader.run.output.includes(`${outsider}, which is not a known`));
-    for (const { address } of all) expect(await requestAtPeerPort(leader, address)).toMatch(/^\+HTTP\/1.1 200/u);
+    expect(await requestAtPeerPort(leader, leader.address)).toBe("");
+    for (const { address } of all.filter((each) => each !== leader)) {
+      expect(await requestAtPeerPort(leader, address)).toMatch(/^\+HTTP\/1.1 200/u);
+    }
   });
 });
 

@@ -46,6 +46,14 @@ func TestThePeerPortAdmitsOnlyMembers(t *testing.T) {
 	}
 }
 
+// A mesh proxy that forwards to the original destination gives every client the address of the pod itself.
+func TestThePeerPortRefusesThePodsOwnAddress(t *testing.T) {
+	a, _, _ := startGroup(t, Config{})
+	a.run(greet("secret"))
+	expectNoData(t, requestFrom(t, a.address, a, encodeRequest(programPort, false)))
+	a.waitForLog("If a service mesh is in use")
+}
+
 func TestSilentStrangersAreNotLoggedAndDoNotBlockMembers(t *testing.T) {
 	a, b, _ := startGroup(t, Config{})
 	a.run(greet("a"))

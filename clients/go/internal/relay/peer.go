@@ -62,6 +62,7 @@ func (r *Relay) connectToPeer(port uint16, wasHeld bool) (*upstream, error) {
 	if err != nil {
 		err = fmt.Errorf("the relay's peer port is unreachable (a NetworkPolicy must allow it): %w", err)
 	} else if err = handshake(peer.ctx, conn, encodeRequest(port, wasHeld)); err == nil {
+		r.lastSuccessor.setNow()
 		return &upstream{conn: conn, superseded: peer.ctx}, nil
 	} else {
 		conn.Close()
@@ -99,7 +100,7 @@ func handshake(ctx context.Context, conn *net.TCPConn, request []byte) error {
 func (r *Relay) admitPeer(conn *net.TCPConn) bool {
 	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
 	source := remote.AddrPort().Addr().Unmap()
-	if r.directory.isMember(source) {
+	if r.isFromOtherMember(conn, source) {
 		return true
 	}
 	select {
@@ -111,13 +112,20 @@ func (r *Relay) admitPeer(conn *net.TCPConn) bool {
 	return false
 }
 
+// isFromOtherMember excludes this pod, which never forwards to itself. A mesh proxy that connects to the original
+// destination, as Linkerd's does, makes that address the source of every client.
+func (r *Relay) isFromOtherMember(conn *net.TCPConn, source netip.Addr) bool {
+	local, _ := conn.LocalAddr().(*net.TCPAddr)
+	return source != local.AddrPort().Addr().Unmap() && r.directory.isMember(source)
+}
+
 // reportStranger does not log a TCP probe, which sends no data, or a member that is newer than the last refresh.
 func (r *Relay) reportStranger(conn *net.TCPConn, source netip.Addr) {
 	defer func() { <-r.strangers }()
 	_ = conn.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	count, _ := conn.Read(make([]byte, 1))
 	reset(conn)
-	if count > 0 && sleep(r.ctx, 2*minRefreshInterval) && !r.directory.isMember(source) {
+	if count > 0 && sleep(r.ctx, 2*minRefreshInterval) && !r.isFromOtherMember(conn, source) {
 		r.log.printf("reset a connection to the peer port from %v, which is not a known member of the group. "+
 			"If a service mesh is in use, exclude port %d from it", source, r.config.PeerPort)
 	}

@@ -52,7 +52,7 @@ type Relay struct {
 	// program is the latest run of the program in this pod, or nil.
 	program atomic.Pointer[program]
 	held    atomic.Int64
-	// lastSuccessor is when another pod last responded that it holds the lock but is not ready.
+	// lastSuccessor is when another pod last responded that it holds the lock.
 	lastAccept, lastBacklog, lastSuccessor instant
 }
 

@@ -366,6 +366,20 @@ func TestShutdownDeliversHeldConnections(t *testing.T) {
 	waitFor(t, "the shutdown", func() bool { return isClosed(done) })
 }
 
+func TestShutdownCompletesASlowRelease(t *testing.T) {
+	// Without responses, the release of this many connections outlasts successorTimeout and restartCloseTimeout.
+	const count = 150
+	a, b, _ := startGroup(t, Config{})
+	a.acquire()
+	for range count {
+		b.client()
+	}
+	b.waitForHeld(count)
+	program := a.run(echo)
+	b.Shutdown(context.Background(), false)
+	waitFor(t, "the held connections", func() bool { return program.accepted.Load() >= count })
+}
+
 func TestShutdownEndsWithoutASuccessor(t *testing.T) {
 	_, b, _ := startGroup(t, Config{Wait: time.Hour})
 	client := b.client()
