@@ -32,6 +32,13 @@ print("up", flush=True)
 while not (signal.SIGTERM in received and os.path.exists(os.environ["FINISH"])):
     time.sleep(0.02)
 print("saved", flush=True)`;
+/** Fills the pipe of its standard error, to which the next write then blocks. */
+const FILL_LOG = `
+import contextlib, os
+log = os.open(os.environ["LOG"], os.O_WRONLY | os.O_NONBLOCK)
+with contextlib.suppress(BlockingIOError):
+    while True:
+        os.write(log, b"x")`;
 
 function settings(env: Readonly<Record<string, string>>, size = 1): GroupSettings {
   return { size, leaseDuration: `${LEASE_MS}ms`, env };
@@ -119,6 +126,18 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
 });
 
 describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {
+  it("stops and kills a program although nothing reads the log", async () => {
+    const group = await startGroup({ size: 1, leaseDuration: "6s" });
+    const env = { FINISH: finishFile(group), LOG: join(group.directory, "log") };
+    const withUnreadLog = ["sh", "-c", 'mkfifo "$LOG"; exec "$@" 2<>"$LOG"', "sh"];
+    const program = ["--then", "exit", "python3", "-c", FILL_LOG + SAVER];
+    const singleton = startTenureRun(urlOf(group.member("app-0")), program, env, withUnreadLog);
+    await waitForOutput(singleton, "up\n");
+    await group.member("app-0").crash();
+    await waitForOutput(singleton, "received SIGTERM");
+    expect(await singleton.exited).toBe(137);
+  });
+
   it("sends SIGTERM as soon as the sidecar has crashed", async () => {
     const group = await startGroup({ size: 1, leaseDuration: "6s" });
     const savers = await startSavers(group, LOCKS);

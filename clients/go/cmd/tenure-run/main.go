@@ -74,7 +74,9 @@ const (
 func main() {
 	// Programs are started on this thread, which lives as long as the process.
 	runtime.LockOSThread()
-	os.Exit(run(os.Args[1:]))
+	status := run(os.Args[1:])
+	awaitLog(exitFlushTime)
+	os.Exit(status)
 }
 
 func run(args []string) int {
@@ -343,7 +345,3 @@ func (operator) Handle(_ context.Context, record slog.Record) error {
 }
 
 func words(ofClient string) string { return strings.TrimPrefix(ofClient, "tenure: ") }
-
-func say(format string, values ...any) {
-	fmt.Fprintf(os.Stderr, "tenure-run: "+format+"\n", values...)
-}
