@@ -230,14 +230,15 @@ async function announceHolder(
   const isMarked = leaderLabel || leaderDeletionCost !== null;
   if (lease === null && leaderService === null && !isMarked) return null;
   const predecessor = (): string | null => overview.history().tenures.find((past) => past.name !== name)?.name ?? null;
+  const holder = (): string | null => application.status().name;
   const { startAnnouncer } = await import("./kubernetes/announcer.ts");
   const announcer = startAnnouncer({
     service: leaderService,
     lease,
-    marks: isMarked ? { label: leaderLabel, deletionCost: leaderDeletionCost, podUid, predecessor } : undefined,
+    marks: isMarked ? { label: leaderLabel, deletionCost: leaderDeletionCost, podUid, predecessor, holder } : undefined,
     pod: name,
     token: () => application.status().token,
-    isVacant: () => application.status().name === null,
+    isVacant: () => holder() === null,
     onError: ({ code, message }, where) => observer.observe({ kind: "fault", code, where, message }),
   });
   application.onChange(() => announcer.notifyChanged());

@@ -28,7 +28,7 @@ export interface AnnouncerOptions {
 }
 
 export interface Announcer {
-  /** Call this whenever this pod may have acquired or lost the lock. */
+  /** Call this whenever the holder may have changed. */
   readonly notifyChanged: () => void;
   /** Returns the reason why this pod's last update of the Service failed, or null. */
   readonly serviceError: () => string | null;
@@ -88,6 +88,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
   reconcile();
   return {
     notifyChanged: () => {
+      marks?.trackHolder();
       const currentToken = token();
       if (currentToken === lastToken) return;
       lastToken = currentToken;

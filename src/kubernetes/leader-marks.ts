@@ -14,6 +14,8 @@ export interface MarkSettings {
   readonly podUid: string | null;
   /** Returns the name of the last other pod that held the lock, if any. */
   readonly predecessor: () => string | null;
+  /** Returns the name of the pod that holds the lock now, if any. */
+  readonly holder: () => string | null;
 }
 
 export interface LeaderMarksOptions extends MarkSettings {
@@ -25,6 +27,8 @@ export interface LeaderMarksOptions extends MarkSettings {
 
 const LEADER_LABEL = "tenure/leader";
 const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
+/** A failed leader, and an idle pod that won the election and handed over before it could remove any marks. */
+const REMEMBERED_HOLDERS = 2;
 
 export class LeaderMarks {
   readonly #options: LeaderMarksOptions;
@@ -34,9 +38,18 @@ export class LeaderMarks {
   #hasLed = false;
   /** The token of the tenure in which the predecessor's marks were removed. */
   #cleanedUpToken: number | null = null;
+  /** The other pods that have held the lock since then, newest first. Unlike the history, this survives a recovery. */
+  #recentHolders: readonly string[] = [];
 
   constructor(options: LeaderMarksOptions) {
     this.#options = options;
+  }
+
+  /** Call this whenever the holder may have changed. */
+  trackHolder(): void {
+    const holder = this.#options.holder();
+    if (holder === null || holder === this.#options.pod || holder === this.#recentHolders[0]) return;
+    this.#recentHolders = [holder, ...this.#recentHolders].slice(0, REMEMBERED_HOLDERS);
   }
 
   /** Reconciles the marks: this pod must have them if and only if it holds the lock. */
@@ -50,15 +63,17 @@ export class LeaderMarks {
     await patchPodMetadata(api, pod, { ...this.#metadata(ownToken !== null), uid: podUid ?? undefined });
     this.#mayBeMarked = this.#hasLed;
     if (ownToken === null || ownToken === this.#cleanedUpToken || ownToken !== token()) return;
-    await this.#unmarkPredecessor(api);
+    for (const name of new Set([this.#options.predecessor(), ...this.#recentHolders])) {
+      if (name !== null && ownToken === token()) await this.#unmarkPredecessor(api, name);
+    }
+    if (ownToken === token()) this.#recentHolders = [];
     this.#cleanedUpToken = ownToken;
   }
 
   /** A predecessor that is frozen, or cut off from the API server, cannot remove its own marks. */
-  async #unmarkPredecessor(api: KubernetesApi): Promise<void> {
-    const predecessor = this.#options.predecessor();
+  async #unmarkPredecessor(api: KubernetesApi, predecessor: string): Promise<void> {
     try {
-      if (predecessor !== null) await patchPodMetadata(api, predecessor, this.#metadata(false));
+      await patchPodMetadata(api, predecessor, this.#metadata(false));
     } catch (error) {
       if (!(error instanceof TenureError && error.code === "kubernetes_not_found")) throw error;
     }

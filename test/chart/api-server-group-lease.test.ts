@@ -133,7 +133,13 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     };
     const settings = { api: () => connected, pod: DEPLOYMENT_POD, label: true, deletionCost: 1_000 };
     const update = (podUid: string, token: number | null): Promise<void> =>
-      new LeaderMarks({ ...settings, podUid, predecessor: () => "deleted", token: () => token }).update();
+      new LeaderMarks({
+        ...settings,
+        podUid,
+        predecessor: () => "deleted",
+        holder: () => null,
+        token: () => token,
+      }).update();
     const { uid } = await read();
     await update(uid, 5);
     const annotations = { "controller.kubernetes.io/pod-deletion-cost": "1000" };

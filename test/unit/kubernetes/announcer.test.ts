@@ -127,6 +127,7 @@ describe("Announcer", () => {
         deletionCost: 1_000,
         podUid: `uid-${pod}`,
         predecessor: () => null,
+        holder: () => null,
         ...settings,
       });
 
@@ -154,6 +155,19 @@ describe("Announcer", () => {
       addPod("app-0", MARKED);
       addPod("app-1", UNMARKED);
       startMarking("app-1", { predecessor: () => "app-0" })(6);
+      await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
+    });
+
+    it("removes the marks of a failed leader that is not the predecessor in the history", async () => {
+      addPod("app-0", MARKED);
+      addPod("app-1", UNMARKED);
+      let holder = "app-0";
+      const tenure = startMarking("app-1", { holder: () => holder });
+      tenure(null);
+      holder = "web-0";
+      tenure(null);
+      holder = "app-1";
+      tenure(7);
       await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
     });
 
