@@ -123,3 +123,16 @@ describe("the newest member", () => {
     expect(world.holders()).toHaveLength(1);
   });
 });
+
+describe("the only pod that requests leadership", () => {
+  it.each([4, 6])("succeeds an idle leader directly if it is a learner with a slow disk among %d", async (size) => {
+    const world = await NodeWorld.formed(size, DEFAULTS);
+    await world.run(3_000);
+    const learner = Number(world.configuration().learners[0]?.name.slice("app-".length));
+    world.syncMs = (pod) => (pod === learner ? 1_800 : 0);
+    const start = world.events.length;
+    const candidate = new Candidate(world, learner);
+    await world.until("it leads", () => candidate.api.status().token !== null, 6_000);
+    expect(holdersSince(world, start)).toEqual([nameOf(learner)]);
+  });
+});

@@ -72,6 +72,15 @@ describe("a pod with a higher priority", () => {
     expect(holders()).toEqual([nameOf(learner)]);
   });
 
+  it("takes over as a learner with a slow disk, and no third pod leads in between", async () => {
+    const { world, setPriority, holders, untilLeads } = await groupOf(4);
+    const learner = Number(world.configuration().learners[0]?.name.slice("app-".length));
+    world.syncMs = (pod) => (pod === learner ? 1_500 : 0);
+    setPriority(learner, 1);
+    await untilLeads(learner, 2 * DELAY_MS + REPORT_MS);
+    expect(holders()).toEqual([nameOf(learner)]);
+  });
+
   it("does not take over while its application keeps crashing, and does not block the next best pod", async () => {
     const { world, other, third, application, restartApplication, setPriority, holders } = await groupOf(3);
     setPriority(other, 9);

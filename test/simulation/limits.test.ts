@@ -47,6 +47,7 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
   "it is a unit or a factor, not a threshold": [
     "BACKLOG_TIMEOUT_LEASES",
     "BACKOFF_WINDOW_DELAYS",
+    "CATCH_UP_LEASES",
     "EXPIRING_FRACTION",
     "GRANT_UPDATES_PER_TICK",
     "IDS_PER_SEED",

@@ -52,6 +52,9 @@ export interface DefaultLockOptions {
  */
 const EXPIRING_FRACTION = 1 / 3;
 
+/** How many lease durations a handover is postponed for a lagging target. A busy log may never let it catch up. */
+export const CATCH_UP_LEASES = 4;
+
 export class DefaultLock {
   readonly #options: DefaultLockOptions;
   readonly #core: Core;
@@ -159,6 +162,13 @@ export class DefaultLock {
     const peer = this.#core.view(now).peers.find(({ member }) => member.id === best?.id);
     const isActive = demand === "identified" ? peer?.hasClientId : peer?.wantsLock;
     return isActive === true ? (best?.name ?? null) : null;
+  }
+
+  /** Whether the pod lacks entries of this leader's log. A handover waits only briefly for such a pod. */
+  isLagging(name: string, now: Now): boolean {
+    const { peers, lastIndex } = this.#core.view(now);
+    const id = this.#core.transferTarget(name, now)?.id;
+    return peers.some(({ member, matchIndex }) => member.id === id && matchIndex < lastIndex);
   }
 
   /**

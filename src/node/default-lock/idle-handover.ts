@@ -5,10 +5,10 @@
  * successor is known to be active, so the lock does not circulate in a group where all applications are idle.
  */
 import { TenureError } from "../../base/errors.ts";
-import type { Now } from "../../base/types.ts";
+import type { MonotonicMs, Now } from "../../base/types.ts";
 import type { Input } from "../../raft/effect.ts";
 import type { NodeOptions } from "../options.ts";
-import type { DefaultLock } from "./default-lock.ts";
+import { CATCH_UP_LEASES, type DefaultLock } from "./default-lock.ts";
 import type { PodState } from "../pod-state.ts";
 
 export interface IdleHandoverOptions {
@@ -26,6 +26,8 @@ export class IdleHandover {
    */
   #reported = { wantsLock: false, hasClientId: false };
   #lastAttemptAt = -Infinity;
+  /** Since when a handover has been due. */
+  #dueSince: MonotonicMs | null = null;
 
   constructor(options: IdleHandoverOptions) {
     this.#options = options;
@@ -54,9 +56,16 @@ export class IdleHandover {
     // judge.
     const isKnownImmediately = demand === "identified" || activity.sessions.hasSeenClient;
     const retryDelayMs = isKnownImmediately ? node.timing.leaseDurationMs : node.applicationTimeoutMs;
+    const dueSince = this.#dueSince ?? monotonicMs;
+    this.#dueSince = null;
     if (demand === null || monotonicMs - this.#lastAttemptAt < retryDelayMs) return;
     const successor = lock.draining || !lock.status(now).isLeader ? null : lock.activeSuccessor(now, demand);
     if (successor === null) return;
+    // Another idle pod would get the lock instead, and its claim would leave the successor behind again.
+    if (lock.isLagging(successor, now) && monotonicMs - dueSince < CATCH_UP_LEASES * node.timing.leaseDurationMs) {
+      this.#dueSince = dueSince;
+      return;
+    }
     this.#lastAttemptAt = monotonicMs;
     // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
     lock.transfer(successor, "silence", demand === "identified" ? undefined : 0).catch((error: unknown) => {

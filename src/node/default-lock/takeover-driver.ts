@@ -9,7 +9,8 @@ import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
-import type { DefaultLock } from "./default-lock.ts";
+import { Sleeper } from "../timers.ts";
+import { CATCH_UP_LEASES, type DefaultLock } from "./default-lock.ts";
 import { API_LOSS_TIMEOUT_MS, type Takeover, type TakeoverInput, TakeoverPolicy } from "./takeover.ts";
 
 export interface TakeoverDriverOptions {
@@ -79,17 +80,27 @@ export class TakeoverDriver {
     return !lock.draining && lock.status(node.clock.now()).isLeader;
   }
 
-  /** The application is interrupted only once the target is a voter. */
+  /** The application is interrupted only once the target is a voter, and has stored its promotion. */
   async #transfer({ target, cause }: Takeover): Promise<void> {
     const { lock, requestSeat } = this.#options;
     this.#isTransferring = true;
     try {
-      if ((await requestSeat(target.name)) && this.#mayTransfer()) await lock.transfer(target.name, cause);
+      if (!(await requestSeat(target.name))) return;
+      await this.#awaitCatchUp(target.name);
+      if (this.#mayTransfer()) await lock.transfer(target.name, cause);
     } catch (error) {
       // The target may have failed in the meantime.
       if (!(error instanceof TenureError)) throw error;
     } finally {
       this.#isTransferring = false;
     }
+  }
+
+  async #awaitCatchUp(name: string): Promise<void> {
+    const { node, lock } = this.#options;
+    const { clock, timing } = node;
+    const deadline = clock.monotonic() + CATCH_UP_LEASES * timing.leaseDurationMs;
+    while (clock.monotonic() < deadline && this.#mayTransfer() && lock.isLagging(name, clock.now()))
+      await new Sleeper(clock).sleep(timing.heartbeatIntervalMs / 40);
   }
 }

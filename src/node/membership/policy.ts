@@ -167,7 +167,7 @@ function swapVoter(group: Group): MemberChange | null {
     return claimant?.hasAckedLatestRound === true ? { kind: "promote", id: claimant.member.id } : null;
   // A leader that is about to hand over may be leaving, which frees a seat.
   const isDue = (mayHold(view) || claimant !== null) && !awaitsTicket(group);
-  return isDue ? demoteLast(voters) : null;
+  return isDue && !awaitsResponse(group) ? demoteLast(voters) : null;
 }
 
 /**
@@ -175,19 +175,24 @@ function swapVoter(group: Group): MemberChange | null {
  * that one of those survives any failure that the group survives. Recent demand counts too, which keeps the seats from
  * following every pause of an application, unless no voter is left to hand over to.
  */
-function claimantOf({ view, voters, standbys, timing }: Group): PeerState | null {
+function claimantOf(group: Group): PeerState | null {
+  const { view, voters, standbys } = group;
   const best = standbys.find((standby) => standby.isRequested || demandOf(standby) > 0);
   const last = voters.toSorted(byPreference).at(-1);
   if (best === undefined || last === undefined || voters.length + 1 < 3 || byPreference(best, last) >= 0) return null;
   if (best.isRequested) return best;
-  // A new leader knows the demand of a voter only from its first response.
-  if (voters.some((voter) => !voter.isResponsive && voter.sinceContactMs <= responseTimeoutMs(timing))) return null;
+  if (awaitsResponse(group)) return null;
   const [demand, staying] = [demandOf(best), voters.filter(({ leaving }) => !leaving)];
   const own = Number(demandOf(view) >= demand);
   const current = own + staying.filter((voter) => voter.isResponsive && demandOf(voter) >= demand).length;
   const recent = own + staying.filter(({ recentDemand }) => recentDemand >= demand).length;
   const quorum = majoritySize(oddAtMost(voters.length + 1));
   return current === 0 || recent < quorum ? best : null;
+}
+
+/** A new leader knows the demand of a voter only from its first response. */
+function awaitsResponse({ voters, timing }: Group): boolean {
+  return voters.some((voter) => !voter.isResponsive && voter.sinceContactMs <= responseTimeoutMs(timing));
 }
 
 function oddAtMost(count: number): number {

@@ -70,6 +70,10 @@ describe("nextChange: demand for leadership", () => {
       { voters: "a b c d e f", peers: webs, published: "a b c d e", votersStableMs: MINUTE + 1 },
       "demote e",
     ],
+    [
+      "does not demote a voter that has yet to respond to a new leader",
+      { voters: "a b c d e f", leaderForMs: 0, peers: { ...webs, f: { sinceContactMs: null } } },
+    ],
     ["seats the target of a transfer", { ...five, requested: "f", peers: { f: web } }, "promote f, demote e"],
   ]);
 });
