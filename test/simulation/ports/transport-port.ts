@@ -147,7 +147,7 @@ export class SimulatedTransport implements Transport {
 
   hostOf(name: string): string | null {
     const reached = name === this.#local?.self.name ? this : this.#connections.get(name)?.to;
-    return reached === undefined ? this.#book.hostOf(name, this.#peers) : reached.#host;
+    return reached === undefined ? this.#book.advertisedHostOf(name) : reached.#host;
   }
 
   close(): Promise<void> {
