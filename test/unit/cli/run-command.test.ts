@@ -107,7 +107,8 @@ describe("transfer and resign", () => {
   it.each(["transfer", "resign"])("%s exits with 0 even if a pod other than the target takes over", async (command) => {
     const { api, application } = await holding();
     application.onResign(async () => application.follow("app-0"));
-    expect((await runAt(api.port, command, "--to", "app-2")).status).toBe(0);
+    const { status, err } = await runAt(api.port, command, "--to", "app-2");
+    expect([status, err]).toEqual([0, expect.stringContaining("warning: app-2 is not the leader")]);
   });
 
   it("wait for the application to stop and for a delayed successor", async () => {
@@ -123,6 +124,34 @@ describe("transfer and resign", () => {
       out: "app-1 released the lock; app-0 holds it now\n",
       err: "waiting for the application to stop\n",
     });
+  });
+
+  it.each([
+    { name: "the target is idle", holder: true, before: false, after: false, warnings: 1 },
+    { name: "a follower learns only afterwards that it is", holder: null, before: null, after: false, warnings: 1 },
+    { name: "the target is requesting leadership", holder: true, before: true, after: true, warnings: 0 },
+    { name: "the sidecar does not report demand", holder: undefined, before: undefined, after: undefined, warnings: 0 },
+    { name: "the holder is idle too", holder: false, before: false, after: false, warnings: 0 },
+  ])("print $warnings warnings if $name", async ({ holder, before, after, warnings }) => {
+    const { application } = await holding();
+    let target = before;
+    const port = await serve(({ url }, res) => {
+      if (url === "/transfer") {
+        application.follow("app-2");
+        target = after;
+      }
+      const cluster = application.cluster();
+      const members = cluster.members.map((member) => ({
+        ...member,
+        connected: true,
+        eligible: true,
+        wantsLeadership: member.name === "app-2" ? target : holder,
+      }));
+      res.end(JSON.stringify({ ...cluster, members, ...application.history(), released: true }));
+    });
+    const { status, out, err } = await runAt(port, "transfer", "--to", "app-2");
+    expect([status, out]).toEqual([0, "app-1 released the lock; app-2 holds it now\n"]);
+    expect(err.match(/no application in app-2 is requesting leadership.*app-1 again/gu) ?? []).toHaveLength(warnings);
   });
 
   it("fail on a pod that is not the holder", async () => {
