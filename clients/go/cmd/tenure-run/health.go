@@ -13,7 +13,7 @@ const (
 	// attempt.
 	minEagerPause = 100 * time.Millisecond
 	// backlogTime is how long a program may be too busy for its liveness probe after the relay has delivered the
-	// connections that it held.
+	// connections that it held. It ends early when a later attempt passes.
 	backlogTime = 30 * time.Second
 )
 
@@ -58,14 +58,15 @@ func (h *health) watch(ctx context.Context) *probeFailure {
 func (h *health) runUntilFailure(ctx context.Context, kind string) *probeFailure {
 	p, attempts := h.probes[kind], h.schedule(kind)
 	var failures int32
-	var failingSince time.Time
+	// passedAt is when the last successful attempt began.
+	var failingSince, passedAt time.Time
 	for {
 		isCounted, err := attempts.next(ctx)
 		if ctx.Err() != nil || err == nil && kind == startup {
 			return nil
 		}
 		if err == nil {
-			failures, failingSince = 0, time.Time{}
+			failures, failingSince, passedAt = 0, time.Time{}, attempts.began
 			continue
 		}
 		if failingSince.IsZero() {
@@ -74,7 +75,8 @@ func (h *health) runUntilFailure(ctx context.Context, kind string) *probeFailure
 		if !isCounted {
 			continue
 		}
-		if time.Since(h.lastBacklog()) < backlogTime && time.Since(failingSince) < backlogTime {
+		backlogAt := h.lastBacklog()
+		if backlogAt.After(passedAt) && time.Since(backlogAt) < backlogTime && time.Since(failingSince) < backlogTime {
 			h.log("the %s probe failed, which does not count just after a backlog of connections: %v", kind, err)
 			continue
 		}
@@ -119,7 +121,9 @@ type schedule struct {
 	// countAt is the next regular attempt, and eagerAt an additional one, whose failure does not count. eagerAt is zero
 	// once the probe has passed.
 	countAt, eagerAt time.Time
-	hasWarned        bool
+	// began is the start of the latest attempt.
+	began     time.Time
+	hasWarned bool
 }
 
 // schedule places the first regular attempt a whole period after the initial delay. The kubelet's first attempt falls
@@ -151,15 +155,15 @@ func (s *schedule) next(ctx context.Context) (bool, error) {
 		return false, ctx.Err()
 	case <-timer.C:
 	}
-	began := time.Now()
+	s.began = time.Now()
 	err := s.check(ctx, p)
 	if isRegular || err == nil {
-		s.countAt = began.Add(seconds(p.PeriodSeconds))
+		s.countAt = s.began.Add(seconds(p.PeriodSeconds))
 	}
 	if err == nil {
 		s.eagerAt = time.Time{}
 	} else if !s.eagerAt.IsZero() {
-		s.eagerAt = time.Now().Add(max(minEagerPause, time.Since(s.startedAt)/20, 3*time.Since(began)))
+		s.eagerAt = time.Now().Add(max(minEagerPause, time.Since(s.startedAt)/20, 3*time.Since(s.began)))
 	}
 	if !errors.Is(err, errNotRun) {
 		return isRegular, err

@@ -23,6 +23,8 @@ type healthCase struct {
 	healthy [][2]float64
 	// backlog is the interval during which the relay delivers held connections.
 	backlog [2]float64
+	// duration is how long each attempt takes.
+	duration time.Duration
 	// err is the result of the other attempts.
 	err  error
 	want string
@@ -43,6 +45,7 @@ func (c healthCase) run(t *testing.T) string {
 		h.probes[kind] = mustParseProbe(t, `{"tcpSocket":{"port":1},%s}`, fields)
 	}
 	h.check = func(context.Context, *probe) error {
+		time.Sleep(c.duration)
 		for _, interval := range c.healthy {
 			if interval[0] <= elapsed() && elapsed() < interval[1] {
 				return nil
@@ -101,9 +104,17 @@ func TestProbeTiming(t *testing.T) {
 			probes: probes{liveness: `"periodSeconds":2`}, healthy: intervals{{0, 3}, {25, 999}},
 			backlog: [2]float64{1, 3}, want: "ready at 0",
 		},
+		"a pass after the backlog ends the excuse": {
+			probes: probes{liveness: `"periodSeconds":2`}, healthy: intervals{{0, 5}},
+			backlog: [2]float64{1, 3}, want: "ready at 0, liveness fails at 10",
+		},
+		"a pass that began during the backlog does not end the excuse": {
+			probes: probes{liveness: `"periodSeconds":2`}, healthy: intervals{{0, 4}, {25, 999}},
+			backlog: [2]float64{1, 3}, duration: 1500 * time.Millisecond, want: "ready at 0",
+		},
 		"an old backlog excuses nothing": {
-			probes: probes{liveness: `"periodSeconds":2`}, healthy: intervals{{0, 41}},
-			backlog: [2]float64{1, 3}, want: "ready at 0, liveness fails at 46",
+			probes: probes{liveness: `"periodSeconds":40,"failureThreshold":1`}, backlog: [2]float64{1, 3},
+			want: "ready at 0, liveness fails at 40",
 		},
 		"an endless backlog only delays the failure": {
 			probes: probes{liveness: `"periodSeconds":2`}, backlog: [2]float64{1, 999},
