@@ -208,6 +208,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       const singleton = run(["--stop-time", "5s", "echo", "started"]);
       expect(await singleton.exited).toBe(125);
       expect(singleton.output).toContain("--stop-time 5s needs a lease of 25s or more");
+      expect(singleton.output).toMatch(/it lasts [\d.]+m?s\. Reduce --stop-time, or increase TENURE_LEASE_DURATION/u);
       expect(singleton.output).not.toContain("started");
     });
   });

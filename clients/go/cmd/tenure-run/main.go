@@ -161,7 +161,10 @@ func (s *supervisor) supervise(ctx context.Context, o *options) int {
 		return fault
 	case errors.Is(err, context.Canceled): // stopped while it tried
 	case err != nil && o.stopTime != 0 && strings.Contains(err.Error(), "the lease is too short"):
-		say("--stop-time %v needs a lease of %v or more (%v)", o.stopTime, 5*o.stopTime, err)
+		// The rest of the library's message refers to its own stop time, which is twice the option.
+		problem, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "tenure: "), ", but ")
+		say("--stop-time %v needs a lease of %v or more, so %s. Reduce --stop-time, or increase TENURE_LEASE_DURATION",
+			o.stopTime, 5*o.stopTime, problem)
 		return fault
 	case err != nil:
 		say("%s", words(err.Error()))

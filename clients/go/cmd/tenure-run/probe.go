@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"regexp"
 	"slices"
@@ -84,6 +85,16 @@ func isPort(text string) bool {
 	return err == nil && number > 0
 }
 
+// resolve validates the host, removes the brackets of an IPv6 address, and resolves the port.
+func (e *endpoint) resolve(namedPorts map[string]string) error {
+	if address, err := netip.ParseAddr(strings.Trim(e.Host, "[]")); err == nil {
+		e.Host = address.String()
+	} else if strings.ContainsAny(e.Host, ":/?#@[] \t\n") {
+		return fmt.Errorf("the host must be a name or an IP address without a scheme, port or path, not %q", e.Host)
+	}
+	return e.Port.resolve(namedPorts)
+}
+
 // address defaults to the pod's IP address, as it does for the kubelet.
 func (e endpoint) address() string {
 	return net.JoinHostPort(cmp.Or(e.Host, os.Getenv("TENURE_POD_IP"), "127.0.0.1"), string(e.Port))
@@ -130,12 +141,12 @@ func (p *probe) validateHandler(namedPorts map[string]string) error {
 		if scheme := p.HTTPGet.Scheme; scheme != "http" && scheme != "https" {
 			return fmt.Errorf("the scheme must be HTTP or HTTPS, not %q", scheme)
 		}
-		return p.HTTPGet.Port.resolve(namedPorts)
+		return p.HTTPGet.resolve(namedPorts)
 	case p.TCPSocket != nil:
-		return p.TCPSocket.Port.resolve(namedPorts)
+		return p.TCPSocket.resolve(namedPorts)
 	case p.GRPC != nil:
 		_, err := cleartextHTTP2()
-		return cmp.Or(err, p.GRPC.Port.resolve(namedPorts))
+		return cmp.Or(err, p.GRPC.resolve(namedPorts))
 	case len(p.Exec.Command) == 0:
 		return errors.New("exec.command is empty")
 	}

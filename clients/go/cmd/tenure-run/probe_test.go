@@ -60,6 +60,10 @@ func TestInvalidProbes(t *testing.T) {
 		`{"httpGet":{"port":70000}}`: "between 1 and 65535",
 		`{"httpGet":{"port":"web"}}`: "add --named-port web=NUMBER",
 
+		`{"httpGet":{"port":80,"host":"localhost:80"}}`:   `without a scheme, port or path, not "localhost:80"`,
+		`{"tcpSocket":{"port":80,"host":"http://app"}}`:   "without a scheme, port or path",
+		`{"httpGet":{"port":80,"host":"app/healthz"}}`:    "without a scheme, port or path",
+		`{"httpGet":{"port":80,"host":"[::1]:80"}}`:       "without a scheme, port or path",
 		`{"httpGet":{"port":80,"scheme":"ftp"}}`:          "HTTP or HTTPS",
 		`{"httpGet":{"port":80},"tcpSocket":{"port":80}}`: "exactly one of",
 		`{"httpGet":{"port":80},"periodSeconds":-1}`:      "must not be negative",
@@ -67,6 +71,16 @@ func TestInvalidProbes(t *testing.T) {
 	} {
 		_, err := parseOptions([]string{"--startup-probe", text, "true"}, testNow)
 		expectError(t, text, err, want)
+	}
+}
+
+func TestValidProbeHosts(t *testing.T) {
+	for host, want := range map[string]string{
+		"my_app.local": "my_app.local:80", "127.0.0.1": "127.0.0.1:80", "::1": "[::1]:80", "[::1]": "[::1]:80",
+	} {
+		if got := mustParseProbe(t, `{"httpGet":{"port":80,"host":%q}}`, host).HTTPGet.address(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 
