@@ -73,8 +73,9 @@ func (l *Lock) holdOptions(defaultOverrun func()) holdOptions {
 }
 
 func exitOnOverrun() {
-	fmt.Fprintln(os.Stderr, "tenure: the function was still running when the lease expired. "+
-		"Exiting, because another process may acquire the lock.")
+	fmt.Fprintln(os.Stderr, "tenure: the function was still running at the lock's deadline. "+
+		"Exiting, because another process may acquire the lock. "+
+		"A planned handover waits for at most TENURE_DRAIN_TIMEOUT.")
 	os.Exit(1)
 }
 

@@ -11,3 +11,4 @@
 - { seen: time is up, by: deadline }
 - { seen: exit, status: 1, after: deadline }
 - { until: { extensions: 1 } }
+- { logs: TENURE_DRAIN_TIMEOUT }

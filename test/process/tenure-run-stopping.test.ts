@@ -123,6 +123,13 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
     await waitForOutput(singleton, "is still running, although another pod may now acquire the lock");
     await waitForOutput(singleton, "killing the remaining processes");
   });
+
+  it("names the drain timeout when it kills a program", async () => {
+    const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "1s" }));
+    const savers = await startSavers(group, [[]]);
+    drain(group);
+    await waitForAll(savers, "TENURE_DRAIN_TIMEOUT");
+  });
 });
 
 describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {

@@ -98,7 +98,8 @@ function checkOptions({ lock, share, of, continuous, maxHoldMs }: RunOptions): v
 function exitProcess(): void {
   log(
     "the function was still running at the lock's deadline. Exiting, because another process may now hold the lock. " +
-      "Sleep with hold.wait(), and pass each step's signal to everything that the step awaits.",
+      "Sleep with hold.wait(), and pass each step's signal to everything that the step awaits. " +
+      "A planned handover waits for at most TENURE_DRAIN_TIMEOUT.",
   );
   process.exit(1);
 }

@@ -61,6 +61,9 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold, killTime time.
 	p.tell(descendants())
 	if !awaitUntil(p.gone, killAt) {
 		s.killRemaining(p)
+		if text := cause.Error(); strings.Contains(text, "draining") || strings.Contains(text, "revoked") {
+			say("a planned handover waits for at most the sidecar's TENURE_DRAIN_TIMEOUT")
+		}
 	}
 }
 

@@ -226,8 +226,9 @@ def _fail_share(request: Request, errors: list[BaseException], error: BaseExcept
 def _exit_process() -> None:
     try:
         print(
-            "tenure: the function was still running when the lease expired. Exiting, because another holder may be "
-            "starting. Sleep with hold.wait(), and use step.left as the timeout of every blocking call in a step.",
+            "tenure: the function was still running at the lock's deadline. Exiting, because another holder may be "
+            "starting. Sleep with hold.wait(), and use step.left as the timeout of every blocking call in a step. "
+            "A planned handover waits for at most TENURE_DRAIN_TIMEOUT.",
             file=sys.stderr,
             flush=True,
         )

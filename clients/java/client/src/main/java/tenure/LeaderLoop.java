@@ -168,8 +168,9 @@ final class LeaderLoop {
     }
 
     private static void halt() {
-        System.err.println("tenure: the function was still running when the lease expired. Exiting, because another "
-                + "process may now hold the lock. Return from the function when its thread is interrupted.");
+        System.err.println("tenure: the function was still running at the lock's deadline. Exiting, because another "
+                + "process may now hold the lock. Return from the function when its thread is interrupted. "
+                + "A planned handover waits for at most TENURE_DRAIN_TIMEOUT.");
         Runtime.getRuntime().halt(1); // System.exit would wait for the function
     }
 }
