@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 
 	tenure "example.com/tenure/clients/go"
 	"example.com/tenure/clients/go/internal/backend"
@@ -34,6 +35,14 @@ func (s *supervisor) runJob(ctx context.Context, lock tenure.Lock) error {
 		slog.Warn(`skipped job "` + lock.Name + `": this process is stopping`)
 	}
 	return err
+}
+
+// withRetryHint names the option that repeats a failed occurrence, if the warning reports that one was skipped.
+func withRetryHint(warning string) string {
+	if strings.HasPrefix(warning, "skipped job ") && strings.Contains(warning, "has already failed") {
+		return warning + ". To run it again, use --retry-failed"
+	}
+	return warning
 }
 
 // reportCutOff keeps a program that exits cleanly on SIGTERM from appearing to have finished its work. A service that

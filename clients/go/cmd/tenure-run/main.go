@@ -340,7 +340,7 @@ func (operator) Enabled(context.Context, slog.Level) bool { return true }
 
 func (operator) Handle(_ context.Context, record slog.Record) error {
 	if record.Level == slog.LevelWarn {
-		say("warning: %s", words(record.Message))
+		say("warning: %s", withRetryHint(words(record.Message)))
 		return nil
 	}
 	say("%s", words(record.Message))
