@@ -37,12 +37,9 @@ func (s *supervisor) runJob(ctx context.Context, lock tenure.Lock) error {
 	return err
 }
 
-// withRetryHint names the option that repeats a failed occurrence, if the warning reports that one was skipped.
+// withRetryHint names the option in the sidecar's advice on a failed occurrence, which is worded for any client.
 func withRetryHint(warning string) string {
-	if strings.HasPrefix(warning, "skipped job ") && strings.Contains(warning, "has already failed") {
-		return warning + ". To run it again, use --retry-failed"
-	}
-	return warning
+	return strings.Replace(warning, "set the option to retry failed runs", "pass --retry-failed", 1)
 }
 
 // reportCutOff keeps a program that exits cleanly on SIGTERM from appearing to have finished its work. A service that
