@@ -144,6 +144,8 @@ export const PROFILES = {
         : { ...NO_CLIENTS, maxJobs: 0 }),
       workload: NO_SCENARIO.workload,
       processes: 0,
+      // A change of role restarts the application, and two anonymous processes of one pod share a token.
+      roleChangeEveryMs: 0,
       takeoverDelayMs: 0,
       handoverOnApiLoss: false,
       stableLeases: 10,
