@@ -33,13 +33,16 @@ export async function open(): Promise<Target> {
     return Buffer.from(`${head}${END}${body}`);
   };
   const locks = { held: [], waiting: [], locks: null };
-  const all = { ...application.leader(), ...application.cluster(), ...application.history(), ...locks };
+  // The seeds must not depend on the clock.
+  const standing = { ...application.leader(), remainingMs: 1_463, deadlineMonotonicNs: "3514488514274" };
+  const all = { ...standing, ...application.cluster(), standing, ...application.history(), ...locks };
   return {
     covers: ["src/cli/client.ts", "src/cli/run-command.ts"],
     seeds: [
       seed(all),
       seed(all, "503 Service Unavailable"),
       seed({ error: { code: "shutting_down", message: "the sidecar is stopping" } }, "503 x"),
+      seed({ error: { code: "not_found", message: "there is no such route" } }, "404 Not Found"),
       Buffer.from(`HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked${END}2\r\n{}\r\n0\r\n\r\n`),
     ],
     mutate: either(
