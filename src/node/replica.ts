@@ -21,7 +21,6 @@ import { IdleHandover } from "./default-lock/idle-handover.ts";
 import { TakeoverDriver } from "./default-lock/takeover-driver.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
-import type { TicketOutlook } from "./group-lease/last-ticket.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
 import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-timing.ts";
 import { HolderWatch } from "./holder-watch.ts";
@@ -33,7 +32,7 @@ import { NamedLockDriver } from "./locks/driver.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
-import { type Departure, GracefulShutdown } from "./shutdown.ts";
+import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
 import { DeadlineTimer, Debouncer } from "./timers.ts";
 
 /** Core events after which the Lease may need to be written. */
@@ -334,11 +333,11 @@ export class Replica {
   }
 
   /** Shuts down gracefully; see shutdown.ts. */
-  leave(drainTimeoutMs: number, ticketOutlook: (now: Now) => TicketOutlook): Promise<Departure> {
+  leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
     const { pod, changed } = this.#options;
     pod.stop(drainTimeoutMs);
     changed();
-    return this.#shutdown.leave(drainTimeoutMs, ticketOutlook);
+    return this.#shutdown.leave(drainTimeoutMs, outlook);
   }
 
   /** @param keepsNamedLocks Whether clients can keep using their named locks, until `stopNamedLocks` is called. */

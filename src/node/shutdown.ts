@@ -34,6 +34,13 @@ export interface GracefulShutdownOptions {
 /** Whether the caller releases the group: as its last member (G7), or with its recovery ticket (R6). */
 export type Departure = "withoutRelease" | "asLastMember" | "withTicket";
 
+/** What the Lease means for a member that is leaving. */
+export interface LeaseOutlook {
+  readonly ticket: (now: Now) => TicketOutlook;
+  /** Whether the member's group was released or superseded (G5). */
+  readonly hasGroupEnded: () => boolean;
+}
+
 export class GracefulShutdown {
   readonly #options: GracefulShutdownOptions;
   readonly #sleeper: Sleeper;
@@ -62,7 +69,7 @@ export class GracefulShutdown {
    *
    * @param drainTimeoutMs How long to keep the lease for an application that does not confirm that it has stopped.
    */
-  async leave(drainTimeoutMs: number, ticketOutlook: (now: Now) => TicketOutlook): Promise<Departure> {
+  async leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
     const { core, clock, lock, perform } = this.#options;
     await lock.leave(drainTimeoutMs);
     let isLeaving = false;
@@ -81,13 +88,15 @@ export class GracefulShutdown {
         await perform({ kind: "resign", to: null, stopped: true });
         return "asLastMember";
       }
+      // The leader of a group that has ended cannot revoke tickets, so it might never remove the other members.
+      if (isLeaving && role === "leader" && hasStopped && outlook.hasGroupEnded()) break;
       // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
         await lock.seatSuccessor();
         await perform({ kind: "resign", to: lock.successor, stopped: hasStopped });
       }
       if (role !== "leader" && lock.isLeaderless(now)) {
-        const ticket = ticketOutlook(now);
+        const ticket = outlook.ticket(now);
         if (ticket === "usable" && isLeaving && hasStopped) return "withTicket";
         if (ticket === "none" && lock.leaderlessMs(now) > LEADERLESS_TIMEOUT_MS) break;
       }

@@ -1,6 +1,7 @@
 /** The lifecycle of a group under one group lease: bootstrap, growth, recovery from quorum loss, and release. */
 import { afterEach, describe, expect, it } from "vitest";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { present } from "../../src/base/assert.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 
 let world = new NodeWorld();
@@ -85,6 +86,28 @@ describe("recovery", () => {
 });
 
 describe("shutdown", () => {
+  it("ends when the group of a leader has been superseded, although a lost member cannot be removed", async () => {
+    world = await NodeWorld.formed(2);
+    await world.until("two tickets", () => world.groupLease.object?.record?.tickets?.length === 2);
+    const leader = world.leader();
+    const record = present(world.groupLease.object?.record, "the Lease must have a record");
+    // Without the API server, the leader can demote the lost voter, but cannot revoke its ticket.
+    world.setApiTiming(leader, UNREACHABLE);
+    await world.kill(world.follower(), "lost");
+    await world.until("one voter", () => world.core(leader)?.configuration.voters.length === 1);
+    void world.leave(leader);
+    world.groupLease.put({
+      ...record,
+      groupId: "f".repeat(32),
+      tokenBase: record.tokenBase + 2 ** 32,
+      tokenCeiling: record.tokenBase + 2 ** 33,
+      tickets: [],
+    });
+    world.setApiTiming(leader, IMMEDIATE);
+    await world.until("the leader has left", () => world.hasLeft(leader), 25_000);
+    expect(world.groupLease.object?.record).toMatchObject({ groupId: "f".repeat(32), isReleased: false });
+  });
+
   it("releases the group with its last member, so that the next pod bootstraps immediately", async () => {
     world = await NodeWorld.formed(1, { groupLeaseDurationMs: 60_000 });
     const before = world.groupLease.object?.record;
