@@ -34,7 +34,7 @@ import { API_PROBE_INTERVAL_MS } from "./default-lock/takeover.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
-import { isReleasedOrSuperseded, type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
+import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { unixMs } from "./jobs/wall-clock.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
@@ -228,10 +228,7 @@ export class TenureNode {
     let waitingSince: MonotonicMs | undefined;
     const ticket = (now: Now): TicketOutlook =>
       ticketOutlookOf(groupId, core.ticket, this.#leaseManager, (waitingSince ??= now.monotonicMs), now);
-    const hasGroupEnded = (): boolean => {
-      const record = this.#leaseManager.observed?.object?.record ?? null;
-      return record !== null && isReleasedOrSuperseded(replica, record);
-    };
+    const hasGroupEnded = (now: Now): boolean => this.#leaseManager.hasGroupEnded(now);
     const departure = await replica.leave(drainTimeoutMs, { ticket, hasGroupEnded });
     // This pod had started a bootstrap with its ticket before it began to leave, and that bootstrap succeeded.
     if (this.replicas.current !== replica || this.replicas.isInTransition) return this.leave(drainTimeoutMs);

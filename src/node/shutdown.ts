@@ -38,7 +38,7 @@ export type Departure = "withoutRelease" | "asLastMember" | "withTicket";
 export interface LeaseOutlook {
   readonly ticket: (now: Now) => TicketOutlook;
   /** Whether the member's group was released or superseded (G5). */
-  readonly hasGroupEnded: () => boolean;
+  readonly hasGroupEnded: (now: Now) => boolean;
 }
 
 export class GracefulShutdown {
@@ -89,7 +89,7 @@ export class GracefulShutdown {
         return "asLastMember";
       }
       // The leader of a group that has ended cannot revoke tickets, so it might never remove the other members.
-      if (isLeaving && role === "leader" && hasStopped && outlook.hasGroupEnded()) break;
+      if (isLeaving && role === "leader" && hasStopped && outlook.hasGroupEnded(now)) break;
       // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
         await lock.seatSuccessor();

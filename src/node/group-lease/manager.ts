@@ -19,6 +19,7 @@ import {
   type Decision,
   durationToWrite,
   type GroupLeaseAction,
+  hasGroupEnded,
   hasPublishedTicket,
   type LocalState,
   type LocalGroup,
@@ -126,6 +127,14 @@ export class GroupLeaseManager {
 
   get isReleased(): boolean {
     return this.observed?.object?.record?.isReleased === true;
+  }
+
+  /** Whether the Lease shows that this pod's group was released or superseded (G5). */
+  hasGroupEnded(now: Now): boolean {
+    const group = this.#withLatestExpiry(this.#options.localState(now).group);
+    const record = this.observed?.object?.record ?? null;
+    if (group === null || record === null) return false;
+    return hasGroupEnded({ observedExpiry: this.#tracker.expiryOf(record.groupId) }, group, record, now);
   }
 
   /** Whether more than half of the bootstrap wait remains. */

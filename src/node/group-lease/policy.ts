@@ -188,13 +188,14 @@ function bootstrapIfAllowed(input: ObservedInput, record: GroupRecord | null, no
  * Whether this pod's group was released or superseded (G5). A record with a lower token base may come from a restored
  * backup, so it ends the group only if the group's own lease has expired and the other group is being renewed.
  */
-function hasGroupEnded({ observedExpiry }: PolicyInput, group: LocalGroup, record: GroupRecord, now: Now): boolean {
-  if (isReleasedOrSuperseded(group, record)) return true;
-  return record.groupId !== group.groupId && isValid(observedExpiry, now) && !isValid(group.expiresAt, now);
-}
-
-export function isReleasedOrSuperseded(group: Pick<LocalGroup, "groupId" | "tokenBase">, record: GroupRecord): boolean {
-  return record.groupId === group.groupId ? record.isReleased : record.tokenBase > group.tokenBase;
+export function hasGroupEnded(
+  { observedExpiry }: Pick<PolicyInput, "observedExpiry">,
+  group: LocalGroup,
+  record: GroupRecord,
+  now: Now,
+): boolean {
+  if (record.groupId === group.groupId) return record.isReleased;
+  return record.tokenBase > group.tokenBase || (isValid(observedExpiry, now) && !isValid(group.expiresAt, now));
 }
 
 function isValid(expiresAt: HolderMs | null, now: Now): boolean {
