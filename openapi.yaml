@@ -225,7 +225,8 @@ paths:
       description: |
         Intended for operators and scripts. `/leader` returns `draining`, and the sidecar keeps renewing its lease until
         the application confirms with `POST /resign`, or until both the drain timeout and the application's last
-        deadline have passed. The sidecar then releases the lock, hands over and responds.
+        deadline have passed. The sidecar then releases the lock, hands over and responds. Meanwhile, the application
+        can extend its deadline with `POST /extend`.
 
         This pod remains eligible. If a drain is already in progress, the request only sets its target. Without a body,
         any pod may become the next leader.
@@ -1579,7 +1580,7 @@ components:
           maximum: 9007199254740991
         to:
           type: [string, "null"]
-          description: The name of the next leader. If absent or null, the sidecar chooses one.
+          description: The name of the next leader, which must be a voter. If absent or null, the sidecar chooses one.
           minLength: 1
           maxLength: 253
     TransferRequest:
@@ -1588,7 +1589,7 @@ components:
       properties:
         to:
           type: [string, "null"]
-          description: The name of the next leader. If absent or null, the sidecar chooses one.
+          description: The name of the next leader. A learner is promoted first. If absent or null, the sidecar chooses one.
           minLength: 1
           maxLength: 253
     Released:
