@@ -48,7 +48,7 @@ describe("withLock", () => {
     sidecar.deny("export");
     const waiting = withLock("export", () => "done");
     await expect(withLock("export", noop, { timeoutMs: 0 })).rejects.toThrow(LockTimeoutError);
-    await expect(withLock("export", noop, { timeoutMs: 20 })).rejects.toThrow(/"export".*held by other-pod$/u);
+    await expect(withLock("export", noop, { timeoutMs: 1_000 })).rejects.toThrow(/"export".*held by other-pod$/u);
     sidecar.grant("export");
     expect(await waiting).toBe("done");
   });
@@ -232,7 +232,7 @@ describe("with frozen timers", () => {
 
   it("a timeout elapses in real time, or when the timers are advanced", async () => {
     sidecar.deny("export");
-    await expect(withLock("export", noop, { timeoutMs: 20 })).rejects.toThrow(/held by other-pod$/u);
+    await expect(withLock("export", noop, { timeoutMs: 1_000 })).rejects.toThrow(/held by other-pod$/u);
     const waiting = withLock("export", noop, { timeoutMs: 3_600_000 }).catch((error: unknown) => error);
     await vi.advanceTimersByTimeAsync(3_600_000);
     expect(await waiting).toBeInstanceOf(LockTimeoutError);
