@@ -13,11 +13,14 @@ const NS_PER_MS = 1e6;
 const { number } = readOptions({
   name: "rollout",
   about: `
-Takes a group of real sidecars with TLS through a rolling update with 25% surge, while every pod calls mutexes with a
+Takes a group of real sidecars with TLS through a rolling update, while every pod calls mutexes with a
 timeout of 2 s. Reports the errors, the leader changes, and what joining and leaving cost at each size.
 `,
   exit: "0 if no mutex call failed and no sidecar logged a warning; 1 otherwise",
-  options: { size: { type: "string", takes: "N", default: "50", about: "number of pods" } },
+  options: {
+    size: { type: "string", takes: "N", default: "50", about: "number of pods" },
+    surge: { type: "string", takes: "N", default: "1", about: "number of pods that are replaced at once" },
+  },
 });
 
 function costRows(change: string, costs: readonly ChangeCost[]): readonly object[] {
@@ -39,7 +42,7 @@ const size = number("size", 2);
 // All applications run in this process, so its stalls show whether the machine was overloaded.
 const stalls = monitorEventLoopDelay();
 stalls.enable();
-const result = await measureRollout({ size, mutexTimeoutMs: MUTEX_TIMEOUT_MS });
+const result = await measureRollout({ size, surge: number("surge", 1), mutexTimeoutMs: MUTEX_TIMEOUT_MS });
 const { durationMs, waitsMs, errors, violations, leaderChanges, warnings, joins, leaves } = result;
 const [p50, p99, max] = [0.5, 0.99, 1].map((part) => percentile(waitsMs, part).toFixed(0));
 console.log(`rolling update of ${size} pods in ${(durationMs / 1_000).toFixed(1)} s`);

@@ -12,6 +12,8 @@ import { cpuMs, pidOf } from "./footprint.ts";
 
 export interface RolloutOptions {
   readonly size: number;
+  /** The number of pods that are replaced at once. The default is that of a Deployment, 25%. */
+  readonly surge?: number;
   readonly mutexTimeoutMs: number;
   /** Environment variables of every sidecar. */
   readonly env?: Readonly<Record<string, string>>;
@@ -108,7 +110,8 @@ class Applications {
 }
 
 /** Grows the group to its size, replaces every pod, and shrinks the group again. */
-export async function measureRollout({ size, mutexTimeoutMs, env }: RolloutOptions): Promise<RolloutResult> {
+export async function measureRollout(options: RolloutOptions): Promise<RolloutResult> {
+  const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, env } = options;
   const settings = { size: 2 * size, secure: true, defaultTiming: true, env: { TENURE_SIGTERM: "handover", ...env } };
   const group = await LocalGroup.create(settings);
   const applications = new Applications(mutexTimeoutMs);
@@ -121,7 +124,7 @@ export async function measureRollout({ size, mutexTimeoutMs, env }: RolloutOptio
       const pod = await group.startMember(name);
       joins.push(await costOf(first, group.members.length, () => untilReady(group, pod)));
     }
-    const update = await replacePods(group, applications, size);
+    const update = await replacePods(group, applications, size, surge);
     await Promise.all(group.members.map((pod) => applications.stop(pod)));
     const leaves: ChangeCost[] = [];
     while (group.members.length > 1) {
@@ -142,6 +145,7 @@ async function replacePods(
   group: LocalGroup,
   applications: Applications,
   size: number,
+  surge: number,
 ): Promise<Pick<RolloutResult, "durationMs" | "leaderChanges" | "warnings">> {
   const logged: LogLine[] = [];
   const startApplication = (pod: Sidecar): void => {
@@ -152,7 +156,6 @@ async function replacePods(
   for (const pod of old) startApplication(pod);
   await group.until("a leader", () => (applications.tenures > 0 ? true : null), READY_TIMEOUT_MS);
   const [startMs, tenures, earlierWarnings] = [performance.now(), applications.tenures, logged.length];
-  const surge = Math.ceil(size * SURGE);
   for (let done = 0; done < size; done += surge) {
     const names = group.names.slice(size + done, size + done + surge);
     await Promise.all(names.map(async (name) => startApplication(await startPod(group, name))));
