@@ -82,14 +82,13 @@ export class GracefulShutdown {
       }
       const { role, revoked } = core.lockView(now);
       const hasStopped = lock.haveDeadlinesPassed(now);
-      // The other members learn of their removal only once it is committed.
-      const isLast = core.members.length === 1 && allMembers(core.committedConfiguration).length === 1;
-      if (isLeaving && role === "leader" && isLast && core.isWaitOver(now) && hasStopped) {
+      const isFinishedLeader = isLeaving && role === "leader" && hasStopped;
+      if (isFinishedLeader && this.#isLastMember(now)) {
         await perform({ kind: "resign", to: null, stopped: true });
         return "asLastMember";
       }
       // The leader of a group that has ended cannot revoke tickets, so it might never remove the other members.
-      if (isLeaving && role === "leader" && hasStopped && outlook.hasGroupEnded(now)) break;
+      if (isFinishedLeader && outlook.hasGroupEnded(now)) break;
       // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
       if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
         await lock.seatSuccessor();
@@ -118,6 +117,14 @@ export class GracefulShutdown {
       namedLocks.step({ kind: "stop" });
     }
     return monotonicMs - this.#releaseReportedAt >= RELEASE_ACK_TIMEOUT_MS;
+  }
+
+  /** Whether no other member is left, and every deadline of an earlier holder has passed. */
+  #isLastMember(now: Now): boolean {
+    const { core } = this.#options;
+    // The other members learn of their removal only once it is committed.
+    const isLast = core.members.length === 1 && allMembers(core.committedConfiguration).length === 1;
+    return isLast && core.isWaitOver(now);
   }
 
   /** Whether there is a handover target, and some peer has reported to this leader that it is not leaving. */
