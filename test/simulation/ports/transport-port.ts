@@ -38,6 +38,8 @@ export interface TransportOwner {
     whenAwake(sidecar: TransportOwner, action: () => void): void;
     mayFailInStep(): boolean;
   };
+  /** The program that the process runs, if a simulation has several. */
+  readonly release?: object;
   /** Returns the message as a peer with that revision receives it, or null if that peer does not support it. */
   onSend(to: Member, message: PeerMessage, revision: number): PeerMessage | null;
 }
@@ -302,6 +304,8 @@ export class SimulatedTransport implements Transport {
     if (this.#local === null || peer.id !== this.#local.self.id) return;
     const isOther = to !== this || toEpoch !== this.#epoch;
     if (isOther && this.#env.network.settings.ordered) return;
+    // The message has already been decoded by the program that it was sent to.
+    if (to.sidecar.release !== this.sidecar.release) return;
     if (groupId !== null && groupId !== this.#local.groupId) return;
     if (isOther) this.#env.counters.acrossRestarts += 1;
     this.sidecar.machine.whenAwake(this.sidecar, () => this.#handlers?.message(from, message, groupId, revision));
