@@ -143,8 +143,9 @@ describe("the number of series", () => {
     const perPeer = ["connected", "round_trip_seconds_bucket", "round_trip_seconds_sum", "round_trip_seconds_count"];
     const ofPeers = new Set(perPeer.map((end) => `tenure_peer_${end}`));
     const others = [...counts].filter(([name]) => !ofPeers.has(name)).map(([, count]) => count);
-    expect(others.reduce((sum, count) => sum + count, 0)).toBeLessThan(250);
-    expect(GUIDE).toContain("fewer than 250 series for each pod, and 17 more for each of its peers");
+    const stated = /(?<ofPod>\d+)\s+series\D+(?<ofPeer>\d+)/u.exec(GUIDE)?.groups;
+    expect(others.reduce((sum, count) => sum + count, 0)).toBeLessThan(Number(stated?.["ofPod"]));
+    expect(body.match(/peer="app-0"/gu)).toHaveLength(Number(stated?.["ofPeer"]));
     for (const [name, count] of counts) {
       const bound = bounds[name] ?? (name.endsWith("_bucket") ? 20 : 1);
       expect(count, name).toBeLessThanOrEqual(bound);

@@ -1,16 +1,25 @@
-/** Checks the table of lease durations in docs/operations/tuning.md against the code. */
+/** Checks the table of lease durations in docs/operations/tuning.md against the code and the default settings. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { readSettings } from "../../../src/config/read-settings.ts";
+import type { Settings } from "../../../src/config/variables.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../../src/lease/timing.ts";
 
 const PAGE = join(import.meta.dirname, "..", "..", "..", "docs", "operations", "tuning.md");
-const CLOCK_DRIFT = 0.1;
 const ROW = new RegExp(
   String.raw`^\| (?<lease>[\d.]+) s \| (?<usable>\d+) ms \| (?<heartbeat>[\d.]+) ms \| (?<stall>\d+) ms ` +
     String.raw`\| (?<next>.*) ms \| (?<named>[\d.]+) s \|$`,
   "gmu",
 );
+
+/** The settings of a sidecar that has this lease duration and default timing otherwise. */
+function settingsWith(leaseDuration: string): Settings {
+  const required = { TENURE_GROUP_LEASE: "file:/group", TENURE_DATA_DIR: "/data", TENURE_INSECURE_PEERS: "true" };
+  const result = readSettings({ ...required, TENURE_LEASE_DURATION: leaseDuration }, "app-0");
+  if (result.kind === "faults") throw new Error(JSON.stringify(result.faults));
+  return result.settings;
+}
 
 describe("the table of lease durations", () => {
   const rows = [...readFileSync(PAGE, "utf8").matchAll(ROW)].map(({ groups }) => groups ?? {});
@@ -20,9 +29,8 @@ describe("the table of lease durations", () => {
   });
 
   it.each(rows)("is correct for $lease s", ({ lease, usable, heartbeat, stall, next, named }) => {
-    const leaseMs = Number(lease) * 1_000;
-    const heartbeatMs = leaseMs / 5;
-    const usableMs = usableLeaseMs(leaseMs, CLOCK_DRIFT);
+    const { leaseDurationMs: leaseMs, heartbeatIntervalMs: heartbeatMs, clockDrift } = settingsWith(`${lease}s`);
+    const usableMs = usableLeaseMs(leaseMs, clockDrift);
     expect(Number(usable)).toBe(Math.floor(usableMs));
     expect(Number(heartbeat)).toBe(heartbeatMs);
     // A client library stops a quarter of the usable lease early, and its last response can be an eighth old.
