@@ -199,9 +199,9 @@ type supervisor struct {
 }
 
 // pass hands signals on to the program. While there is none, those that stop a program end the waiting.
-// A second one of those calls onRepeat.
+// A second SIGTERM or SIGINT calls onRepeat.
 func (s *supervisor) pass(signals <-chan os.Signal, onRepeat func()) {
-	hasTerminated := false
+	hasTerminated, wasAskedToExit := false, false
 	for each := range signals {
 		signal, _ := each.(syscall.Signal)
 		if signal == syscall.SIGCHLD || signal == syscall.SIGURG || signal == syscall.SIGPIPE {
@@ -214,17 +214,19 @@ func (s *supervisor) pass(signals <-chan os.Signal, onRepeat func()) {
 				s.status = bySignal + int(signal)
 				s.end()
 			}
-			if s.wasSignalled && signal != syscall.SIGQUIT {
-				onRepeat()
-			}
 			s.stopped, s.wasSignalled = true, true
 		}
 		s.mu.Unlock()
+		// SIGQUIT is excluded, because a JVM only prints its threads and keeps running.
+		asksToExit := signal == syscall.SIGTERM || signal == syscall.SIGINT
+		if asksToExit && wasAskedToExit {
+			onRepeat()
+		}
+		wasAskedToExit = wasAskedToExit || asksToExit
 		if p == nil {
 			continue
 		}
-		// SIGQUIT is excluded, because a JVM only prints its threads and keeps running.
-		if signal == syscall.SIGTERM || signal == syscall.SIGINT {
+		if asksToExit {
 			<-s.withdraw()
 		}
 		if signal == syscall.SIGTERM && !hasTerminated {
