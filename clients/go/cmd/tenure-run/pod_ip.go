@@ -6,9 +6,12 @@ import (
 	"strings"
 )
 
+// givenPodIP returns TENURE_POD_IP without the brackets of an IPv6 address.
+func givenPodIP() string { return strings.Trim(strings.TrimSpace(os.Getenv("TENURE_POD_IP")), "[]") }
+
 // podIP returns TENURE_POD_IP, or else the only address that the pod can have. It returns "" if there is a choice.
 func podIP() string {
-	if given := strings.TrimSpace(os.Getenv("TENURE_POD_IP")); given != "" {
+	if given := givenPodIP(); given != "" {
 		return given
 	}
 	addresses, _ := net.InterfaceAddrs()

@@ -97,7 +97,7 @@ func (e *endpoint) resolve(namedPorts map[string]string) error {
 
 // address defaults to the pod's IP address, as it does for the kubelet.
 func (e endpoint) address() string {
-	return net.JoinHostPort(cmp.Or(e.Host, os.Getenv("TENURE_POD_IP"), "127.0.0.1"), string(e.Port))
+	return net.JoinHostPort(cmp.Or(e.Host, givenPodIP(), "127.0.0.1"), string(e.Port))
 }
 
 // parseProbe parses a probe in JSON, and applies the defaults of Kubernetes.

@@ -179,10 +179,12 @@ func TestHTTPProbeHeaders(t *testing.T) {
 }
 
 func TestProbeAddress(t *testing.T) {
-	t.Setenv("TENURE_POD_IP", "fd00::7")
-	for e, want := range map[endpoint]string{{"", "80"}: "[fd00::7]:80", {"localhost", "80"}: "localhost:80"} {
-		if got := e.address(); got != want {
-			t.Errorf("got %s, want %s", got, want)
+	for _, given := range []string{"fd00::7", "[fd00::7]", " fd00::7\n"} {
+		t.Setenv("TENURE_POD_IP", given)
+		for e, want := range map[endpoint]string{{"", "80"}: "[fd00::7]:80", {"localhost", "80"}: "localhost:80"} {
+			if got := e.address(); got != want {
+				t.Errorf("%q: got %q, want %q", given, got, want)
+			}
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,7 +47,7 @@ type Config struct {
 	PeerPort uint16
 	Wait     time.Duration
 	MaxHeld  int
-	// PodIP is the only address at which the relay connects to the program. The default is TENURE_POD_IP.
+	// PodIP is the only address at which the relay connects to the program.
 	PodIP string
 	// SidecarURL has the form http://HOST:PORT.
 	SidecarURL string
@@ -118,7 +117,6 @@ func (c Config) withDefaults() Config {
 	c.PeerPort = cmp.Or(c.PeerPort, defaultPeerPort)
 	c.Wait = cmp.Or(c.Wait, defaultWait)
 	c.MaxHeld = cmp.Or(c.MaxHeld, defaultMaxHeld)
-	c.PodIP = strings.TrimSpace(cmp.Or(c.PodIP, os.Getenv("TENURE_POD_IP")))
 	return c
 }
 
@@ -142,7 +140,7 @@ func (c Config) validateRoutes() error {
 
 // podAddress rejects the unspecified address, because the kernel would connect to loopback instead.
 func (c Config) podAddress() (netip.Addr, error) {
-	address, err := netip.ParseAddr(strings.Trim(c.PodIP, "[]"))
+	address, err := netip.ParseAddr(c.PodIP)
 	if address = address.Unmap(); err != nil || address.IsUnspecified() || address.IsMulticast() {
 		return address, fmt.Errorf("--relay requires the pod's IP address in TENURE_POD_IP, but its value is %q. "+
 			"In Kubernetes, set it from the field status.podIP", c.PodIP)

@@ -30,7 +30,6 @@ func TestParsesOptions(t *testing.T) {
 }
 
 func TestRejectsInvalidOptions(t *testing.T) {
-	t.Setenv("TENURE_POD_IP", newAddress().String())
 	for args, expected := range map[string]string{
 		"--relay http":                "TCP port number",
 		"--relay 0":                   "TCP port number",
@@ -47,6 +46,7 @@ func TestRejectsInvalidOptions(t *testing.T) {
 	} {
 		config, err := parse(args)
 		if err == nil {
+			config.PodIP = newAddress().String()
 			_, err = Start(config)
 		}
 		if err == nil || !strings.Contains(err.Error(), expected) {
