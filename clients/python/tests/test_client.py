@@ -5,6 +5,7 @@ import inspect
 import os
 import signal
 import socket
+import sys
 import threading
 import time
 import unittest
@@ -52,6 +53,22 @@ class ThreadTest(unittest.TestCase):
         self.assertEqual(counter, 400)
         self.assertEqual(tokens, sorted(set(tokens)))
         self.assertEqual(self.sidecar.held, {})
+
+    def test_a_watch_survives_a_callback_that_exits(self) -> None:
+        with tenure.watch_leader(sys.exit) as watch, self.assertLogs("tenure", "ERROR"):
+            self.sidecar.set_leader(tenure.Leader("app-1"))
+            self.sidecar.set_leader(None)
+            self.assertIsNone(watch.leader)
+
+    def test_another_server_does_not_confirm_the_priority(self) -> None:
+        self.sidecar.close()
+        with (
+            patch("tenure._endpoint.Connection.exchange", return_value={"ok": True}),
+            patch("tenure._priority._TIMEOUT", 0),
+            patch.dict("tenure._priority._priorities"),
+            self.assertRaisesRegex(tenure.LockUnknownError, "not from a tenure sidecar"),
+        ):
+            tenure.set_priority(5)
 
     def test_a_lock_can_be_left_in_another_thread(self) -> None:
         lock = tenure.lock("a")

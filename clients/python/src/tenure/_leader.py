@@ -174,7 +174,7 @@ class LeaderWatch:
                 if self._loop is None:
                     raise TypeError("the callback returned an awaitable, but the watch has no event loop")
                 asyncio.run_coroutine_threadsafe(_await_callback(result), self._loop)
-        except Exception:
+        except BaseException:  # SystemExit would end this thread silently, and `leader` would never change again.
             logger.exception(_CALLBACK_FAILED)
 
 

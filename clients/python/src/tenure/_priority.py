@@ -40,7 +40,9 @@ def _send_latest(endpoint: Endpoint) -> None:
         try:
             with closing(Connection(endpoint)) as connection:
                 priority = _priorities[endpoint.url]
-                connection.exchange("PUT", "/priority", {"priority": priority})
+                response = connection.exchange("PUT", "/priority", {"priority": priority})
+            if "priority" not in response:
+                raise ValueError("the response is not from a tenure sidecar")
             if priority == _priorities[endpoint.url]:
                 return
         except Exception as error:
