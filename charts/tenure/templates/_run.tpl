@@ -14,8 +14,8 @@ volumeMounts:
   - { name: tenure-run, mountPath: /opt/tenure, readOnly: true }
 {{- end -}}
 
-{{/* Whether image.tag names a version before 0.7.0, whose tenure-run rejects the options for probes and the relay. */}}
-{{- define "tenure.isOldRun" -}}
+{{/* Whether image.tag names a version before 0.7.0, which rejects newer variables and options of tenure-run. */}}
+{{- define "tenure.isOldImage" -}}
 {{- if regexMatch `^v?0\.[0-6](\.|-|$)` (.Values.image.tag | toString) }}true{{ end -}}
 {{- end -}}
 
@@ -25,7 +25,7 @@ cluster, but each group has its own image. If the reference reveals no version, 
 as long as it keeps its image.
 */}}
 {{- define "tenure.runFeatures" -}}
-{{- $isOld := include "tenure.isOldRun" . -}}
+{{- $isOld := include "tenure.isOldImage" . -}}
 {{- $tag := .Values.image.tag | toString -}}
 {{- if and .Release.IsUpgrade (or $tag .Values.image.digest) (not (regexMatch `^v?[0-9]+\.[0-9]+` $tag)) -}}
 {{- $existing := lookup "v1" "PodTemplate" .Release.Namespace (include "tenure.fullname" .) -}}

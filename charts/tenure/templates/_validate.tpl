@@ -53,7 +53,7 @@
 {{- if not (and .Values.workload.image .Values.workload.command) -}}
 {{- fail "workload.singleton requires workload.image and workload.command, because the chart cannot read an image's command. Use the Entrypoint that `docker inspect` prints, followed by the Cmd unless you set workload.args" -}}
 {{- end -}}
-{{- if and (include "tenure.isOldRun" .) (include "tenure.runOptions" .) -}}
+{{- if and (include "tenure.isOldImage" .) (include "tenure.runOptions" .) -}}
 {{- fail (printf "image.tag is %q: a singleton with probes or workload.relay requires 0.7.0 or later" (.Values.image.tag | toString)) -}}
 {{- end -}}
 {{- end -}}

@@ -50,6 +50,8 @@ between workloads from the pod's labels.
 {{- define "tenure.labelVariables" -}}
 {{- $labels := dict "TENURE_JOB_NAME" "batch.kubernetes.io/job-name" "TENURE_LOCKS_ONLY" "tenure/locks-only" "TENURE_PRIORITY" "tenure/priority" -}}
 {{- with .Values.leader.priorityByLabel.name }}{{ $_ := set $labels "TENURE_PRIORITY_KEY" . }}{{ end -}}
+{{- /* Kubernetes sets this label by itself, so an older sidecar could not start in any Job. */ -}}
+{{- if include "tenure.isOldImage" . }}{{ $_ := unset $labels "TENURE_JOB_NAME" }}{{ end -}}
 {{- /* Server-side apply rejects a variable that is listed twice. */ -}}
 {{- range .Values.sidecar.env }}{{ $_ := unset $labels .name }}{{ end -}}
 {{- range $name, $label := $labels }}
