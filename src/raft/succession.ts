@@ -15,14 +15,18 @@ export interface Candidacy {
   readonly joinOrder: number;
 }
 
-/** How certain it is that the member's application would use the lock. Higher is better. */
+/** 2 if a client with an ID requests leadership, 1 if the requests are anonymous and may be a health check, else 0. */
 export function demandRank(member: Pick<Candidacy, "eligible" | "wantsLock" | "hasClientId">): number {
-  return (member.eligible ? 4 : 0) + (member.hasClientId ? 2 : 0) + (member.wantsLock ? 1 : 0);
+  return member.eligible ? Number(member.wantsLock) + Number(member.hasClientId) : 0;
 }
 
 /** Sorts the members that could do a leader's work first. */
 export function byFitness(a: Candidacy, b: Candidacy): number {
-  return demandRank(b) - demandRank(a) || Number(a.hasApiAccess === false) - Number(b.hasApiAccess === false);
+  return (
+    Number(b.eligible) - Number(a.eligible) ||
+    demandRank(b) - demandRank(a) ||
+    Number(a.hasApiAccess === false) - Number(b.hasApiAccess === false)
+  );
 }
 
 /** Sorts the best successor first. The newest member wins a tie, because a rollout has already replaced its pod. */

@@ -11,6 +11,7 @@ import { majoritySize } from "../../lease/majority.ts";
 import { type LeaseTiming, usableLeaseMs } from "../../lease/timing.ts";
 import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
+import { demandRank } from "../../raft/succession.ts";
 import { ownerOf } from "../../raft/tickets.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
 
@@ -21,7 +22,7 @@ const SYNC_TIMEOUT_FRACTION = 0.7;
 export interface SeatClaims {
   /** The member that the leader wants to hand over to. */
   readonly requested: MemberId | null;
-  /** The highest `demandOf` that the member has reported lately. */
+  /** The highest `demandRank` that the member has reported lately. */
   readonly recentDemandOf: (id: MemberId) => number;
 }
 
@@ -79,12 +80,6 @@ export function nextChange(input: MembershipInput): MemberChange | null {
     demoteSurplus(group)
   );
 }
-
-/** 2 if a client with an ID requests leadership, 1 if the requests are anonymous and may be a health check, else 0. */
-export function demandOf({ eligible, wantsLock, hasClientId }: Pick<PeerView, Demand>): number {
-  return eligible ? Number(wantsLock) + Number(hasClientId) : 0;
-}
-type Demand = "eligible" | "wantsLock" | "hasClientId";
 
 /**
  * Demotes the voter that has been unresponsive the longest, if the rest form a quorum without it. This lets a group
@@ -177,14 +172,14 @@ function swapVoter(group: Group): MemberChange | null {
  */
 function claimantOf(group: Group): PeerState | null {
   const { view, voters, standbys } = group;
-  const best = standbys.find((standby) => standby.isRequested || demandOf(standby) > 0);
+  const best = standbys.find((standby) => standby.isRequested || demandRank(standby) > 0);
   const last = voters.toSorted(byPreference).at(-1);
   if (best === undefined || last === undefined || voters.length + 1 < 3 || byPreference(best, last) >= 0) return null;
   if (best.isRequested) return best;
   if (awaitsResponse(group)) return null;
-  const [demand, staying] = [demandOf(best), voters.filter(({ leaving }) => !leaving)];
-  const own = Number(demandOf(view) >= demand);
-  const current = own + staying.filter((voter) => voter.isResponsive && demandOf(voter) >= demand).length;
+  const [demand, staying] = [demandRank(best), voters.filter(({ leaving }) => !leaving)];
+  const own = Number(demandRank(view) >= demand);
+  const current = own + staying.filter((voter) => voter.isResponsive && demandRank(voter) >= demand).length;
   const recent = own + staying.filter(({ recentDemand }) => recentDemand >= demand).length;
   const quorum = majoritySize(oddAtMost(voters.length + 1));
   return current === 0 || recent < quorum ? best : null;
@@ -261,7 +256,7 @@ function byPreference(a: PeerState, b: PeerState): number {
     Number(b.eligible) - Number(a.eligible) ||
     Number(b.isRequested) - Number(a.isRequested) ||
     b.recentDemand - a.recentDemand ||
-    demandOf(b) - demandOf(a) ||
+    demandRank(b) - demandRank(a) ||
     b.priority - a.priority
   );
 }

@@ -6,9 +6,10 @@ import { SEAT_RETENTION_MS } from "../../base/limits.ts";
 import type { MemberId, MonotonicMs, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Core } from "../../raft/core.ts";
+import { demandRank } from "../../raft/succession.ts";
 import type { PeerView } from "../../raft/view.ts";
 import { Sleeper } from "../timers.ts";
-import { demandOf, type SeatClaims } from "./policy.ts";
+import type { SeatClaims } from "./policy.ts";
 
 export interface SeatRequestsOptions {
   readonly core: Core;
@@ -40,7 +41,7 @@ export class SeatRequests {
     const isRecent = (claim: { readonly at: MonotonicMs }): boolean => at - claim.at <= SEAT_RETENTION_MS;
     this.#peaks = new Map(
       peers.map((peer) => {
-        const [peak, demand] = [this.#peaks.get(peer.member.id), demandOf(peer)];
+        const [peak, demand] = [this.#peaks.get(peer.member.id), demandRank(peer)];
         return [peer.member.id, peak !== undefined && peak.demand > demand && isRecent(peak) ? peak : { demand, at }];
       }),
     );

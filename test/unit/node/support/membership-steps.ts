@@ -12,7 +12,8 @@ import {
   monotonicMs,
   term,
 } from "../../../../src/base/types.ts";
-import { demandOf, nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
+import { nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
+import { demandRank } from "../../../../src/raft/succession.ts";
 import type { MemberChange } from "../../../../src/raft/effect.ts";
 import { allMembers, type Configuration } from "../../../../src/raft/entry.ts";
 import type { CoreView, PeerView } from "../../../../src/raft/view.ts";
@@ -145,7 +146,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
       requested: scenario.requested === undefined ? null : pod(scenario.requested).id,
       recentDemandOf: (id) => {
         const peer = view.peers.find(({ member }) => member.id === id);
-        return peer === undefined ? 0 : (peers[idOf(peer.member)]?.recentDemand ?? demandOf(peer));
+        return peer === undefined ? 0 : (peers[idOf(peer.member)]?.recentDemand ?? demandRank(peer));
       },
     },
     publishedTickets: ticketsOf(scenario.published),
