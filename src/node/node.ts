@@ -108,6 +108,8 @@ export class TenureNode {
       transport,
       addresses,
       leaderAddress: () => this.#leaseManager.observed?.object?.record?.leader ?? null,
+      isNew: () => this.#needsGroup,
+      awaitsLease: () => this.#leaseManager.isFirstReadPending,
       isNeeded: () => this.#hasNoLeader(),
       canDeferFullProbe: () => this.isOutsideGroup && this.#leaseManager.isBootstrapFarOff,
       isReleased: () => this.#leaseManager.isReleased,

@@ -1,7 +1,8 @@
 /** How a pod joins a group. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 
 describe("a joining pod", () => {
   it("starts as a learner, and is promoted together with a second one once both have caught up", async () => {
@@ -29,6 +30,32 @@ describe("a joining pod", () => {
       .slice(before)
       .filter(({ event }) => ["lapsed", "released", "holding"].includes(event.kind));
     expect(holderEvents).toEqual([]);
+  });
+
+  it.each([0, 30, 3_000])("contacts only the voters of a large group if the Lease takes %i ms", async (responseMs) => {
+    const world = await NodeWorld.formed(12);
+    // A slow disk keeps the pod waiting for its admission over several rounds of its search.
+    world.syncMs = () => 700;
+    let probes = 0;
+    await world.add(12, {}, ({ options: { transport } }) => {
+      world.setApiTiming(12, { ...IMMEDIATE, responseMs, timeoutMs: 5_000 });
+      const probe = transport.probe.bind(transport);
+      vi.spyOn(transport, "probe").mockImplementation((address) => ((probes += 1), probe(address)));
+    });
+    await world.until("the pod has joined", () => world.core(12) !== null && world.isMember(12));
+    const peers = world.events.flatMap(({ name, event }) =>
+      name === nameOf(12) && event.kind === "peerConnected" ? [event.peer] : [],
+    );
+    expect(world.configuration().voters.map(({ name }) => name)).toEqual(expect.arrayContaining(peers));
+    expect(probes).toBe(1);
+  });
+
+  it("finds a large group through the Service if it cannot read the Lease", async () => {
+    const world = await NodeWorld.formed(12);
+    const startMs = world.clock.nowMs;
+    await world.add(12, {}, () => world.setApiTiming(12, UNREACHABLE));
+    await world.until("the pod has joined", () => world.isMember(12));
+    expect(world.clock.nowMs - startMs).toBeLessThan(UNREACHABLE.timeoutMs + 1_500);
   });
 
   it("stays a learner while there are five voters, and replaces one that leaves", async () => {

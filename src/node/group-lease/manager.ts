@@ -125,6 +125,10 @@ export class GroupLeaseManager {
     return this.#tracker.observed;
   }
 
+  get isFirstReadPending(): boolean {
+    return this.observed === null && this.lastError === null;
+  }
+
   get isReleased(): boolean {
     return this.observed?.object?.record?.isReleased === true;
   }

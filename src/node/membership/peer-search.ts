@@ -7,6 +7,7 @@
  */
 import { messageOf } from "../../base/errors.ts";
 import { hostPort, parseHostPort } from "../../base/host-port.ts";
+import { MAX_VOTERS } from "../../base/limits.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { BootstrapWait } from "../../ports/application.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -20,10 +21,12 @@ import { IncompatiblePeers } from "./incompatible-peers.ts";
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
 /**
- * How long only a slow leader is probed, per address that the Service lists. If many starting pods all probed each
- * other, the handshakes could overload a busy machine so that none of them joins.
+ * How long a full probe is deferred for a slow leader or a slow first read of the Lease, per address that the Service
+ * lists. If many starting pods all probed each other, the handshakes could overload a busy machine.
  */
-const LEADER_ONLY_MS_PER_ADDRESS = 2_000;
+const DEFERRAL_MS_PER_ADDRESS = 2_000;
+/** How long a new pod tries to connect to the leader that it has found before it probes that address again. */
+const LEADER_DIAL_MS = 1_000;
 /** How long a round waits for its probes after a release, when DNS may still list the deleted pods for a while. */
 const RELEASED_PROBE_TIMEOUT_MS = 500;
 /** That timeout runs down in steps, so that a stall of this process does not use it up while responses are queued. */
@@ -37,6 +40,10 @@ export interface PeerSearchOptions {
   readonly addresses: () => Promise<readonly PeerAddress[]>;
   /** The `host:port` of the Raft leader according to the Lease, or null if unknown. */
   readonly leaderAddress: () => string | null;
+  /** Whether this pod is in no group yet. */
+  readonly isNew: () => boolean;
+  /** Whether the first read of the Lease has neither succeeded nor failed yet. */
+  readonly awaitsLease: () => boolean;
   /** Whether this pod is without a Raft leader. */
   readonly isNeeded: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
@@ -58,6 +65,12 @@ interface Round {
   readonly fullProbeAt: MonotonicMs | null;
 }
 
+interface FoundLeader {
+  readonly address: string;
+  readonly result: Extract<ProbeResult, { kind: "peer" }>;
+  readonly at: MonotonicMs;
+}
+
 const NO_ROUND: Round = { results: [], fullProbeAt: null };
 
 export class PeerSearch {
@@ -72,6 +85,8 @@ export class PeerSearch {
   /** When all addresses were last probed, or else when the search started. */
   #probedAllAt = monotonicMs(0);
   #lastRound = NO_ROUND;
+  /** The member that the last probe of the leader's address found. An incarnation never changes its group. */
+  #leader: FoundLeader | null = null;
   /** Applies the timeout after a release to the probes in flight, if there are any. */
   #shortenRound: (() => void) | null = null;
 
@@ -169,6 +184,7 @@ export class PeerSearch {
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
     }
     this.#lastRound = NO_ROUND;
+    this.#leader = null;
     this.#isRunning = false;
   }
 
@@ -182,10 +198,18 @@ export class PeerSearch {
   }
 
   async #probeLeader(): Promise<ProbeResult | null> {
-    const { leaderAddress, transport } = this.#options;
+    const { clock, isNew, leaderAddress, transport } = this.#options;
     const address = parseHostPort(leaderAddress() ?? "");
     if (address === null || leaderAddress() === transport.address) return null;
+    // A probe costs the leader a handshake, which would only delay the admission that this pod is waiting for.
+    const known = this.#leader;
+    if (isNew() && known?.address === hostPort(address)) {
+      const { name, id } = known.result.member;
+      if (transport.connectedId(name) === id || clock.monotonic() < known.at + LEADER_DIAL_MS) return known.result;
+    }
     const [result = null] = (await this.#probe([address], 0)).values();
+    const isMember = result?.kind === "peer" && result.groupId !== null;
+    this.#leader = isMember ? { address: hostPort(address), result, at: clock.monotonic() } : null;
     return result;
   }
 
@@ -213,7 +237,9 @@ export class PeerSearch {
    * @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow.
    */
   async #probeAll(isLeaderSlow: boolean): Promise<Round["results"] | null> {
-    const { addresses, clock, canDeferFullProbe, isReleased, transport } = this.#options;
+    const { addresses, awaitsLease, clock, canDeferFullProbe, isNew, isReleased, transport } = this.#options;
+    // The Lease may arrive during the lookup, and the next round then starts with the leader.
+    const isLeaderUnknown = isNew() && awaitsLease();
     let listed: readonly PeerAddress[];
     try {
       listed = await addresses();
@@ -223,11 +249,9 @@ export class PeerSearch {
       this.#foundNoGroup = false;
       return null;
     }
-    if (
-      isLeaderSlow &&
-      canDeferFullProbe() &&
-      clock.monotonic() < this.#probedAllAt + listed.length * LEADER_ONLY_MS_PER_ADDRESS
-    ) {
+    // A new pod connects to every voter anyway, so it saves nothing by waiting for the Lease in a small group.
+    const mayDefer = isLeaderUnknown ? listed.length > MAX_VOTERS : isLeaderSlow && canDeferFullProbe();
+    if (mayDefer && clock.monotonic() < this.#probedAllAt + listed.length * DEFERRAL_MS_PER_ADDRESS) {
       // Incompatible peers have not been ruled out, which must block a bootstrap if the group is released now.
       this.incompatiblePeers.startSearch(clock.monotonic());
       return null;
