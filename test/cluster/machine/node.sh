@@ -14,6 +14,10 @@ while IFS=: read -r _ controllers _; do
   mkdir "/sys/fs/cgroup/${controllers#name=}"
   mount -t cgroup -o "${controllers/#name=/none,name=}" cgroup "/sys/fs/cgroup/${controllers#name=}"
 done </proc/self/cgroup
+# As with systemd, the daemons have one share of the CPU together. Otherwise each of their threads would have one.
+for cpu in /sys/fs/cgroup/cpu{,\,*}; do
+  [[ ! -e $cpu/cpu.shares ]] || { mkdir -p "$cpu/system.slice" && echo $$ >"$cpu/system.slice/cgroup.procs"; }
+done
 
 # Programs keep to their usual places, and each member has its own.
 mount --bind "$home" /srv
