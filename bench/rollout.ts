@@ -113,7 +113,8 @@ class Applications {
 export async function measureRollout(options: RolloutOptions): Promise<RolloutResult> {
   const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, env } = options;
   const settings = { size: 2 * size, secure: true, defaultTiming: true, env: { TENURE_SIGTERM: "handover", ...env } };
-  const group = await LocalGroup.create(settings);
+  // All applications run in this process, which would otherwise get no more CPU time than a single sidecar.
+  const group = await LocalGroup.create({ ...settings, command: () => ["nice", "--adjustment=15"] });
   const applications = new Applications(mutexTimeoutMs);
   try {
     const first = await startPod(group, "app-0");
