@@ -6,6 +6,7 @@
  * beforehand is decided in src/node.
  */
 import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
+import { majoritySize } from "../lease/majority.ts";
 import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
@@ -109,14 +110,18 @@ function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly
   );
 }
 
-/** Returns the best learner if it outranks every voter that could take over. It needs a voter's seat first. */
+/**
+ * Returns the best learner if it outranks every voter that could take over. It needs a voter's seat first, which is not
+ * worth the risk if the quorum would then depend on it.
+ */
 export function preferredLearner(state: CoreState, now: Now): Member | null {
   const { leadership } = state;
   const [voter] = rankSuccessors(state, null, now);
   if (leadership === null || voter === undefined) return null;
-  const [learner] = trackedMembers(state, leadership)
-    .filter((progress) => !state.isVoter(progress.member.id) && progress.eligible && isPrompt(state, progress, now))
-    .toSorted(bySuccession);
+  const prompt = trackedMembers(state, leadership).filter((progress) => isPrompt(state, progress, now));
+  const learners = prompt.filter(({ member }) => !state.isVoter(member.id));
+  if (1 + prompt.length - learners.length < majoritySize(state.voters.length + 1)) return null;
+  const [learner] = learners.filter(({ eligible }) => eligible).toSorted(bySuccession);
   return learner !== undefined && bySuccession(learner, voter) < 0 ? learner.member : null;
 }
 

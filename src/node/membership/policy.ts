@@ -175,14 +175,20 @@ function claimantOf(group: Group): PeerState | null {
   const best = standbys.find((standby) => standby.isRequested || demandRank(standby) > 0);
   const last = voters.toSorted(byPreference).at(-1);
   if (best === undefined || last === undefined || voters.length + 1 < 3 || byPreference(best, last) >= 0) return null;
-  if (best.isRequested) return best;
+  const isSafe = canSpareNewVoter(voters);
+  if (best.isRequested && isSafe) return best;
   if (awaitsResponse(group)) return null;
   const [demand, staying] = [demandRank(best), voters.filter(({ leaving }) => !leaving)];
   const own = Number(demandRank(view) >= demand);
   const current = own + staying.filter((voter) => voter.isResponsive && demandRank(voter) >= demand).length;
   const recent = own + staying.filter(({ recentDemand }) => recentDemand >= demand).length;
   const quorum = majoritySize(oddAtMost(voters.length + 1));
-  return current === 0 || recent < quorum ? best : null;
+  return current === 0 || (isSafe && recent < quorum) ? best : null;
+}
+
+/** Whether a promotion would commit without the new voter, which may have just failed or be unable to write. */
+function canSpareNewVoter(voters: readonly PeerState[]): boolean {
+  return 1 + voters.filter(({ isResponsive }) => isResponsive).length >= majoritySize(voters.length + 2);
 }
 
 /** A new leader knows the demand of a voter only from its first response. */

@@ -6,6 +6,7 @@ import { MINUTE, type Peer, RESPONSE_TIMEOUT_MS, type Scenario, stepsOf } from "
 const web: Peer = { wantsLock: false };
 const named: Peer = { hasClientId: true };
 const paused: Peer = { wantsLock: false, recentDemand: 1 };
+const down: Peer = { sinceContactMs: RESPONSE_TIMEOUT_MS + 1 };
 const job: Peer = { locksOnly: true, eligible: false };
 const leaving: Peer = { leaving: true, eligible: false };
 const all = (ids: string, peer: Peer): Record<string, Peer> =>
@@ -73,6 +74,16 @@ describe("nextChange: demand for leadership", () => {
     [
       "does not demote a voter that has yet to respond to a new leader",
       { voters: "a b c d e f", leaderForMs: 0, peers: { ...webs, f: { sinceContactMs: null } } },
+    ],
+    [
+      "does not seat the target of a transfer if the quorum would depend on it",
+      { voters: "a b c", learners: "d", requested: "d", peers: { b: down } },
+    ],
+    ["nor a second worker", { voters: "a b c", learners: "d", peers: { b: { ...web, ...down }, c: web } }],
+    [
+      "but seats the only worker",
+      { voters: "a b c", learners: "d", wantsLock: false, peers: { b: down, c: web } },
+      "promote d",
     ],
     ["seats the target of a transfer", { ...five, requested: "f", peers: { f: web } }, "promote f, demote e"],
   ]);
