@@ -18,6 +18,7 @@ import { HolderLease, type TransferredLease } from "../lease/holder-lease.ts";
 import { largestOfMajority } from "../lease/majority.ts";
 import { ClaimState } from "../lease/claim-state.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
+import { trackLag } from "./catch-up.ts";
 import { appendClaim, onLeaderCommit } from "./claim.ts";
 import { commitTo } from "./commit.ts";
 import { leaseEnd } from "./leadership.ts";
@@ -130,6 +131,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
     progress.match = reply.matchIndex;
     progress.next = logIndex(reply.matchIndex + 1);
   }
+  trackLag(state, progress, now);
   advanceCommit(state, leadership, now, out);
   const hasMoreToSend = progress.match < state.log.lastIndex && progress.match >= progress.sent;
   if ((hasMoreToSend || needsWaiver) && state.leadership !== null) sendAppend(state, progress, now, out);

@@ -45,6 +45,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       match: logIndex(0),
       next: logIndex(Math.max(leadership.firstIndex, state.log.baseIndex + 1)),
       sent: logIndex(0),
+      lag: null,
       lastContactAt: null,
       eligible: true,
       locksOnly: false,

@@ -72,6 +72,8 @@ export interface Progress {
   next: LogIndex;
   /** The last index sent. An acknowledgement of a lower index does not trigger a retransmission. */
   sent: LogIndex;
+  /** Null if the member had the whole log at its last reply; see catch-up.ts. */
+  lag: Lag | null;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;
   locksOnly: boolean;
@@ -90,6 +92,15 @@ export interface Progress {
   origin: OriginTimestamp | null;
   /** When `origin` was received. */
   originReceivedAt: HolderMs;
+}
+
+/** The progress of a member that lacks the newest entries. */
+export interface Lag {
+  /** The end of the leader's log at the time `at`. The member has yet to store it. */
+  readonly index: LogIndex;
+  readonly at: MonotonicMs;
+  /** The `at` of the previous such target, which the member has reached. Null if this is the first. */
+  readonly reachedAsOf: MonotonicMs | null;
 }
 
 /** A pending resignation. The leader no longer holds the lock, but has not yet handed over or stepped down. */

@@ -7,6 +7,7 @@
  */
 import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
+import { isKeepingUp } from "./catch-up.ts";
 import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
@@ -150,8 +151,8 @@ function canTakeOver(state: CoreState, progress: Progress, to: string | null, no
   return isAcceptable && isRecent && (to === null || member.name === to);
 }
 
-function isCaughtUp(state: CoreState, progress: Progress | undefined): boolean {
-  return progress?.match === state.log.lastIndex;
+function isCaughtUp(state: CoreState, progress: Progress): boolean {
+  return progress.match === state.log.lastIndex;
 }
 
 /**
@@ -173,11 +174,10 @@ export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
   if (appendClaim(state, leadership, now, out)) openRound(state, leadership, now, out);
   holdIfAllowed(state, now, out);
   recordIssuedDeadline(state, leadership, now);
-  // An ineligible leader resigns as soon as a successor has the whole log.
+  // An ineligible leader resigns as soon as any successor has the whole log, or will once the log stops growing.
   if (!state.eligible && !leadership.claimState.held) {
-    const target = transferTarget(state, null, now);
-    if (target !== null && isCaughtUp(state, leadership.progress.get(target.id)))
-      resign(state, { to: null, stopped: false }, now, out);
+    const isReady = (progress: Progress): boolean => isCaughtUp(state, progress) || isKeepingUp(state, progress, now);
+    if (rankSuccessors(state, null, now).some(isReady)) resign(state, { to: null, stopped: false }, now, out);
   }
   const { resignation } = leadership;
   if (resignation !== null) handOverWhenDue(state, leadership, resignation, now, out);

@@ -14,6 +14,7 @@ import {
   type Term,
 } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
+import { isKeepingUp } from "./catch-up.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import { hasBacklog, heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
@@ -23,6 +24,8 @@ import { defaultLockCover } from "./tickets.ts";
 export interface PeerView {
   readonly member: Member;
   readonly matchIndex: LogIndex;
+  /** The member trails a growing log by less than a lease duration. */
+  readonly isKeepingUp: boolean;
   readonly lastContactAt: MonotonicMs | null;
   /**
    * The send time of the newest round that the member acknowledged. Unlike the time of receipt, this is not advanced by
@@ -128,7 +131,7 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     commitIndex: state.commitIndex,
     lastIndex: state.log.lastIndex,
     configuration: state.log.configuration,
-    peers: leadership === null ? [] : peersOf(state, leadership),
+    peers: leadership === null ? [] : peersOf(state, leadership, now),
     isManual: leadership?.isManual ?? false,
     hasBacklog: hasBacklog(state, now),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
@@ -137,13 +140,14 @@ export function viewOf(state: CoreState, now: Now): CoreView {
   };
 }
 
-function peersOf({ self }: CoreState, { progress, lease }: Leadership): readonly PeerView[] {
-  const latestRoundAt = lease.ackedAt(self.id);
+function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): readonly PeerView[] {
+  const latestRoundAt = lease.ackedAt(state.self.id);
   return [...progress.values()].map((peer) => {
     const ackedRoundSentAt = lease.ackedAt(peer.member.id);
     return {
       member: peer.member,
       matchIndex: peer.match,
+      isKeepingUp: isKeepingUp(state, peer, now),
       lastContactAt: peer.lastContactAt,
       ackedRoundSentAt,
       durableStretch: lease.durableStretch(peer.member.id),

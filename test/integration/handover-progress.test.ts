@@ -1,8 +1,13 @@
 /** Leadership reaches a pod that can use it, despite slow disks, a busy log or a voter that is down. */
 import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { Candidate } from "./support/candidates.ts";
+import { JobPods } from "./support/job-pods.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
+
+const JOB = { ...DEFAULTS, locksOnly: true };
 
 /** The pods join in the order of their ordinals, so pod 0 leads and the last is the newest. */
 async function joinedInOrder(size: number, options: PodOptions = DEFAULTS): Promise<NodeWorld> {
@@ -12,6 +17,15 @@ async function joinedInOrder(size: number, options: PodOptions = DEFAULTS): Prom
     await world.run(2_500, 50);
   }
   return world;
+}
+
+function runJobs(world: NodeWorld, pod: number, intervalMs: number): void {
+  const pods = new JobPods(world);
+  const run = (count: number): void => {
+    pods.call(pod, { lock: `job-${count % 100}`, keepMs: 1_000 });
+    world.after(intervalMs, () => run(count + 1));
+  };
+  run(0);
 }
 
 describe("a leader whose best successor is a learner", () => {
@@ -26,5 +40,46 @@ describe("a leader whose best successor is a learner", () => {
     else await world.kill(3, "lost");
     void world.node(0).replica?.lock.resign(null, null);
     await world.until("the other voter leads", () => world.holders()[0] === 2, 100);
+  });
+});
+
+describe("while jobs keep the log busy", () => {
+  it.each([
+    { eligible: [2, 1], who: "the newest voter" },
+    { eligible: [2], who: "the only eligible voter" },
+  ])("an ineligible leader hands over although $who has a slow disk", async ({ eligible }) => {
+    const world = await joinedInOrder(3);
+    const setEligible = (pod: number, value: boolean) => new NodeApplication(world.node(pod)).setEligible(value);
+    for (const pod of [1, 2, 0]) {
+      void setEligible(pod, false);
+      await world.run(300);
+    }
+    await world.run(10_000, 50);
+    await world.add(3, JOB);
+    await world.run(3_000, 50);
+    const leader = world.leader();
+    const voters = [0, 1, 2].filter((pod) => pod !== leader);
+    world.syncMs = (pod) => (pod === voters[1] ? 700 : 0);
+    runJobs(world, 3, 500);
+    await world.run(3_000, 50);
+    for (const rank of eligible) {
+      void setEligible(present(voters[rank - 1], "a voter"), true);
+      await world.run(500);
+    }
+    await world.until("a pod leads", () => world.holders().length > 0, 4_000);
+  });
+
+  it.each([
+    { syncMs: 100, intervalMs: 50 },
+    { syncMs: 700, intervalMs: 500 },
+    { syncMs: 100, intervalMs: 10 },
+  ])("a locks-only leader yields to a pod with syncs of $syncMs ms at a job per $intervalMs ms", async (load) => {
+    const world = new NodeWorld();
+    await world.add(0, JOB);
+    await world.run(15_000, 50);
+    runJobs(world, 0, load.intervalMs);
+    world.syncMs = (pod) => (pod === 1 ? load.syncMs : 0);
+    await world.add(1, DEFAULTS);
+    await world.until("the new pod leads", () => world.holders()[0] === 1, 10_000);
   });
 });

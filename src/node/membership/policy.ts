@@ -48,7 +48,7 @@ interface PeerState extends PeerView {
   readonly isVoter: boolean;
   readonly sinceContactMs: number;
   readonly isResponsive: boolean;
-  /** Responsive, and has every committed entry. */
+  /** Responsive, and has every committed entry or keeps up with a busy log. */
   readonly isCaughtUp: boolean;
   readonly isRequested: boolean;
   readonly recentDemand: number;
@@ -320,7 +320,7 @@ function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, pe
   // one.
   const isResponsive = ackedRoundSentAt !== null && now.holderMs - ackedRoundSentAt <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
-  const isCaughtUp = isResponsive && matchIndex >= view.commitIndex;
+  const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || peer.isKeepingUp);
   const [isRequested, recentDemand] = [claims.requested === member.id, claims.recentDemandOf(member.id)];
   return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp, isRequested, recentDemand };
 }

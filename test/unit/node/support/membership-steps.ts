@@ -116,6 +116,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
       return {
         member,
         matchIndex,
+        isKeepingUp: false,
         lastContactAt,
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
         durableStretch: 1,
