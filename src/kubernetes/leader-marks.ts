@@ -27,8 +27,10 @@ export interface LeaderMarksOptions extends MarkSettings {
 
 const LEADER_LABEL = "tenure/leader";
 const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
-/** A failed leader, and an idle pod that won the election and handed over before it could remove any marks. */
-const REMEMBERED_HOLDERS = 2;
+/** A failed leader, and the pods that led after it too briefly to remove any marks. */
+const REMEMBERED_HOLDERS = 8;
+/** The next periodic run repeats the removal, because a predecessor's last write can take effect late. */
+const CLEANUPS_PER_TENURE = 2;
 
 export class LeaderMarks {
   readonly #options: LeaderMarksOptions;
@@ -36,8 +38,8 @@ export class LeaderMarks {
   #mayBeMarked = true;
   /** A write that timed out can take effect after a later removal, so a former leader keeps repeating the removal. */
   #hasLed = false;
-  /** The token of the tenure in which the predecessor's marks were removed. */
-  #cleanedUpToken: number | null = null;
+  /** How often the marks of the predecessors were removed in the tenure with this token. */
+  #cleanups: { readonly token: number; readonly count: number } | null = null;
   /** The other pods that have held the lock since then, newest first. Unlike the history, this survives a recovery. */
   #recentHolders: readonly string[] = [];
 
@@ -49,7 +51,7 @@ export class LeaderMarks {
   trackHolder(): void {
     const holder = this.#options.holder();
     if (holder === null || holder === this.#options.pod || holder === this.#recentHolders[0]) return;
-    this.#recentHolders = [holder, ...this.#recentHolders].slice(0, REMEMBERED_HOLDERS);
+    this.#recentHolders = [...new Set([holder, ...this.#recentHolders])].slice(0, REMEMBERED_HOLDERS);
   }
 
   /** Reconciles the marks: this pod must have them if and only if it holds the lock. */
@@ -62,12 +64,13 @@ export class LeaderMarks {
     this.#mayBeMarked = true;
     await patchPodMetadata(api, pod, { ...this.#metadata(ownToken !== null), uid: podUid ?? undefined });
     this.#mayBeMarked = this.#hasLed;
-    if (ownToken === null || ownToken === this.#cleanedUpToken || ownToken !== token()) return;
+    const count = this.#cleanups?.token === ownToken ? this.#cleanups.count : 0;
+    if (ownToken === null || count === CLEANUPS_PER_TENURE || ownToken !== token()) return;
     for (const name of new Set([this.#options.predecessor(), ...this.#recentHolders])) {
       if (name !== null && ownToken === token()) await this.#unmarkPredecessor(api, name);
     }
-    if (ownToken === token()) this.#recentHolders = [];
-    this.#cleanedUpToken = ownToken;
+    this.#cleanups = { token: ownToken, count: count + 1 };
+    if (ownToken === token() && count + 1 === CLEANUPS_PER_TENURE) this.#recentHolders = [];
   }
 
   /** A predecessor that is frozen, or cut off from the API server, cannot remove its own marks. */

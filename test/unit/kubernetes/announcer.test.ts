@@ -171,6 +171,26 @@ describe("Announcer", () => {
       await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
     });
 
+    it("removes the marks of a leader that failed several short tenures ago", async () => {
+      addPod("app-0", MARKED);
+      addPod("app-1", UNMARKED);
+      let holder = "";
+      const tenure = startMarking("app-1", { holder: () => holder });
+      for (holder of ["app-0", "web-0", "web-1", "web-0", "web-1", "web-0"]) tenure(null);
+      holder = "app-1";
+      tenure(7);
+      await eventually(() => expect([marksOf("app-0"), marksOf("app-1")]).toEqual([UNMARKED, MARKED]));
+    });
+
+    it("removes marks that a failed predecessor's delayed write has added", async () => {
+      addPod("app-0", MARKED);
+      addPod("app-1", UNMARKED);
+      startMarking("app-1", { predecessor: () => "app-0" })(6);
+      await eventually(() => expect(marksOf("app-0")).toEqual(UNMARKED));
+      addPod("app-0", MARKED);
+      await eventuallyAdvancing(() => expect(marksOf("app-0")).toEqual(UNMARKED));
+    });
+
     it("leaves the deletion cost alone if only the label is enabled", async () => {
       addPod("app-0", MARKED);
       startMarking("app-0", { deletionCost: null });
