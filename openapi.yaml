@@ -1822,6 +1822,10 @@ components:
           type: [boolean, "null"]
           description: |
             Whether `TENURE_LOCKS_ONLY` is true in the member. Known to the member and to the Raft leader. Added in 0.7.0.
+        priority:
+          type: [integer, "null"]
+          format: int64
+          description: The member's current priority. Known to the member and to the Raft leader. Added in 0.7.0.
         address:
           type: [string, "null"]
           description: The member's IP address, in the format of `/leader`. Absent before 0.7.0.
@@ -1925,6 +1929,12 @@ components:
           description: |
             How this leadership ended according to the Raft log. `superseded` means that a later claim replaced it.
             `current` means that the log records no end, although the lease may have expired.
+        lapsed:
+          type: boolean
+          description: |
+            True if this pod was the leader and lost leadership involuntarily, as counted in `tenure_lease_lapses_total`.
+            `end` is `released` if the client stopped and resigned just before the expiry. Otherwise absent, also in
+            the responses of other pods. Added in 0.7.0.
         firstSeenMs:
           type: [integer, "null"]
           format: int64

@@ -33,10 +33,7 @@ export function renderStatus(
     `holder    ${holderLine(holder, cluster.self)}`,
     `this pod  ${cluster.self}: ${podStatusLine(cluster)}`,
     ...stretchLines(cluster),
-    ...tableBelow(
-      MEMBER_HEADERS,
-      cluster.members.map((member) => memberRow(member, cluster)),
-    ),
+    ...memberLines(cluster),
     ...(locks === undefined ? [] : lockLines(locks)),
     ...tableBelow(
       TENURE_HEADERS,
@@ -49,6 +46,33 @@ export function renderStatus(
     lines.push(...hints.map((hint, index) => `${index === 0 ? "try       " : INDENT}${printable(hint)}`));
   }
   return lines.join("\n");
+}
+
+/** Priorities appear only in a group that uses them. */
+function memberLines(cluster: ClusterResponse): readonly string[] {
+  const hasPriorities = cluster.members.some(({ priority }) => (priority ?? 0) !== 0);
+  const rows = cluster.members.map((member) => [
+    ...memberRow(member, cluster),
+    ...(hasPriorities ? [String(member.priority ?? "-")] : []),
+  ]);
+  if (!hasPriorities) return tableBelow(MEMBER_HEADERS, rows);
+  return [...tableBelow([...MEMBER_HEADERS, "PRIORITY"], rows), ...priorityNotes(cluster)];
+}
+
+/** Explains why the pods that outrank the holder do not lead. */
+function priorityNotes({ members, holder, leader, self }: ClusterResponse): readonly string[] {
+  const holderPriority = members.findLast(({ name }) => name === holder)?.priority ?? null;
+  if (holderPriority === null)
+    return leader === null || leader === self ? [] : [`for the priorities of all pods, run status in ${leader}`];
+  const preferred = members.filter(({ priority, connected }) => connected && (priority ?? 0) > holderPriority);
+  const idle = preferred.filter(({ eligible, wantsLeadership }) => eligible === false || wantsLeadership === false);
+  const note = (text: string, pods: readonly ClusterMember[]): readonly string[] =>
+    pods.length === 0 ? [] : wrapText(`${text}: ${pods.map(({ name }) => name).join(", ")}`, "", TERMINAL_WIDTH);
+  const waiting = preferred.filter((member) => !idle.includes(member));
+  return [
+    ...note("higher priority, but not requesting leadership", idle),
+    ...note("higher priority; takes over only with TENURE_PRIORITY_TAKEOVER_DELAY", waiting),
+  ];
 }
 
 function lockLines(response: LockListResponse): readonly string[] {
@@ -122,10 +146,11 @@ export function memberRow(member: ClusterMember, { holder, members }: ClusterRes
 
 const TENURE_HEADERS = ["TOKEN", "HOLDER", "STATE", "FIRST SEEN", "SEEN FOR"];
 
-function tenureRow({ token, name, end, firstSeenMs, lastSeenMs }: PastTenure, isHeld: boolean): readonly string[] {
+function tenureRow(tenure: PastTenure, isHeld: boolean): readonly string[] {
+  const { token, name, end, lapsed, firstSeenMs, lastSeenMs } = tenure;
   const isSeen = firstSeenMs !== null && lastSeenMs !== null;
   // The Raft log does not record the expiry of a lease.
-  const outcome = end === "current" && !isHeld ? "lapsed" : end;
+  const outcome = lapsed === true || (end === "current" && !isHeld) ? "lapsed" : end;
   const seen = isSeen ? [`${formatElapsed(firstSeenMs)} ago`, formatElapsed(firstSeenMs - lastSeenMs)] : ["-", "-"];
   return [String(token), name, outcome, ...seen];
 }

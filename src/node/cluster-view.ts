@@ -3,14 +3,14 @@
  *
  * Each result derives from a single view of the core. Values that this node cannot know are null or "unknown".
  */
-import type { LogIndex, Member, MonotonicMs, Now } from "../base/types.ts";
+import type { Member, MonotonicMs, Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
 import type { ClusterMember, PastTenure } from "../ports/application.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { Configuration } from "../raft/entry.ts";
 import { ownerOf } from "../raft/tickets.ts";
 import type { CoreView, PeerView } from "../raft/view.ts";
-import type { SeenAgo } from "./holder-watch.ts";
+import type { HolderWatch } from "./holder-watch.ts";
 import type { ApplicationActivity } from "./client-liveness.ts";
 import type { Peers } from "./peers.ts";
 
@@ -19,6 +19,7 @@ const MS_PER_SECOND = 1_000;
 export interface ClusterSources {
   readonly self: Member;
   readonly version: string;
+  readonly priority: number;
   readonly peers: Peers;
 }
 
@@ -47,6 +48,7 @@ export function membersOf(view: CoreView, sources: ClusterSources, pod: OwnRole,
       version: isSelf ? sources.version : sources.peers.versionOf(member),
       matchIndex: isSelf ? view.lastIndex : (peer?.matchIndex ?? null),
       ...(isSelf ? ownCandidacy(view, pod) : peerCandidacy(view, member, peer)),
+      priority: isSelf ? sources.priority : peer === undefined || peer.lastContactAt === null ? null : peer.priority,
       address: sources.peers.hostOf(member),
     };
   });
@@ -163,9 +165,13 @@ export function describeLearnerTarget({ member: { name }, locksOnly, eligible }:
   return `"${name}" is a learner. If it is connected, run "tenure transfer --to ${name}", which promotes it`;
 }
 
-export function historyOf({ history }: CoreView, seenAgo: (claim: LogIndex) => SeenAgo): readonly PastTenure[] {
+export function historyOf({ history }: CoreView, watch: HolderWatch, now: Now): readonly PastTenure[] {
   return history.map(({ holder, token, term, claim, released }, position): PastTenure => {
     const end = released ? "released" : position === 0 ? "current" : "superseded";
-    return { name: holder.name, id: holder.id, token, term, end, ...seenAgo(claim) };
+    const observed = {
+      ...watch.seenAgo(claim, now.monotonicMs),
+      ...(watch.hasLapsed(token) && { lapsed: true as const }),
+    };
+    return { name: holder.name, id: holder.id, token, term, end, ...observed };
   });
 }

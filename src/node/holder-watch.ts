@@ -27,6 +27,8 @@ export class HolderWatch {
   #vacantSince: MonotonicMs;
   /** Keyed by the log index of the claim, oldest first. */
   readonly #seen = new Map<LogIndex, { readonly first: MonotonicMs; last: MonotonicMs }>();
+  /** The tokens that this node has lost involuntarily, newest first. */
+  #lapsed: readonly FencingToken[] = [];
   #leaderlessMs = 0;
 
   constructor(startedAt: MonotonicMs, maxHistory: number) {
@@ -71,6 +73,14 @@ export class HolderWatch {
     const seen = this.#seen.get(claim);
     if (seen === undefined) return { firstSeenMs: null, lastSeenMs: null };
     return { firstSeenMs: Math.round(now - seen.first), lastSeenMs: Math.round(now - seen.last) };
+  }
+
+  recordLapse(token: FencingToken): void {
+    this.#lapsed = [token, ...this.#lapsed].slice(0, this.#maxHistory);
+  }
+
+  hasLapsed(token: FencingToken): boolean {
+    return this.#lapsed.includes(token);
   }
 
   /** How long the lock has been without a known holder, or 0 while there is one. */

@@ -216,7 +216,7 @@ export class Replica {
   }
 
   history(now: Now): readonly PastTenure[] {
-    return historyOf(this.core.view(now), (claim) => this.#holderWatch.seenAgo(claim, now.monotonicMs));
+    return historyOf(this.core.view(now), this.#holderWatch, now);
   }
 
   /** The time until this pod's group lease expires, or null if it has none yet. */
@@ -434,6 +434,7 @@ export class Replica {
       for (const event of events) {
         if (event.kind === "removed") this.#shutdown.onRemoved();
         const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
+        if (translated?.kind === "lapsed") this.#holderWatch.recordLapse(translated.token);
         if (translated !== null) observe(translated);
       }
     }

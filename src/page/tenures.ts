@@ -15,7 +15,7 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
   return shown.map((tenure) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
     const isCurrent = isHeld && end === "current";
-    const outcome = end === "released" ? "handed over" : "ended";
+    const outcome = end === "released" && tenure.lapsed !== true ? "handed over" : "ended";
     const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
     const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
     const bar = element("i");

@@ -90,6 +90,8 @@ export interface ClusterMember {
   readonly wantsLeadership?: boolean | null;
   /** Null if unknown; versions before 0.7.0 omit the field. */
   readonly locksOnly?: boolean | null;
+  /** Null if unknown; versions before 0.7.0 omit the field. */
+  readonly priority?: number | null;
   /** The member's IP address, or null if it is unknown. Versions before 0.7.0 omit the field. */
   readonly address?: string | null;
 }
@@ -174,6 +176,8 @@ export interface PastTenure {
   readonly term: Term;
   /** How the tenure ended according to the log: "released", or "superseded" by a later claim. Otherwise "current". */
   readonly end: "released" | "superseded" | "current";
+  /** This pod held the lock, and its lease expired or its client stopped just before that, whatever `end` is. */
+  readonly lapsed?: true;
   /** Time since this node first and last saw the tenure as current. Null if it has not since joining the group. */
   readonly firstSeenMs: number | null;
   readonly lastSeenMs: number | null;

@@ -3,8 +3,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
+import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
 
@@ -68,6 +70,23 @@ describe("a resignation", () => {
     void api.resign(null, api.status().token, true);
     await world.run(100);
     expect([count("released"), count("lapsed")]).toEqual([0, 1]);
+  });
+
+  it.each([
+    ["lapsed", true],
+    ["released", false],
+  ])("appears as %s in the status, even after a later lapse", async (state, isExpiring) => {
+    const { world, pod, api } = await start();
+    const { token } = api.status();
+    void api.resign(null, token, isExpiring);
+    await world.run(1_000);
+    void new NodeApplication(world.node(world.leader())).transfer(nameOf(pod));
+    await world.until("the pod leads again", () => api.status().isLeader, 20_000);
+    void api.resign(null, api.status().token, true);
+    await world.run(1_000);
+    const overview = new NodeOverview(world.node(pod), api);
+    const status = renderStatus(overview.cluster(), overview.history(), undefined);
+    expect(status).toMatch(new RegExp(`^ *${token} +${nameOf(pod)} +${state} `, "mu"));
   });
 
   it("counts as a lapse if it preempts the expiry after a quorum loss, even without that report", async () => {

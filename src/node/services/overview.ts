@@ -26,7 +26,7 @@ import type { PodState } from "../pod-state.ts";
 
 export class NodeOverview implements Overview {
   readonly #node: TenureNode;
-  readonly #application: Pick<Application, "status">;
+  readonly #application: Pick<Application, "priority" | "status">;
   readonly #externalProblem: () => string | null;
   readonly #faults: () => readonly PeerError[];
   readonly #startedAtMs: number;
@@ -37,7 +37,7 @@ export class NodeOverview implements Overview {
    */
   constructor(
     node: TenureNode,
-    application: Pick<Application, "status">,
+    application: Pick<Application, "priority" | "status">,
     externalProblem: () => string | null = () => null,
     faults: () => readonly PeerError[] = () => [],
   ) {
@@ -75,7 +75,8 @@ export class NodeOverview implements Overview {
       return { ...base, ...noGroup, groupLease, term: term(0), trouble: this.#node.joinWaitReason };
     }
     const view = replica.core.view(now);
-    const members = membersOf(view, { self, version, peers }, pod, now);
+    const priority = this.#application.priority();
+    const members = membersOf(view, { self, version, priority, peers }, pod, now);
     const hasLeader = view.leader !== null && replica.lock.status(now).reason !== "no-quorum";
     return {
       ...base,

@@ -332,6 +332,35 @@ trouble   no quorum
   });
 });
 
+describe("priorities", () => {
+  const withMembers = (...fields: readonly Partial<ClusterMember>[]): string =>
+    text({ cluster: { leader: "app-1", members: fields.map((each, ordinal) => member(ordinal, each)) } });
+
+  it("are not shown if all known ones are the default", () => {
+    expect(withMembers({ priority: 0 }, { priority: 0 }, { priority: null })).not.toMatch(/priorit/iu);
+  });
+
+  it("get the last column, and the reason why a preferred pod does not lead", () => {
+    const idle = { priority: 50, wantsLeadership: false };
+    const shown = withMembers(idle, { priority: 0, role: "leader" }, { priority: 9 }, { priority: 9, eligible: false });
+    expect(shown).toContain(`
+NAME   ROLE                  MEMBER  CONTACT    VERSION  MATCH  PRIORITY
+app-0  follower              voter   connected  0.1.0       41        50
+app-1  leader, holder        voter   connected  0.1.0       41         0
+app-2  follower              voter   connected  0.1.0       41         9
+app-3  follower, ineligible  voter   connected  0.1.0       41         9
+higher priority, but not requesting leadership: app-0, app-3
+higher priority; takes over only with TENURE_PRIORITY_TAKEOVER_DELAY: app-2
+`);
+  });
+
+  it("refer to the Raft leader for those that this pod does not know", () => {
+    const members = [member(1, { priority: 50, self: true }), member(2, { priority: null })];
+    const shown = text({ holder: "app-2", cluster: { leader: "app-2", members } });
+    expect(shown).toContain("41  -\nfor the priorities of all pods, run status in app-2\n");
+  });
+});
+
 describe("the table of past tenures", () => {
   it("shows the last five, newest first", () => {
     const older = Array.from({ length: 9 }, (_, at) => tenure("app-0", 50 - at, "superseded"));
