@@ -16,8 +16,10 @@ import { Core } from "../raft/core.ts";
 import type { Effects, Input } from "../raft/effect.ts";
 import type { TicketPolicy } from "../raft/ticket-state.ts";
 import { historyOf } from "./cluster-view.ts";
+import { CatchUp } from "./default-lock/catch-up.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { IdleHandover } from "./default-lock/idle-handover.ts";
+import { ManualTransfers } from "./default-lock/manual-transfers.ts";
 import { TakeoverDriver } from "./default-lock/takeover-driver.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
@@ -102,6 +104,7 @@ export class Replica {
   readonly core: Core;
   readonly lock: DefaultLock;
   readonly takeovers: TakeoverDriver;
+  readonly transfers: ManualTransfers;
   readonly namedLocks: NamedLockDriver;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
@@ -122,8 +125,8 @@ export class Replica {
   #isStopped = false;
 
   constructor(options: ReplicaOptions) {
-    const { node, pod, snapshot, observe, changed, fail } = options;
-    const { clock, storage, timing, drainTimeoutMs, transport } = node;
+    const { node, pod, snapshot, changed, fail } = options;
+    const { clock, storage, timing, transport } = node;
     const { groupId, tokenBase, configuration } = snapshot;
     this.groupId = groupId;
     this.tokenBase = tokenBase;
@@ -158,21 +161,19 @@ export class Replica {
       fail,
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
-    const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
-    const seating = {
-      requestSeat: (name: string) => this.seats.request(name),
-      seatTimeoutMs: timing.heartbeatIntervalMs,
-    };
-    this.lock = new DefaultLock({ core, clock, perform, ...seating, drainTimeoutMs, usableMs, pod, observe, changed });
-    this.takeovers = this.#createTakeovers();
+    const catchUp = new CatchUp(core, clock, timing);
+    const lock = this.#createLock(catchUp);
+    this.lock = lock;
+    this.takeovers = this.#createTakeovers(catchUp);
+    this.transfers = new ManualTransfers({ core, clock, timing, lock, seats: this.seats, catchUp, fail });
     this.jobs = this.#createJobs();
     this.namedLocks = this.#createNamedLocks();
-    this.#idleHandover = new IdleHandover({ node, pod, lock: this.lock, offer: (input) => this.offer(input) });
+    this.#idleHandover = new IdleHandover({ node, pod, lock, catchUp, offer: (input) => this.offer(input) });
     this.#shutdown = new GracefulShutdown({
       core,
       clock,
       perform,
-      lock: this.lock,
+      lock,
       namedLocks: this.namedLocks,
       jobs: pod.jobs,
     });
@@ -357,12 +358,31 @@ export class Replica {
     this.#options.pod.locks.detach(this.namedLocks);
   }
 
-  #createTakeovers(): TakeoverDriver {
+  #createLock(catchUp: CatchUp): DefaultLock {
+    const { node, pod, observe, changed } = this.#options;
+    const { clock, timing, drainTimeoutMs } = node;
+    return new DefaultLock({
+      core: this.core,
+      clock,
+      perform: (input) => this.perform(input),
+      requestSeat: (name) => this.seats.request(name),
+      seatTimeoutMs: timing.heartbeatIntervalMs,
+      catchUp,
+      drainTimeoutMs,
+      usableMs: usableLeaseMs(timing.leaseDurationMs, timing.clockDrift),
+      pod,
+      observe,
+      changed,
+    });
+  }
+
+  #createTakeovers(catchUp: CatchUp): TakeoverDriver {
     const { core, lock } = this;
     return new TakeoverDriver({
       ...this.#options,
       core,
       lock,
+      catchUp,
       offer: (input) => this.offer(input),
       requestSeat: (name) => this.seats.request(name),
       history: (now) => this.history(now),

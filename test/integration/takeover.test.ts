@@ -1,6 +1,8 @@
 /** A healthy leader hands over to a pod with a higher priority or with access to the API server, without flapping. */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
 import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
@@ -79,6 +81,50 @@ describe("a pod with a higher priority", () => {
     setPriority(learner, 1);
     await untilLeads(learner, 2 * DELAY_MS + REPORT_MS);
     expect(holders()).toEqual([nameOf(learner)]);
+  });
+
+  it("does not interrupt the leader if it loses its priority while it catches up", async () => {
+    const { world, setPriority, holders, drainCauses } = await groupOf(4);
+    const learner = Number(world.configuration().learners[0]?.name.slice("app-".length));
+    world.syncMs = (pod) => (pod === learner ? 1_500 : 0);
+    setPriority(learner, 1);
+    await world.until("the promotion", () => world.configuration().learners.length === 0, DELAY_MS + REPORT_MS);
+    setPriority(learner, 0);
+    await world.run(3 * DELAY_MS, STEP_MS);
+    expect([holders(), drainCauses()]).toEqual([[], []]);
+  });
+
+  it("does not succeed the leader if it loses its priority during the drain", async () => {
+    const world = await NodeWorld.formed(3, TAKEOVERS);
+    const leader = new NodeApplication(world.node(world.leader()));
+    const [other = -1, third = -1] = world.ordinals().filter((pod) => pod !== world.leader());
+    const [preferred, next] = [new Candidate(world, other).api, new Candidate(world, third).api];
+    // This application never confirms that it has stopped, so its drain lasts until the timeout.
+    const poll = (): void => {
+      leader.leader("slow");
+      world.after(STEP_MS, poll);
+    };
+    leader.trackConnection("slow");
+    poll();
+    const start = world.events.length;
+    preferred.setPriority(2);
+    await world.until("the drain", () => leader.status().reason === "draining", DELAY_MS + REPORT_MS);
+    preferred.setPriority(0);
+    next.setPriority(1);
+    await world.until("a handover", () => holdersSince(world, start).length > 0, 3 * DELAY_MS);
+    expect(holdersSince(world, start)).toEqual([nameOf(third)]);
+  });
+
+  it("is visible to itself and to the Raft leader", async () => {
+    const { world, leader, other, third, application, setPriority } = await groupOf(3, DEFAULTS);
+    setPriority(other, 7);
+    await world.run(REPORT_MS);
+    const seenBy = (pod: number): readonly unknown[] => {
+      const { members } = new NodeOverview(world.node(pod), application(pod).api).cluster();
+      return [leader, other, third].map((each) => members.find(({ name }) => name === nameOf(each))?.priority);
+    };
+    expect(seenBy(leader)).toEqual([0, 7, 0]);
+    expect(seenBy(other)).toEqual([null, 7, null]);
   });
 
   it("does not take over while its application keeps crashing, and does not block the next best pod", async () => {

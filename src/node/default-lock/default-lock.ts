@@ -17,6 +17,7 @@ import type { Input } from "../../raft/effect.ts";
 import { describeLearnerTarget } from "../cluster-view.ts";
 import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
+import type { CatchUp } from "./catch-up.ts";
 import { type Drain, type DrainCause, Drainer } from "./drain.ts";
 import {
   DeadlineIssuer,
@@ -37,6 +38,7 @@ export interface DefaultLockOptions {
   /** Resolves to true once the member is a voter, and to false if it cannot become one. */
   readonly requestSeat: (name: string) => Promise<boolean>;
   readonly seatTimeoutMs: number;
+  readonly catchUp: CatchUp;
   readonly drainTimeoutMs: number;
   /** The usable part of the configured lease duration. */
   readonly usableMs: number;
@@ -51,9 +53,6 @@ export interface DefaultLockOptions {
  * more than half left. A resignation with less than this fraction left therefore preempts an expiry.
  */
 const EXPIRING_FRACTION = 1 / 3;
-
-/** How many lease durations a handover is postponed for a lagging target. A busy log may never let it catch up. */
-export const CATCH_UP_LEASES = 4;
 
 export class DefaultLock {
   readonly #options: DefaultLockOptions;
@@ -164,13 +163,6 @@ export class DefaultLock {
     return isActive === true ? (best?.name ?? null) : null;
   }
 
-  /** Whether the pod lacks entries of this leader's log. A handover waits only briefly for such a pod. */
-  isLagging(name: string, now: Now): boolean {
-    const { peers, lastIndex } = this.#core.view(now);
-    const id = this.#core.transferTarget(name, now)?.id;
-    return peers.some(({ member, matchIndex }) => member.id === id && matchIndex < lastIndex);
-  }
-
   /**
    * Whether a lease duration has passed since the last contact with a Raft leader, or else since this replica started.
    */
@@ -228,6 +220,13 @@ export class DefaultLock {
     const released = this.#drainer.begin(drain);
     void this.#options.perform({ kind: "setEligible", eligible: false });
     await released;
+  }
+
+  /** Leaves the choice of a successor to the core, if a takeover by this pod is being drained. */
+  withdrawTarget(name: string): void {
+    const { drain } = this.#drainer;
+    const isTakeover = drain?.cause === "priority" || drain?.cause === "api_access";
+    if (isTakeover && !drain.isManual && drain.target === name) drain.clearTarget();
   }
 
   /**
@@ -307,8 +306,11 @@ export class DefaultLock {
 
   /** If the requested target is no longer available, hand over to any voter, which is faster than an election. */
   async #release(drain: Drain, now: Now): Promise<void> {
-    const { perform } = this.#options;
+    const { perform, catchUp } = this.#options;
     if (this.#shouldStayInPod(drain, now)) return perform({ kind: "reclaim" });
+    // The log may have grown during the drain. No pod leads meanwhile, so only an operator's choice is worth a wait.
+    const { target, isManual } = drain;
+    if (isManual && target !== null) await catchUp.wait(target, () => !this.#pod.stopping, 1);
     await this.seatSuccessor();
     await perform({ kind: "resign", to: this.successor, stopped: true, isManual: drain.isManual });
   }

@@ -79,6 +79,10 @@ export class Drain {
     this.#target = target ?? this.#target;
   }
 
+  clearTarget(): void {
+    this.#target = null;
+  }
+
   confirm(target: string | null): void {
     this.#confirmed = true;
     this.setTarget(target);

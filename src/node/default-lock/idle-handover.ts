@@ -8,13 +8,15 @@ import { TenureError } from "../../base/errors.ts";
 import type { MonotonicMs, Now } from "../../base/types.ts";
 import type { Input } from "../../raft/effect.ts";
 import type { NodeOptions } from "../options.ts";
-import { CATCH_UP_LEASES, type DefaultLock } from "./default-lock.ts";
+import { CATCH_UP_LEASES, type CatchUp } from "./catch-up.ts";
+import type { DefaultLock } from "./default-lock.ts";
 import type { PodState } from "../pod-state.ts";
 
 export interface IdleHandoverOptions {
   readonly node: Pick<NodeOptions, "timing" | "applicationTimeoutMs">;
   readonly pod: PodState;
   readonly lock: DefaultLock;
+  readonly catchUp: CatchUp;
   readonly offer: (input: Input) => boolean;
 }
 
@@ -39,7 +41,7 @@ export class IdleHandover {
    * failed handover is retried after a delay.
    */
   tick(now: Now): void {
-    const { node, pod, lock, offer } = this.#options;
+    const { node, pod, lock, catchUp, offer } = this.#options;
     const { activity } = pod;
     const { monotonicMs } = now;
     const wantsLock = activity.wantsLock(monotonicMs);
@@ -62,7 +64,7 @@ export class IdleHandover {
     const successor = lock.draining || !lock.status(now).isLeader ? null : lock.activeSuccessor(now, demand);
     if (successor === null) return;
     // Another idle pod would get the lock instead, and its claim would leave the successor behind again.
-    if (lock.isLagging(successor, now) && monotonicMs - dueSince < CATCH_UP_LEASES * node.timing.leaseDurationMs) {
+    if (catchUp.isLagging(successor) && monotonicMs - dueSince < CATCH_UP_LEASES * node.timing.leaseDurationMs) {
       this.#dueSince = dueSince;
       return;
     }

@@ -9,8 +9,8 @@ import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
-import { Sleeper } from "../timers.ts";
-import { CATCH_UP_LEASES, type DefaultLock } from "./default-lock.ts";
+import type { CatchUp } from "./catch-up.ts";
+import type { DefaultLock } from "./default-lock.ts";
 import { API_LOSS_TIMEOUT_MS, type Takeover, type TakeoverInput, TakeoverPolicy } from "./takeover.ts";
 
 export interface TakeoverDriverOptions {
@@ -18,6 +18,7 @@ export interface TakeoverDriverOptions {
   readonly pod: PodState;
   readonly core: Core;
   readonly lock: DefaultLock;
+  readonly catchUp: CatchUp;
   readonly offer: (input: Input) => boolean;
   /** Resolves to true once the member is a voter, and to false if it cannot become one. */
   readonly requestSeat: (name: string) => Promise<boolean>;
@@ -30,7 +31,8 @@ export class TakeoverDriver {
   /** The policy of the leadership that began at `since`. */
   #current: { readonly since: MonotonicMs | null; readonly policy: TakeoverPolicy } | null = null;
   #nextSampleAtMs = -Infinity;
-  #isTransferring = false;
+  /** The takeover in progress. It is stale once a sample has selected another pod or none. */
+  #attempt: { readonly takeover: Takeover; isStale: boolean } | null = null;
 
   constructor(options: TakeoverDriverOptions) {
     this.#options = options;
@@ -54,7 +56,7 @@ export class TakeoverDriver {
   }
 
   #sample(priorityDelayMs: number | null, now: Now): void {
-    const { core, history } = this.#options;
+    const { core, lock, history } = this.#options;
     const view = core.view(now);
     if (view.role !== "leader") return;
     const { eligible, wantsLock, hasClientId, peers, leaderSeenAt, isManual } = view;
@@ -69,9 +71,13 @@ export class TakeoverDriver {
       this.#current = { since: leaderSeenAt, policy: new TakeoverPolicy(priorityDelayMs, isManual, input) };
     }
     const takeover = this.#current.policy.update(input);
-    if (takeover === null || this.#isTransferring || !this.#mayTransfer()) return;
-    this.#current.policy.onAttempt(takeover.target);
-    void this.#transfer(takeover);
+    const attempt = this.#attempt;
+    if (attempt === null) {
+      if (takeover !== null && this.#mayTransfer()) void this.#transfer(takeover, this.#current.policy);
+    } else if (attempt.takeover.target.id !== takeover?.target.id) {
+      attempt.isStale = true;
+      lock.withdrawTarget(attempt.takeover.target.name);
+    }
   }
 
   /** A drain that is running keeps its own target. */
@@ -81,26 +87,22 @@ export class TakeoverDriver {
   }
 
   /** The application is interrupted only once the target is a voter, and has stored its promotion. */
-  async #transfer({ target, cause }: Takeover): Promise<void> {
-    const { lock, requestSeat } = this.#options;
-    this.#isTransferring = true;
+  async #transfer(takeover: Takeover, policy: TakeoverPolicy): Promise<void> {
+    const { lock, catchUp, requestSeat } = this.#options;
+    const { target, cause } = takeover;
+    const attempt = { takeover, isStale: false };
+    const isWanted = (): boolean => !attempt.isStale && this.#mayTransfer();
+    this.#attempt = attempt;
     try {
       if (!(await requestSeat(target.name))) return;
-      await this.#awaitCatchUp(target.name);
-      if (this.#mayTransfer()) await lock.transfer(target.name, cause);
+      await catchUp.wait(target.name, isWanted);
+      if (isWanted()) await lock.transfer(target.name, cause);
     } catch (error) {
       // The target may have failed in the meantime.
       if (!(error instanceof TenureError)) throw error;
     } finally {
-      this.#isTransferring = false;
+      policy.onAttempt(target);
+      this.#attempt = null;
     }
-  }
-
-  async #awaitCatchUp(name: string): Promise<void> {
-    const { node, lock } = this.#options;
-    const { clock, timing } = node;
-    const deadline = clock.monotonic() + CATCH_UP_LEASES * timing.leaseDurationMs;
-    while (clock.monotonic() < deadline && this.#mayTransfer() && lock.isLagging(name, clock.now()))
-      await new Sleeper(clock).sleep(timing.heartbeatIntervalMs / 40);
   }
 }

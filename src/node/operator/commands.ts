@@ -4,6 +4,7 @@ import type { FencingToken, Member } from "../../base/types.ts";
 import { LOCKS_PER_PAGE, type OperatorCommand, type OperatorResult } from "../../ports/operator.ts";
 import type { TenureNode } from "../node.ts";
 import { byName, locksOfPod, locksOfTable } from "./lock-details.ts";
+import { CALL_TIMEOUT_MS } from "./peer-calls.ts";
 
 const PENDING = { kind: "pending" } as const;
 const ENDED = { kind: "ended" } as const;
@@ -38,18 +39,12 @@ async function transfer(
   token: FencingToken,
   to: string | null,
 ): Promise<OperatorResult> {
-  const isHeld = (): boolean => replica?.core.lockView(options.clock.now()).held?.tenure.token === token;
-  if (to !== null && isHeld() && replica?.seats.needsSeat(to) === true) await replica.seats.request(to);
-  if (replica === null || !isHeld()) return ENDED;
-  const wasDraining = replica.lock.draining;
-  const outcome = replica.lock.transfer(to).then(
-    (): OperatorResult => PENDING,
-    (error: unknown): OperatorResult => {
-      if (!(error instanceof TenureError)) throw error;
-      return error.code === "unknown_target" ? { kind: "rejected", message: error.message } : PENDING;
-    },
-  );
-  // An accepted transfer starts its drain synchronously, and a rejected one settles immediately. A drain that is
-  // running continues even if its target has failed since.
-  return wasDraining || replica.lock.draining ? PENDING : outcome;
+  if (replica?.core.lockView(options.clock.now()).held?.tenure.token !== token) return ENDED;
+  try {
+    await replica.transfers.poll(token, to, CALL_TIMEOUT_MS);
+  } catch (error) {
+    if (!(error instanceof TenureError)) throw error;
+    if (error.code === "unknown_target") return { kind: "rejected", message: error.message };
+  }
+  return PENDING;
 }

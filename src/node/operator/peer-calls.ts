@@ -1,6 +1,7 @@
 /**
  * Request and response between two members, for operator commands. A request is retransmitted until it gets a response
- * or times out. The receiver keeps no state, because every command is idempotent (src/ports/operator.ts).
+ * or times out. The receiver does not detect duplicates, because every command is idempotent
+ * (src/ports/operator.ts).
  */
 import { TenureError } from "../../base/errors.ts";
 import type { Member, MemberId } from "../../base/types.ts";

@@ -167,8 +167,7 @@ export class NodeApplication implements Application {
   async transfer(to: string | null): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
-    if (to !== null && replica.seats.needsSeat(to)) await replica.seats.request(to);
-    await replica.lock.transfer(to);
+    await replica.transfers.run(to);
   }
 
   async setEligible(eligible: boolean): Promise<void> {

@@ -17,6 +17,7 @@ import {
   type RevokeResponse,
   type TransferResponse,
 } from "../../ports/operator.ts";
+import { CATCH_UP_LEASES } from "../default-lock/catch-up.ts";
 import { forgetJob } from "../jobs/forget.ts";
 import type { TenureNode } from "../node.ts";
 import { runCommand } from "../operator/commands.ts";
@@ -140,7 +141,10 @@ export class NodeOperator implements Operator {
   /** The timeout frees the request's slot if the hold never ends. It does not cancel the command. */
   async #repeatUntilEnded(member: Member, command: OperatorCommand): Promise<void> {
     const { clock, timing, drainTimeoutMs } = this.#node.options;
-    const timeoutMs = drainTimeoutMs + namedLockTtlMs(timing.leaseDurationMs) + END_MARGIN_MS;
+    // A named target may need a lease duration for its promotion, and another one to catch up after the drain.
+    const isTargeted = command.kind === "transfer" && command.to !== null;
+    const preparationMs = isTargeted ? (CATCH_UP_LEASES + 2) * timing.leaseDurationMs : 0;
+    const timeoutMs = drainTimeoutMs + namedLockTtlMs(timing.leaseDurationMs) + preparationMs + END_MARGIN_MS;
     const deadline = clock.monotonic() + timeoutMs;
     while (clock.monotonic() < deadline) {
       const result = await this.#calls.call(member, command);
