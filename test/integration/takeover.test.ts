@@ -18,6 +18,8 @@ async function groupOf(size: number, options = TAKEOVERS) {
   const world = await NodeWorld.formed(size, options);
   const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
   await world.run(2_000);
+  // A learner whose demand is reported before that of the voters has a seat for a while.
+  await world.until("an odd number of voters", () => size !== 4 || world.configuration().voters.length === 3, 90_000);
   const [leader, start] = [world.leader(), world.events.length];
   const [other = -1, third = -1] = world.ordinals().filter((pod) => pod !== leader);
   const application = (pod: number): Candidate => present(candidates[pod], "the pod has an application");

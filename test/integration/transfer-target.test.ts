@@ -15,6 +15,9 @@ describe.each(["the leader's pod", "another pod"])("a transfer that is requested
     const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
     const operators = world.ordinals().map((pod) => new NodeOperator(world.node(pod)));
     await world.run(3_000);
+    // A learner whose demand is reported before that of the voters has a seat for a while.
+    await world.until("an odd number of voters", () => world.configuration().voters.length === 3, 90_000);
+    await world.run(1_000);
     const [leader, first] = [world.leader(), world.events.length];
     const member = world.configuration()[targetRole].find(({ name }) => name !== nameOf(leader));
     const target = present(member, "the group has such a member").name;
