@@ -48,6 +48,8 @@ export interface RolloutResult {
 const SURGE = 0.25;
 const CALL_INTERVAL_MS = 500;
 const HOLD_MS = 2;
+/** The applications start in the order of their pods, as they would have while the group grew. */
+const START_INTERVAL_MS = 200;
 const READY_TIMEOUT_MS = 120_000;
 
 /** The applications of all pods. */
@@ -154,7 +156,10 @@ async function replacePods(
     applications.start(pod);
   };
   const old = group.members.toReversed();
-  for (const pod of old) startApplication(pod);
+  for (const pod of group.members) {
+    startApplication(pod);
+    await delay(START_INTERVAL_MS);
+  }
   await group.until("a leader", () => (applications.tenures > 0 ? true : null), READY_TIMEOUT_MS);
   const [startMs, tenures, earlierWarnings] = [performance.now(), applications.tenures, logged.length];
   for (let done = 0; done < size; done += surge) {
