@@ -98,7 +98,7 @@ export class TenureNode {
       changed: (now) => this.notifyChange(now),
       onGroupChanged: () => {
         this.#snapshots.cancelAll();
-        this.peers.syncConnections();
+        this.peers.syncConnections(clock.monotonic());
         this.#leaseManager.wake();
       },
       fail: (error) => this.fail(error),
@@ -207,7 +207,7 @@ export class TenureNode {
       this.replicas.legacyGroup?.promiseMs ?? 0,
       this.options.clock.monotonic(),
     );
-    this.peers.syncConnections();
+    this.peers.syncConnections(this.options.clock.monotonic());
     await this.options.transport.start(this.replicas.localPeer(), this.#handlers());
     this.replicas.current?.start();
     this.#leaseManager.start();
@@ -452,8 +452,8 @@ export class TenureNode {
   #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {
     const eventKinds = batch.flatMap(({ events }) => events).map(({ kind }) => kind);
     if (eventKinds.some((kind) => kind === "configurationChanged" || kind === "configurationCommitted"))
-      this.peers.syncConnections();
-    this.peers.expireTransient(now.monotonicMs);
+      this.peers.syncConnections(now.monotonicMs);
+    this.peers.tick(now.monotonicMs);
     if (eventKinds.includes("removed")) return this.#onRemoved();
     if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
     const isOlder = (member: Member): boolean => !this.peers.supportsRevision(MIN_REVISION_LARGE_TABLES, member);

@@ -10,12 +10,14 @@ import { MAX_MEMBERS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
 import type { Transport } from "../ports/transport.ts";
 import type { Configuration } from "../raft/entry.ts";
+import { ConnectionPacer } from "./connection-pacer.ts";
 
 /** How long a transient connection is kept: long enough to respond to a peer, admit it or notify it of its removal. */
 const TRANSIENT_TTL_MS = 10_000;
 
 export interface Membership {
   readonly self: Member;
+  readonly isLeader: boolean;
   /** The latest configuration in the log, which may be uncommitted. */
   readonly configuration: Configuration;
   readonly committedConfiguration: Configuration;
@@ -37,6 +39,9 @@ export class Peers {
   /** Peers with which this node has recently exchanged messages, whether or not they are members. */
   readonly #transient = new Map<string, { readonly member: Member; readonly at: MonotonicMs }>();
   readonly #contacts = new Map<string, Contact>();
+  readonly #pacer = new ConnectionPacer();
+  /** Whether the connection to some member is not due yet. */
+  #isPacing = false;
   #peerNames: ReadonlySet<string> = new Set();
   /** The name of the member that sent the last redirect that this pod followed. */
   #lastRedirectFrom: string | null = null;
@@ -52,9 +57,9 @@ export class Peers {
   }
 
   /** Updates the transport's set of peers. Call this after the configuration has changed. */
-  syncConnections(): void {
+  syncConnections(now: MonotonicMs): void {
     const transient = [...this.#transient.values()].map(({ member }) => member);
-    const members = [...this.#members(), ...transient].filter(({ name }) => name !== this.#self);
+    const members = [...this.#dueMembers(now), ...transient].filter(({ name }) => name !== this.#self);
     this.#peerNames = new Set(members.map(({ name }) => name));
     for (const name of this.#contacts.keys()) if (!this.#peerNames.has(name)) this.#contacts.delete(name);
     this.#transport.setPeers(members);
@@ -65,13 +70,14 @@ export class Peers {
     const isNew = !this.#peerNames.has(member.name);
     if (isNew && this.#transient.size >= MAX_MEMBERS) return;
     this.#transient.set(member.name, { member, at: now });
-    if (isNew) this.syncConnections();
+    if (isNew) this.syncConnections(now);
   }
 
-  expireTransient(now: MonotonicMs): void {
+  /** Closes the transient connections that have expired, and opens the paced ones that are due. */
+  tick(now: MonotonicMs): void {
     const before = this.#transient.size;
     for (const [name, { at }] of this.#transient) if (now - at > TRANSIENT_TTL_MS) this.#transient.delete(name);
-    if (this.#transient.size < before) this.syncConnections();
+    if (this.#transient.size < before || this.#isPacing) this.syncConnections(now);
   }
 
   recordMessage({ name, id }: Member, at: MonotonicMs): void {
@@ -119,18 +125,30 @@ export class Peers {
     return !isLoop;
   }
 
-  /** Voters connect to all members. Learners connect only to voters, which avoids a full mesh in a large group. */
-  #members(): readonly Member[] {
+  /** The leader needs all of its connections at once, and an existing connection is never closed for pacing. */
+  #dueMembers(now: MonotonicMs): readonly Member[] {
     const membership = this.#membership();
+    this.#pacer.update(membership?.configuration ?? null, now);
+    this.#isPacing = false;
     if (membership === null) return [];
-    const { self, configuration, committedConfiguration } = membership;
-    const voters = [...configuration.voters, ...committedConfiguration.voters];
-    if (voters.every(({ id }) => id !== self.id)) return voters;
-    return [...voters, ...configuration.learners, ...committedConfiguration.learners];
+    const { self, isLeader } = membership;
+    const wanted = wantedMembers(membership);
+    const due = wanted.filter(
+      (member) => isLeader || this.#peerNames.has(member.name) || this.#pacer.isDue(self, member, now),
+    );
+    this.#isPacing = due.length < wanted.length;
+    return due;
   }
 
   #contact({ name, id }: Member): Contact | null {
     const contact = this.#contacts.get(name);
     return contact?.id === id ? contact : null;
   }
+}
+
+/** Voters connect to all members. Learners connect only to voters, which avoids a full mesh in a large group. */
+function wantedMembers({ self, configuration, committedConfiguration }: Membership): readonly Member[] {
+  const voters = [...configuration.voters, ...committedConfiguration.voters];
+  if (voters.every(({ id }) => id !== self.id)) return voters;
+  return [...voters, ...configuration.learners, ...committedConfiguration.learners];
 }

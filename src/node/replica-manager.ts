@@ -111,7 +111,8 @@ export class ReplicaManager {
     const core = this.#replica?.core;
     if (core === undefined) return null;
     const { configuration, committedConfiguration } = core;
-    return { self: this.requireSelf(), configuration, committedConfiguration };
+    const isLeader = core.lockView(this.#options.node.clock.now()).role === "leader";
+    return { self: this.requireSelf(), isLeader, configuration, committedConfiguration };
   }
 
   /** The duration that this pod would write into the Lease. */

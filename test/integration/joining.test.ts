@@ -1,6 +1,8 @@
 /** How a pod joins a group. */
 import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 
@@ -56,6 +58,42 @@ describe("a joining pod", () => {
     await world.add(12, {}, () => world.setApiTiming(12, UNREACHABLE));
     await world.until("the pod has joined", () => world.isMember(12));
     expect(world.clock.nowMs - startMs).toBeLessThan(UNREACHABLE.timeoutMs + 1_500);
+  });
+
+  it("connects to the learners of a large group gradually after its promotion, but at once as the leader", async () => {
+    const world = await NodeWorld.formed(30);
+    await world.run(15_000);
+    const pods = (role: "voters" | "learners"): readonly number[] =>
+      world.ordinals().filter((pod) => world.configuration()[role].some(({ name }) => name === nameOf(pod)));
+    const connections = (pod: number): number[] => [
+      pods("learners").filter((other) => world.node(pod).peers.isConnected(world.self(other))).length,
+      pods("learners").filter((other) => world.node(other).peers.isConnected(world.self(pod))).length,
+    ];
+    const replaceVoter = async (): Promise<number> => {
+      const before = pods("voters");
+      const promoted = (): number | undefined => pods("voters").find((pod) => !before.includes(pod));
+      await world.stop(
+        present(
+          before.find((pod) => pod !== world.leader()),
+          "there is a follower",
+        ),
+      );
+      await world.until("a learner is promoted", () => promoted() !== undefined);
+      await world.run(400);
+      return present(promoted(), "a learner was promoted");
+    };
+
+    const first = await replaceVoter();
+    for (const count of connections(first)) expect(count).toBeOneOf([1, 2, 3]);
+    await world.run(6_000);
+    expect(connections(first)).toEqual([24, 24]);
+
+    const second = await replaceVoter();
+    expect(Math.max(...connections(second))).toBeLessThan(4);
+    void new NodeApplication(world.node(world.leader())).transfer(nameOf(second));
+    await world.until("it leads", () => world.holders()[0] === second);
+    await world.run(400);
+    expect(connections(second)).toEqual([23, 23]);
   });
 
   it("stays a learner while there are five voters, and replaces one that leaves", async () => {

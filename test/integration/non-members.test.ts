@@ -22,7 +22,7 @@ describe("a flood of peer names", () => {
     expect(peerSets.at(-1)).toHaveLength(MAX_MEMBERS - 1);
     expect(peers.lastContactOf({ id: memberId("1".padStart(32, "0")), name: "app-1" })).toBe(0);
     expect(peers.lastContactOf({ id: memberId("4999".padStart(32, "0")), name: "app-4999" })).toBeNull();
-    peers.expireTransient(monotonicMs(60_000));
+    peers.tick(monotonicMs(60_000));
     expect(peerSets.at(-1)).toEqual([]);
   });
 });
