@@ -1,4 +1,6 @@
 /** Classifying environment variables as settings, unknown or unrelated. */
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readEnvironment } from "../../../src/config/environment.ts";
 
@@ -10,6 +12,15 @@ describe("readEnvironment", () => {
 
   it("ignores the application's variables, because both containers may share an environment", () => {
     expect(readEnvironment({ TENURE_URL: "http://127.0.0.1:4041", TENURE_TOKEN: "7" }).unknown).toEqual([]);
+  });
+
+  it("accepts every variable that the source of a client or of tenure-run mentions", () => {
+    const cwd = join(import.meta.dirname, "../../../clients");
+    const names = globSync(["go/**/*.go", "java/**/*.java", "*/src/**/*.{py,ts}", "kubectl/*"], { cwd })
+      .filter((path) => !path.endsWith("_test.go"))
+      .flatMap((path) => readFileSync(join(cwd, path), "utf8").match(/TENURE_[A-Z0-9_]+/gu) ?? []);
+    expect(names).toContain("TENURE_URL");
+    expect(readEnvironment(Object.fromEntries(names.map((name) => [name, "1"]))).unknown).toEqual([]);
   });
 
   it("ignores a variable without a value", () => {
