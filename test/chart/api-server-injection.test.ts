@@ -20,6 +20,7 @@ const FLAGS = [
 ];
 /** The API server loads policies, their parameters and RBAC changes asynchronously. */
 const EVENTUALLY = { timeout: 50_000, interval: 250 };
+const NEGATIVES = ["false", "False", "no", "off", "0"];
 
 interface PodOptions {
   readonly group?: string;
@@ -32,11 +33,12 @@ interface PodOptions {
 
 function podTemplate(options: PodOptions): { metadata: object; spec: object } {
   const { group = "lock", singleton, command, runOptions, account: serviceAccountName, labels } = options;
+  const probes = singleton === undefined || NEGATIVES.includes(singleton) ? undefined : "off";
   return {
     metadata: {
       name: "web",
       labels: { app: "web", "tenure/inject": group, "tenure/singleton": singleton, ...labels },
-      annotations: { "tenure/command": command, "tenure/probes": "off", "tenure/run-options": runOptions },
+      annotations: { "tenure/command": command, "tenure/probes": probes, "tenure/run-options": runOptions },
     },
     spec: {
       serviceAccountName,
@@ -86,7 +88,7 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
       expect(container).not.toHaveProperty("readinessProbe");
     });
 
-    it.each(["false", "False", "no", "off", "0"])("injects only the sidecar if it is %j", async (singleton) => {
+    it.each(NEGATIVES)("injects only the sidecar if it is %j", async (singleton) => {
       for (const options of [{ singleton }, { singleton, command: "web" }]) {
         const spec = at(parse(await admitPod(options)), "spec");
         expect(spec).toMatchObject({ initContainers: [{ name: "tenure" }], containers: [{ readinessProbe: {} }] });

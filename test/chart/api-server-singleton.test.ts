@@ -138,6 +138,21 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     expect(optionsOf(containerOf(pod))).toEqual(["--then=exit", "--stop-time", "2s"]);
   });
 
+  it.each([
+    ["tenure/run-options", "--then=exit"],
+    ["tenure/probes", "off"],
+  ])("rejects %s without tenure/singleton, unless it is empty", async (key, value) => {
+    for (const send of [submit, submitDeployment]) {
+      for (const singleton of [undefined, "no"]) {
+        const labels = { "tenure/singleton": singleton };
+        const response = await send({ labels, annotations: { [key]: value } });
+        expect(response.status).toBe(422);
+        expect(messageOf(response)).toContain(`The annotation ${key} requires the label tenure/singleton`);
+        expect(await send({ labels, annotations: { [key]: "" } })).toMatchObject({ status: 201 });
+      }
+    }
+  });
+
   it("drains for the pod's grace period, unless the group sets a timeout", async () => {
     const timeoutsOf = async (pod: Pod): Promise<unknown> => {
       const containers = at(await admit(pod), "spec", "initContainers") as readonly { env?: { name: string }[] }[];

@@ -10,7 +10,10 @@
 string({{ . }}[?'tenure/run-options'].orValue('')).matches(r'(^|\s)--?lock[=\s]')
 {{- end -}}
 
-{{/* Takes a pod's labels. Rejects values with which the sidecar would not start, or a singleton would never run. */}}
+{{/*
+Takes a pod's labels. Rejects values with which the sidecar would not start or a singleton would never run, and
+annotations that would have no effect.
+*/}}
 {{- define "tenure-inject.labelValidations" -}}
 {{- $locksOnly := printf "%s[?'tenure/locks-only'].orValue('').lowerAscii()" . -}}
 - expression: >-
@@ -23,4 +26,9 @@ string({{ . }}[?'tenure/run-options'].orValue('')).matches(r'(^|\s)--?lock[=\s]'
     !variables.wantsSingleton || {{ include "tenure-inject.usesNamedLock" "variables.annotations" }}
     || !({{ $locksOnly }} in ['true', 'yes', 'on', '1'])
   message: "tenure/singleton runs the program on the leader, but a pod with tenure/locks-only never leads. Remove one of the labels."
+{{- range list "tenure/run-options" "tenure/probes" }}
+- expression: >-
+    variables.wantsSingleton || string(variables.annotations[?'{{ . }}'].orValue('')).trim() == ''
+  message: "The annotation {{ . }} requires the label tenure/singleton, because only a singleton runs under tenure-run. Set the label, or remove the annotation."
+{{- end }}
 {{- end -}}
