@@ -130,6 +130,14 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
     drain(group);
     await waitForAll(savers, "TENURE_DRAIN_TIMEOUT");
   });
+
+  it("kills a job within the lease, and does not blame the drain timeout", async () => {
+    const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "80s" }));
+    const savers = await startSavers(group, [["--lock", "job", "--try"]]);
+    drain(group);
+    await waitForAll(savers, "a planned handover waits");
+    for (const { output } of savers) expect(output).toContain("with --try, a planned handover waits only for the rest");
+  });
 });
 
 describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {

@@ -32,8 +32,9 @@ const usage = `Runs a program only while holding a tenure lock, so that one inst
 
 The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program and its descendants
 receive SIGTERM, and then SIGKILL before another pod can acquire the lock. In a planned handover, they have the
-sidecar's drain timeout to stop. The exit status is that of the program, or 124 if it was cut off or failed a probe but
-exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be executed, and 127 if it is not found.
+sidecar's drain timeout to stop, or with --try only the rest of the lease. The exit status is that of the program, or
+124 if it was cut off or failed a probe but exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be
+executed, and 127 if it is not found.
 
   --lock NAME       use this named lock instead of the default lock. Programs with different locks can run at the same
                     time in different pods

@@ -62,9 +62,17 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold, killTime time.
 	if !awaitUntil(p.gone, killAt) {
 		s.killRemaining(p)
 		if text := cause.Error(); strings.Contains(text, "draining") || strings.Contains(text, "revoked") {
-			say("a planned handover waits for at most the sidecar's TENURE_DRAIN_TIMEOUT")
+			say("%s", s.handoverLimit())
 		}
 	}
+}
+
+// handoverLimit explains why a program was killed in a planned handover. A job does not extend its deadline.
+func (s *supervisor) handoverLimit() string {
+	if s.isJob {
+		return "with --try, a planned handover waits only for the rest of the lease"
+	}
+	return "a planned handover waits for at most the sidecar's TENURE_DRAIN_TIMEOUT"
 }
 
 func (s *supervisor) killRemaining(p *program) {
