@@ -41,6 +41,20 @@ describe("an empty key", () => {
     expect(spec).toMatchObject({ securityContext: null, containers: [{ securityContext: null }] });
     expect(at(spec, "initContainers", 0, "resources")).toEqual({ requests: { cpu: "50m", memory: "96Mi" } });
   });
+
+  it("removes the sidecar's resources and user IDs as the upgrade notes describe, also in a dependency", () => {
+    const resources = { requests: null, limits: null };
+    const values = { sidecar: { resources, securityContext: { runAsUser: null, runAsGroup: null } } };
+    for (const workload of [
+      render({ values }).get("StatefulSet"),
+      render({ chart: parent(), values: { tenure: values } }).get("Deployment"),
+    ]) {
+      const sidecar = at(podSpecOf(workload), "initContainers", 0);
+      expect(at(sidecar, "resources")).toEqual({});
+      expect(at(sidecar, "securityContext")).toHaveProperty("runAsNonRoot", true);
+      expect(JSON.stringify(at(sidecar, "securityContext"))).not.toMatch(/runAsUser|runAsGroup/u);
+    }
+  });
 });
 
 describe("service.clusterDomain", () => {
