@@ -367,6 +367,7 @@ export class Replica {
       perform: (input) => this.perform(input),
       requestSeat: (name) => this.seats.request(name),
       seatTimeoutMs: timing.heartbeatIntervalMs,
+      recentSyncMs: () => this.#runner.recentSyncMs(clock.monotonic()),
       catchUp,
       drainTimeoutMs,
       usableMs: usableLeaseMs(timing.leaseDurationMs, timing.clockDrift),

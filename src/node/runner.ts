@@ -102,6 +102,11 @@ export class CoreRunner {
     return this.#writes.syncingMs(now);
   }
 
+  /** The duration of the last sync, or that of the current one if it is already longer. */
+  recentSyncMs(now: MonotonicMs): number {
+    return Math.max(this.#writes.lastSyncMs, this.syncingMs(now));
+  }
+
   /** Waits for the current batch and all writes. Queued inputs are dropped, and their promises resolve. */
   async stop(): Promise<void> {
     this.#stopped = true;

@@ -27,6 +27,7 @@ export class WriteQueue {
   #hardState: HardState;
   #snapshotIndex = 0;
   #syncingSince: MonotonicMs | null = null;
+  #lastSyncMs = 0;
   #isWriting = false;
   #writing: Promise<void> = Promise.resolve();
 
@@ -53,6 +54,11 @@ export class WriteQueue {
   /** How long the current sync has been running, or 0 if there is none. */
   syncingMs(now: MonotonicMs): number {
     return this.#syncingSince === null ? 0 : now - this.#syncingSince;
+  }
+
+  /** How long the last completed sync took. */
+  get lastSyncMs(): number {
+    return this.#lastSyncMs;
   }
 
   /** Queues the writes of one step. A snapshot follows the append of its own step. */
@@ -95,6 +101,7 @@ export class WriteQueue {
     this.#syncingSince = clock.monotonic();
     if (append !== null) await storage.append(append);
     if (snapshot !== null) await saveSnapshot(snapshot);
+    this.#lastSyncMs = this.syncingMs(clock.monotonic());
     this.#syncingSince = null;
     this.#hardState = append?.hardState ?? this.#hardState;
     this.#snapshotIndex = snapshot?.index ?? this.#snapshotIndex;

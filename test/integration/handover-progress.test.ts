@@ -41,6 +41,17 @@ describe("a leader whose best successor is a learner", () => {
     void world.node(0).replica?.lock.resign(null, null);
     await world.until("the other voter leads", () => world.holders()[0] === 2, 100);
   });
+
+  it.each([4, 6])("hands over to a voter if the disks of %d pods are slow", async (size) => {
+    const world = await joinedInOrder(size - 1);
+    await world.run(10_000, 50);
+    world.syncMs = () => 1_200;
+    await world.add(size - 1, DEFAULTS);
+    await world.run(10_000, 50);
+    expect([world.holders(), world.configuration().learners.length]).toEqual([[0], 1]);
+    void world.leave(0, 0);
+    await world.until("a voter leads", () => (world.holders()[0] ?? 0) !== 0, 2_000);
+  });
 });
 
 describe("while jobs keep the log busy", () => {

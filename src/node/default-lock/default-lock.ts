@@ -39,6 +39,8 @@ export interface DefaultLockOptions {
   readonly requestSeat: (name: string) => Promise<boolean>;
   readonly seatTimeoutMs: number;
   readonly catchUp: CatchUp;
+  /** How long a sync of this pod's disk currently takes. */
+  readonly recentSyncMs: () => number;
   readonly drainTimeoutMs: number;
   /** The usable part of the configured lease duration. */
   readonly usableMs: number;
@@ -91,12 +93,13 @@ export class DefaultLock {
 
   /**
    * If a learner is the best successor, has it promoted, which takes one commit. No pod leads meanwhile, so after
-   * `seatTimeoutMs` the best voter has to do.
+   * `seatTimeoutMs` the best voter has to do. The timeout cannot undo a promotion, and a handover waits for it to
+   * commit, so none is started on a disk that is too slow to finish in time.
    */
   async seatSuccessor(): Promise<void> {
-    const { requestSeat, seatTimeoutMs } = this.#options;
+    const { requestSeat, seatTimeoutMs, recentSyncMs } = this.#options;
     const learner = this.successor === null ? this.#core.preferredLearner(this.#clock.now()) : null;
-    if (learner === null) return;
+    if (learner === null || recentSyncMs() > seatTimeoutMs) return;
     const timeout = new Sleeper(this.#clock);
     await Promise.race([requestSeat(learner.name), timeout.sleep(seatTimeoutMs)]);
     timeout.wake();
