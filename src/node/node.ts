@@ -64,6 +64,7 @@ export class TenureNode {
   #reportedExpiry: HolderMs | null = null;
   #failed = false;
   #leaving = false;
+  #hasBeenMember = false;
 
   constructor(options: NodeOptions) {
     this.options = options;
@@ -444,9 +445,14 @@ export class TenureNode {
     ];
     // A bootstrap write with an unknown result is repeated, because it could otherwise leave a group without members.
     const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
-    const isStranded = !this.pod.eligible && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
+    this.#hasBeenMember ||= group !== null;
+    const isCutOff = this.#hasBeenMember && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
+    const isStranded = isCutOff && !this.pod.eligible;
+    // Without a response from any pod, every pod is waiting only if the Service lists no other.
+    const defersBootstrap = isCutOff && this.pod.locksOnly && !this.#search.isEveryPodWaiting;
     const maxReadIntervalMs = this.options.handoverOnApiLoss === true ? API_PROBE_INTERVAL_MS : undefined;
-    return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, isBusy, ...this.#search.findings(now) };
+    const findings = this.#search.findings(now);
+    return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, defersBootstrap, isBusy, ...findings };
   }
 
   #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {

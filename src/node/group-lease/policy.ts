@@ -59,8 +59,10 @@ export interface LocalState {
   readonly incompatiblePeerMayHold: boolean;
   /** Such a pod has been found, as opposed to not yet ruled out. */
   readonly isIncompatiblePeerKnown: boolean;
-  /** The pod is ineligible and reaches no other pod, so a group that it bootstraps could not have a holder. */
+  /** An ineligible member or former member reaches no other pod, so a group of its own could not have a holder. */
   readonly isStranded: boolean;
+  /** A locks-only member or former member reaches none of the other listed pods, which therefore get to go first. */
+  readonly defersBootstrap: boolean;
   /** The pod is shutting down. */
   readonly isLeaving: boolean;
   /** The pod is entering or leaving a group, or has failed. */
@@ -178,10 +180,17 @@ function bootstrapIfAllowed(input: ObservedInput, record: GroupRecord | null, no
   // The group of a ticket has held the lock until now. The probe of its dead leader must not delay the failover.
   const hasTicket = group !== null && mayUseTicket(group, record, now);
   if (hasTicket ? input.isIncompatiblePeerKnown : input.incompatiblePeerMayHold) return WAIT;
-  if (group?.role === "leaderless" && input.isStranded) return WAIT;
+  if (group?.role !== "leader" && leavesBootstrapToOthers(input, now)) return WAIT;
   if (mayBootstrap(input, record, now)) return { kind: "bootstrap", predecessor: observed.newest, ticket: null };
   if (!hasTicket) return WAIT;
   return { kind: "bootstrap", predecessor: observed.newest, ticket: group.ticket };
+}
+
+/** A locks-only pod waits for one more duration only, because the Service can list dead pods indefinitely (G6). */
+function leavesBootstrapToOthers(input: ObservedInput, now: Now): boolean {
+  const { isStranded, defersBootstrap, observed, durationMs } = input;
+  const unchangedMs = now.monotonicMs - observed.unchangedSince;
+  return isStranded || (defersBootstrap && unchangedMs < 2 * bootstrapWaitMs(observed, durationMs));
 }
 
 /**

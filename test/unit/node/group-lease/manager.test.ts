@@ -43,6 +43,7 @@ function managerFor(store: MemoryGroupLease): GroupLeaseManager {
       isLeaving: false,
       isBusy: false,
       isStranded: false,
+      defersBootstrap: false,
     }),
     newGroup: () => expect.fail("a member must not bootstrap"),
     onOutcome: () => undefined,

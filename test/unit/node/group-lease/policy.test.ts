@@ -53,6 +53,7 @@ const DEFAULTS = {
   isLeaving: false,
   isBusy: false,
   isStranded: false,
+  defersBootstrap: false,
   retryAt: null,
   random: 0,
   observedExpiry: null,
