@@ -54,6 +54,25 @@ describe("a leader whose best successor is a learner", () => {
   });
 });
 
+it("a learner with anonymous requests leads as soon as the clients of the voters stop", async () => {
+  const world = await joinedInOrder(4, { ...DEFAULTS, applicationTimeoutMs: 5_000 });
+  const candidates = [2, 1, 0].map((pod) => new Candidate(world, pod));
+  await world.run(2_000, 50);
+  const application = new NodeApplication(world.node(3));
+  const poll = (): void => {
+    application.leader();
+    world.after(200, poll);
+  };
+  poll();
+  await world.run(10_000, 100);
+  expect([world.holders(), world.roles()]).toEqual([[0], "app-0 app-1 app-2 + app-3"]);
+  for (const candidate of candidates) {
+    await world.run(3_000, 50);
+    candidate.stop();
+  }
+  await world.until("the learner leads", () => world.holders()[0] === 3, 10_000);
+});
+
 describe("while jobs keep the log busy", () => {
   it.each([
     { eligible: [2, 1], who: "the newest voter" },

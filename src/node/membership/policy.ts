@@ -99,12 +99,13 @@ function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | nul
  * A leader that is stopping, has resigned or is ineligible needs a voter to hand over to. The candidate must have
  * acknowledged the latest round, because promoting a learner that has just died could cost the quorum.
  */
-function promoteSuccessor({ view, voters, standbys }: Group): MemberChange | null {
+function promoteSuccessor(group: Group): MemberChange | null {
+  const { view, voters, standbys } = group;
   const [successor] = standbys;
   if (mayHold(view) || successor?.eligible !== true || !successor.hasAckedLatestRound) return null;
   if (voters.some(({ isResponsive, eligible }) => isResponsive && eligible)) return null;
   if (voters.length + 1 <= MAX_VOTERS) return { kind: "promote", id: successor.member.id };
-  return demoteLast(voters);
+  return demoteLast(group);
 }
 
 /**
@@ -162,7 +163,7 @@ function swapVoter(group: Group): MemberChange | null {
     return claimant?.hasAckedLatestRound === true ? { kind: "promote", id: claimant.member.id } : null;
   // A leader that is about to hand over may be leaving, which frees a seat.
   const isDue = (mayHold(view) || claimant !== null) && !awaitsTicket(group);
-  return isDue && !awaitsResponse(group) ? demoteLast(voters) : null;
+  return isDue && !awaitsResponse(group) ? demoteLast(group) : null;
 }
 
 /**
@@ -174,16 +175,16 @@ function claimantOf(group: Group): PeerState | null {
   const { view, voters, standbys } = group;
   const best = standbys.find((standby) => standby.isRequested || demandRank(standby) > 0);
   const last = voters.toSorted(byPreference).at(-1);
-  if (best === undefined || last === undefined || voters.length + 1 < 3 || byPreference(best, last) >= 0) return null;
-  const isSafe = canSpareNewVoter(voters);
-  if (best.isRequested && isSafe) return best;
+  if (best === undefined || last === undefined || voters.length + 1 < 3) return null;
+  const mayReplace = byPreference(best, last) < 0 && canSpareNewVoter(voters);
+  if (best.isRequested && mayReplace) return best;
   if (awaitsResponse(group)) return null;
   const [demand, staying] = [demandRank(best), voters.filter(({ leaving }) => !leaving)];
   const own = Number(demandRank(view) >= demand);
   const current = own + staying.filter((voter) => voter.isResponsive && demandRank(voter) >= demand).length;
   const recent = own + staying.filter(({ recentDemand }) => recentDemand >= demand).length;
   const quorum = majoritySize(oddAtMost(voters.length + 1));
-  return current === 0 || (isSafe && recent < quorum) ? best : null;
+  return current === 0 || (mayReplace && recent < quorum) ? best : null;
 }
 
 /** Whether a promotion would commit without the new voter, which may have just failed or be unable to write. */
@@ -227,16 +228,21 @@ function addJoiner({ others, joiners, self, timing }: Group): MemberChange | nul
  * Restores an odd number of voters, but only after the eviction timeout, because in a rolling update the missing pod
  * soon returns. A leader that may not hold the lock hands over first.
  */
-function demoteSurplus({ view, voters, votersSince, now, timing }: Group): MemberChange | null {
+function demoteSurplus(group: Group): MemberChange | null {
+  const { view, voters, votersSince, now, timing } = group;
   const [other] = voters;
   const isPair = voters.length === 1 && other?.isLegacy === false;
   const isOdd = (voters.length + 1) % 2 === 1;
   if (isOdd || isPair || !mayHold(view) || now.monotonicMs - votersSince <= evictionTimeoutMs(timing)) return null;
-  return demoteLast(voters);
+  return demoteLast(group);
 }
 
-function demoteLast(voters: readonly PeerState[]): MemberChange | null {
-  const last = voters.toSorted(byPreference).at(-1);
+/** Spares a voter with more current demand than all others, because it would claim its seat again at once. */
+function demoteLast({ view, voters }: Group): MemberChange | null {
+  const rivals = [view, ...voters.filter(({ isResponsive, leaving }) => isResponsive && !leaving)];
+  const isNeeded = (voter: PeerState): boolean =>
+    rivals.includes(voter) && rivals.every((rival) => rival === voter || demandRank(rival) < demandRank(voter));
+  const last = voters.toSorted(byPreference).findLast((voter) => voters.length === 1 || !isNeeded(voter));
   return last === undefined ? null : { kind: "demote", id: last.member.id };
 }
 

@@ -52,6 +52,11 @@ describe("nextChange: demand for leadership", () => {
       "promote f, demote e",
     ],
     [
+      "does so even for anonymous requests after clients with an ID",
+      { ...five, wantsLock: false, peers: all("b c d e", { ...paused, recentDemand: 2 }) },
+      "promote f, demote e",
+    ],
+    [
       "takes the seat of an unresponsive voter first",
       { ...five, peers: { ...webs, b: { ...web, sinceContactMs: RESPONSE_TIMEOUT_MS + 1 } } },
       "promote f, demote b",
