@@ -71,14 +71,17 @@ export function changeTickets(state: CoreState, now: Now, out: Outbox): void {
  * Hands over if the lock has expired because this leader cannot revoke a ticket (R4), since the next voter may be able
  * to reach the API server. If the API server is merely slow for all voters, later leaders wait for its response.
  */
-function yieldIfBlocked(state: CoreState, { electedAt, resignation }: Leadership, now: Now, out: Outbox): void {
+function yieldIfBlocked(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
+  const { electedAt, resignation, progress } = leadership;
   const { tickets, voters, self } = state;
   if (tickets.storeUnavailableSince === null || resignation !== null || !awaitsRevocation(state, now)) return;
   const hasYielded = tickets.yieldedAt !== null && now.holderMs < tickets.yieldedAt + YIELD_MEMORY_MS;
   if (hasYielded && now.holderMs < electedAt.holderMs + KUBERNETES_TIMEOUT_MS) return;
   const position = voters.findIndex(({ id }) => id === self.id);
   const inTurn = [...voters.slice(position + 1), ...voters.slice(0, position)];
-  const successor = inTurn.find(({ name }) => transferTarget(state, name, now) !== null);
+  const successor = inTurn
+    .filter(({ id }) => progress.get(id)?.hasApiAccess !== false)
+    .find(({ name }) => transferTarget(state, name, now) !== null);
   if (successor === undefined) return;
   tickets.yieldedAt = now.holderMs;
   resign(state, { to: successor.name, stopped: false }, now, out);

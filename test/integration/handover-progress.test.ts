@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { Candidate } from "./support/candidates.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
@@ -71,6 +72,18 @@ it("a learner with anonymous requests leads as soon as the clients of the voters
     candidate.stop();
   }
   await world.until("the learner leads", () => world.holders()[0] === 3, 10_000);
+});
+
+it("a leader that cannot revoke a ticket skips a voter without access to the API server", async () => {
+  const world = await joinedInOrder(5, { ...DEFAULTS, handoverOnApiLoss: true });
+  const [, next = 0, , , last = 0] = world.configuration().voters.map(({ name }) => Number(name.slice("app-".length)));
+  world.setApiTiming(next, UNREACHABLE);
+  await world.run(20_000, 100);
+  world.setApiTiming(0, UNREACHABLE);
+  await world.kill(last, "lost");
+  const leads = (pod: number): boolean => world.core(pod)?.lockView(world.clock.now()).role === "leader";
+  await world.until("another voter is the Raft leader", () => [1, 2, 3, 4].some(leads), 15_000);
+  expect(leads(next)).toBe(false);
 });
 
 describe("while jobs keep the log busy", () => {
