@@ -48,10 +48,11 @@ describe("a leader whose best successor is a learner", () => {
     await world.run(10_000, 50);
     world.syncMs = () => 1_200;
     await world.add(size - 1, DEFAULTS);
+    await world.until("the learner has joined", () => world.core(size - 1)?.isMember === true);
     await world.run(10_000, 50);
     expect([world.holders(), world.configuration().learners.length]).toEqual([[0], 1]);
     void world.leave(0, 0);
-    await world.until("a voter leads", () => (world.holders()[0] ?? 0) !== 0, 2_000);
+    await world.until("a voter leads", () => (world.holders()[0] ?? 0) !== 0, 200);
   });
 });
 
