@@ -36,6 +36,8 @@ const IDLE_MS = 60_000;
 const WARM_UP_MS = 70_000;
 /** Long enough for a deleted leader to stop, and for a thawed one to notice that it was replaced. */
 const SETTLE_MS = 13_000;
+/** Faults that replace all pods take turns, because a dozen starting pods would measure the machine. */
+const TURN_MS = 5_000;
 const RECOVERY_TIMEOUT_MS = 420_000;
 const SLOW_RECOVERY_TIMEOUT_MS = 30_000;
 const SLOW_SYNC_MS = 900;
@@ -135,7 +137,8 @@ async function measureIdle(election: Election): Promise<string> {
   return `${requests} requests per minute, ${memory}, ${millicores.toFixed(0)} millicores`;
 }
 
-async function applyPodFault(election: Election, fault: PodFault): Promise<string> {
+async function applyPodFault(election: Election, fault: PodFault, afterMs: number): Promise<string> {
+  await delay(afterMs);
   await election.waitUntilHealthy();
   const pods = await election.pods();
   const [startMs, name] = [nowMs(), election.leader()];
@@ -154,7 +157,9 @@ async function runLane(lane: Readonly<Record<string, PodFault>>, index: number):
   await delay(WARM_UP_MS);
   if (measuresIdle) printRow("idle", await Promise.all(elections.map(measureIdle)));
   for (const [row, fault] of faults) {
-    printRow(row, await Promise.all(elections.map((election) => applyPodFault(election, fault))));
+    const turnMs = row.endsWith("-all") ? TURN_MS : 0;
+    const cells = elections.map((election, at) => applyPodFault(election, fault, (LANES.length * at + index) * turnMs));
+    printRow(row, await Promise.all(cells));
   }
 }
 
