@@ -79,6 +79,21 @@ describe.each(["the leader's pod", "another pod"])("a transfer that is requested
     expect([await transfer(), holders()]).toEqual(["done", [target]]);
   });
 
+  it("does not delay another handover that starts before the pod has caught up", async () => {
+    const { world, leader, target, transfer, keepAppending } = await start("voters", SLOW_SYNC_MS);
+    const third = world.configuration().voters.find(({ name }) => name !== target && name !== nameOf(leader));
+    const { name } = present(third, "the group has three voters");
+    const { transfers } = present(world.node(leader).replica, "the leader is in a group");
+    keepAppending(500);
+    await world.run(100);
+    let holders: readonly string[] = [];
+    world.after(1_000, () => void transfers.run(name));
+    world.after(1_300, () => (holders = world.holders().map(nameOf)));
+    await transfer();
+    await world.run(500);
+    expect(holders).toEqual([name]);
+  });
+
   it.each([
     [1_500, "is a learner and could not be promoted"],
     [3_000, "is not responding to the leader"],

@@ -97,6 +97,7 @@ export class ManualTransfers {
     const token = heldToken();
     if (token === undefined) return;
     this.#requireContact(to);
+    const wasDraining = lock.draining;
     await seats.request(to);
     const hasCaughtUp = await catchUp.wait(to, () => heldToken() === token && !lock.draining);
     // A request ends at most the tenure in which it was made.
@@ -107,6 +108,9 @@ export class ManualTransfers {
         "unknown_target",
         `"${to}" is a learner and could not be promoted; ${advice}, and that no voter is down`,
       );
+    // Redirecting that handover to a lagging pod would leave the group without a leader in the meantime.
+    if (!wasDraining && lock.draining && catchUp.isLagging(to))
+      throw new TenureError("unknown_target", `another handover started before "${to}" had caught up; try again`);
     if (hasCaughtUp) return;
     const seconds = (CATCH_UP_LEASES * timing.leaseDurationMs) / 1_000;
     throw new TenureError(
