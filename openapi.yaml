@@ -1113,7 +1113,7 @@ components:
           example: { error: { code: shutting_down, message: the sidecar is stopping } }
     OperatorUnavailable:
       description: |
-        A pod does not respond, is not in a group, runs a version older than 0.6.0 or does not release the lock in time
+        A pod does not respond, is not in a group, runs an older version or does not release the lock in time
         (`pod_unavailable`), or too many operator requests are in progress (`too_many_waiters`).
       headers:
         Cache-Control: { $ref: "#/components/headers/NoStore" }

@@ -15,6 +15,8 @@ export interface RolloutOptions {
   /** The number of pods that are replaced at once. The default is that of a Deployment, 25%. */
   readonly surge?: number;
   readonly mutexTimeoutMs: number;
+  /** The pause of each application between two mutex calls. */
+  readonly pauseMs?: number;
   /** Environment variables of every sidecar. */
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -46,7 +48,7 @@ export interface RolloutResult {
 
 /** The default `maxSurge` of a Deployment. */
 const SURGE = 0.25;
-const CALL_INTERVAL_MS = 500;
+const PAUSE_MS = 500;
 const HOLD_MS = 2;
 /** The applications start in the order of their pods, as they would have while the group grew. */
 const START_INTERVAL_MS = 200;
@@ -59,10 +61,12 @@ class Applications {
   violations = 0;
   tenures = 0;
   readonly #timeoutMs: number;
+  readonly #pauseMs: number;
   readonly #stops = new Map<Sidecar, () => Promise<unknown>>();
   #shared = { isHeld: false, token: 0 };
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number, pauseMs: number) {
+    this.#pauseMs = pauseMs;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -99,7 +103,7 @@ class Applications {
       await withLock(isShared ? "shared" : pod.name, work, { url: urlOf(pod), timeoutMs: this.#timeoutMs }).catch(
         (error: unknown) => this.errors.push(`${pod.name}: ${String(error)}`),
       );
-      await delay(CALL_INTERVAL_MS);
+      await delay(this.#pauseMs);
     }
   }
 
@@ -113,11 +117,11 @@ class Applications {
 
 /** Grows the group to its size, replaces every pod, and shrinks the group again. */
 export async function measureRollout(options: RolloutOptions): Promise<RolloutResult> {
-  const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, env } = options;
+  const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, pauseMs = PAUSE_MS, env } = options;
   const settings = { size: 2 * size, secure: true, defaultTiming: true, env: { TENURE_SIGTERM: "handover", ...env } };
   // All applications run in this process, which would otherwise get no more CPU time than a single sidecar.
   const group = await LocalGroup.create({ ...settings, command: () => ["nice", "--adjustment=15"] });
-  const applications = new Applications(mutexTimeoutMs);
+  const applications = new Applications(mutexTimeoutMs, pauseMs);
   try {
     const first = await startPod(group, "app-0");
     // A new group grants no named lock until those of a predecessor would have expired.
