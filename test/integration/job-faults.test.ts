@@ -63,10 +63,11 @@ describe.each([2, 3])("in a group of %i pods", (size) => {
         const others = world.ordinals().filter((pod) => pod !== victim);
         const dueAt = pods.now();
         const early = offsetMs < 0 ? await fault(pods, victim) : null;
-        if (early !== null) await world.run(-offsetMs);
-        const calls = [pods.call(victim, { dueAt, keepMs: 1 })];
-        if (early === null) await world.run(Math.min(offsetMs, HEAD_START_MS));
-        calls.push(...others.map((pod) => pods.call(pod, { dueAt, keepMs: 1 })));
+        const call = (pod: number) => pods.call(pod, { dueAt, keepMs: 1 });
+        // After an early fault, the other pods call first, so that a victim that recovers at once does not always win.
+        const first = early === null ? [call(victim)] : others.map(call);
+        await world.run(early === null ? Math.min(offsetMs, HEAD_START_MS) : -offsetMs);
+        const calls = early === null ? [...first, ...others.map(call)] : [call(victim), ...first];
         if (early === null) await world.run(Math.max(0, offsetMs - HEAD_START_MS));
         const repair = early ?? (await fault(pods, victim));
         await world.run(6 * D);
