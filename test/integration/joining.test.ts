@@ -52,12 +52,15 @@ describe("a joining pod", () => {
     expect(probes).toBe(1);
   });
 
-  it("finds a large group through the Service if it cannot read the Lease", async () => {
+  it.each([
+    { api: "refuses", timeoutMs: 0, boundMs: 1_500 },
+    { api: "ignores", timeoutMs: 20_000, boundMs: 6_500 },
+  ])("finds a large group through the Service if the API server $api it", async ({ timeoutMs, boundMs }) => {
     const world = await NodeWorld.formed(12);
+    await world.add(12, {}, () => world.setApiTiming(12, { ...UNREACHABLE, timeoutMs }));
     const startMs = world.clock.nowMs;
-    await world.add(12, {}, () => world.setApiTiming(12, UNREACHABLE));
     await world.until("the pod has joined", () => world.isMember(12));
-    expect(world.clock.nowMs - startMs).toBeLessThan(UNREACHABLE.timeoutMs + 1_500);
+    expect(world.clock.nowMs - startMs).toBeLessThan(boundMs);
   });
 
   it("connects to the learners of a large group gradually after its promotion, but at once as the leader", async () => {

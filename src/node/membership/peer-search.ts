@@ -25,6 +25,8 @@ const MAX_BACKOFF_MS = 1_000;
  * lists. If many starting pods all probed each other, the handshakes could overload a busy machine.
  */
 const DEFERRAL_MS_PER_ADDRESS = 2_000;
+/** The wait for the Lease ends sooner, because a request to an overloaded API server can hang for much longer. */
+const LEASE_WAIT_MS = 5_000;
 /** How long a new pod tries to connect to the leader that it has found before it probes that address again. */
 const LEADER_DIAL_MS = 1_000;
 /** How long a round waits for its probes after a release, when DNS may still list the deleted pods for a while. */
@@ -239,7 +241,7 @@ export class PeerSearch {
   async #probeAll(isLeaderSlow: boolean): Promise<Round["results"] | null> {
     const { addresses, awaitsLease, clock, canDeferFullProbe, isNew, isReleased, transport } = this.#options;
     // The Lease may arrive during the lookup, and the next round then starts with the leader.
-    const isLeaderUnknown = isNew() && awaitsLease();
+    const isLeaderUnknown = isNew() && awaitsLease() && clock.monotonic() < this.#probedAllAt + LEASE_WAIT_MS;
     let listed: readonly PeerAddress[];
     try {
       listed = await addresses();
