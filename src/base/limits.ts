@@ -80,6 +80,8 @@ export const PEER_BACKOFF_MAX_MS = 1_000;
 /** Ping interval, and the time without a response after which a connection is closed. A dead host sends no FIN. */
 export const PEER_PING_INTERVAL_MS = 1_500;
 export const PEER_PING_TIMEOUT_MS = 2_500;
+/** A newly promoted voter connects to one learner per interval. */
+export const LEARNER_CONNECT_INTERVAL_MS = 250;
 /**
  * How often the certificate files are checked for changes. The kubelet updates a mounted Secret about once a minute.
  */

@@ -3,11 +3,10 @@
  * would otherwise stall that voter just when the quorum begins to depend on it. Both ends derive the same schedule from
  * the configuration.
  */
+import { LEARNER_CONNECT_INTERVAL_MS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
 import type { Configuration } from "../raft/entry.ts";
 
-/** Each learner connects to a new voter this much later than the one before it. */
-const INTERVAL_MS = 250;
 const LONG_AGO = -Infinity;
 
 export class ConnectionPacer {
@@ -31,6 +30,6 @@ export class ConnectionPacer {
   #dueAt(voter: Member, learner: Member): number {
     const position = this.#learners.findIndex(({ id }) => id === learner.id);
     const promotedAt = this.#promotedAt?.get(voter.id) ?? LONG_AGO;
-    return position < 0 ? LONG_AGO : promotedAt + position * INTERVAL_MS;
+    return position < 0 ? LONG_AGO : promotedAt + position * LEARNER_CONNECT_INTERVAL_MS;
   }
 }

@@ -51,6 +51,8 @@ export function changeMembers(state: CoreState, change: MemberChange, now: Now, 
   if (leadership === null || !mayChange(state, now) || isChangeBlocked(state, change)) return;
   const members = applyChange(state, change);
   if (members === null) return;
+  const promoted = change.kind === "promote" ? leadership.progress.get(change.id) : undefined;
+  if (promoted !== undefined) promoted.promotedAt = now.monotonicMs;
   const { tickets } = log.configuration;
   const admitsLegacy = change.kind === "addLearner" && change.supportsTickets !== true;
   const configuration = tickets === undefined || admitsLegacy ? members : { ...members, tickets };

@@ -74,6 +74,8 @@ export interface Progress {
   sent: LogIndex;
   /** Null if the member had the whole log at its last reply; see catch-up.ts. */
   lag: Lag | null;
+  /** When this leader made the member a voter, if it did. */
+  promotedAt: MonotonicMs | null;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;
   locksOnly: boolean;

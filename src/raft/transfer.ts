@@ -5,6 +5,7 @@
  * handover.ts). If no successor is available, it steps down and an election follows. How long the application may drain
  * beforehand is decided in src/node.
  */
+import { LEARNER_CONNECT_INTERVAL_MS } from "../base/limits.ts";
 import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
 import { isKeepingUp } from "./catch-up.ts";
@@ -17,6 +18,9 @@ import { stretchWhenDue } from "./stalls.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { byFitness, bySuccession } from "./succession.ts";
+
+/** A new leader opens this many connections to learners quickly enough, even on a busy node. */
+const MAX_MISSING_CONNECTIONS = 16;
 
 /** Replies arrive once per heartbeat interval. The rest allows for jitter. */
 const PROMPT_HEARTBEATS = 1.5;
@@ -100,12 +104,13 @@ function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly
     (progress) =>
       state.isVoter(progress.member.id) && progress.lastContactAt !== null && canTakeOver(state, progress, to, now),
   );
+  const byPreference = successorOrder(state, now);
   const promptRank = (progress: Progress): number => (isPrompt(state, progress, now) ? 1 : 0);
   return candidates.toSorted(
     (a, b) =>
       byFitness(a, b) ||
       promptRank(b) - promptRank(a) ||
-      bySuccession(a, b) ||
+      byPreference(a, b) ||
       b.match - a.match ||
       (a.member.id < b.member.id ? -1 : 1),
   );
@@ -122,8 +127,23 @@ export function preferredLearner(state: CoreState, now: Now): Member | null {
   const prompt = trackedMembers(state, leadership).filter((progress) => isPrompt(state, progress, now));
   const learners = prompt.filter(({ member }) => !state.isVoter(member.id));
   if (1 + prompt.length - learners.length < majoritySize(state.voters.length + 1)) return null;
-  const [learner] = learners.filter(({ eligible }) => eligible).toSorted(bySuccession);
-  return learner !== undefined && bySuccession(learner, voter) < 0 ? learner.member : null;
+  const byPreference = successorOrder(state, now);
+  const [learner] = learners.filter(({ eligible }) => eligible).toSorted(byPreference);
+  return learner !== undefined && byPreference(learner, voter) < 0 ? learner.member : null;
+}
+
+/**
+ * Like `bySuccession`, but in a large group a connected member precedes a newer one. Only a voter is connected to the
+ * learners, and their named locks would wait for the new leader's handshakes.
+ */
+function successorOrder(state: CoreState, now: Now): (a: Progress, b: Progress) => number {
+  const excessConnections = ({ member, promotedAt }: Progress): number => {
+    const votingMs = state.isVoter(member.id) ? now.monotonicMs - (promotedAt ?? -Infinity) : 0;
+    const missing = state.log.configuration.learners.length - votingMs / LEARNER_CONNECT_INTERVAL_MS;
+    return Math.max(0, missing - MAX_MISSING_CONNECTIONS);
+  };
+  return (a, b) =>
+    byFitness(a, b) || b.priority - a.priority || excessConnections(a) - excessConnections(b) || bySuccession(a, b);
 }
 
 /**

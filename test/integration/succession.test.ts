@@ -100,6 +100,30 @@ describe.each([
   });
 });
 
+it("a large group hands over to the newest voter that has had time to connect to the learners", async () => {
+  const workload = await workloadOf(27, true);
+  const { world } = workload;
+  await world.run(10_000);
+  // A free seat goes to the first learner that has stored the change.
+  world.syncMs = (pod) => (pod < 27 ? 10 : 0);
+  const [leader, start] = [world.leader(), world.events.length];
+  const voters = (): readonly string[] => world.configuration().voters.map(({ name }) => name);
+  const [first = -1, second = -1] = world.ordinals().filter((pod) => pod !== leader && voters().includes(nameOf(pod)));
+  for (const [old, replacement, pauseMs] of [
+    [first, 27, 7_000],
+    [second, 28, 0],
+  ] as const) {
+    await workload.create([replacement]);
+    await workload.delete([old]);
+    await world.until("the seat is filled", () => voters().length === 5);
+    await world.run(pauseMs);
+  }
+  expect(voters().slice(-2)).toEqual(["app-27", "app-28"]);
+  await workload.create([29]);
+  await workload.delete([leader]);
+  expect(holdersSince(world, start)).toEqual(["app-27"]);
+});
+
 describe("the newest member", () => {
   it("is passed over while its application does not request leadership", async () => {
     const workload = await workloadOf(5, true);

@@ -37,6 +37,9 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
   "only a group with an older member reaches it; integration/large-tables.test.ts has one": [
     "MAX_LOCKS_IN_MIXED_GROUP",
   ],
+  "it only ranks successors, in larger groups than these; integration/succession.test.ts has one": [
+    "MAX_MISSING_CONNECTIONS",
+  ],
   "only a failed assertion reaches it": ["MAX_LOOPBACK_ROWS_PER_ENTRY"],
   "it refuses a request before any state changes": ["MAX_OPERATIONS"],
   "a simulated connection has a single client": ["MAX_CLIENTS_PER_CONNECTION"],
