@@ -16,7 +16,7 @@ import { logIndex, type Now } from "../base/types.ts";
 import type { MemberChange } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
-import { appendAsLeader, openRound } from "./replication.ts";
+import { appendAsLeader, openRound, trackedMembers } from "./replication.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { isChangeBlocked, reviewTickets } from "./ticket-list.ts";
 import { resign, transferTarget } from "./transfer.ts";
@@ -51,13 +51,15 @@ export function changeMembers(state: CoreState, change: MemberChange, now: Now, 
   if (leadership === null || !mayChange(state, now) || isChangeBlocked(state, change)) return;
   const members = applyChange(state, change);
   if (members === null) return;
-  const promoted = change.kind === "promote" ? leadership.progress.get(change.id) : undefined;
-  if (promoted !== undefined) promoted.promotedAt = now.monotonicMs;
   const { tickets } = log.configuration;
   const admitsLegacy = change.kind === "addLearner" && change.supportsTickets !== true;
   const configuration = tickets === undefined || admitsLegacy ? members : { ...members, tickets };
   out.event({ kind: "configurationChanged", configuration });
   appendConfiguration(state, leadership, configuration, now, out);
+  for (const progress of trackedMembers(state, leadership)) {
+    if (change.kind === "addLearner" && change.member.id === progress.member.id) progress.addedAt = now.monotonicMs;
+    if (change.kind === "promote" && change.id === progress.member.id) progress.promotedAt = now.monotonicMs;
+  }
 }
 
 /** Updates the listed tickets. Runs in every step. The quorums stay the same, so it blocks no membership change. */

@@ -46,6 +46,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       next: logIndex(Math.max(leadership.firstIndex, state.log.baseIndex + 1)),
       sent: logIndex(0),
       lag: null,
+      addedAt: null,
       promotedAt: null,
       lastContactAt: null,
       eligible: true,

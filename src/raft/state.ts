@@ -74,7 +74,8 @@ export interface Progress {
   sent: LogIndex;
   /** Null if the member had the whole log at its last reply; see catch-up.ts. */
   lag: Lag | null;
-  /** When this leader made the member a voter, if it did. */
+  /** When this leader admitted the member, and when it made the member a voter. Null if it did not. */
+  addedAt: MonotonicMs | null;
   promotedAt: MonotonicMs | null;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;

@@ -21,6 +21,8 @@ import { byFitness, bySuccession } from "./succession.ts";
 
 /** A new leader opens this many connections to learners quickly enough, even on a busy node. */
 const MAX_MISSING_CONNECTIONS = 16;
+/** A member that joined within this time is assumed to belong to the current rollout. */
+const ROLLOUT_MS = 300_000;
 
 /** Replies arrive once per heartbeat interval. The rest allows for jitter. */
 const PROMPT_HEARTBEATS = 1.5;
@@ -133,12 +135,13 @@ export function preferredLearner(state: CoreState, now: Now): Member | null {
 }
 
 /**
- * Like `bySuccession`, but in a large group a connected member precedes a newer one. Only a voter is connected to the
- * learners, and their named locks would wait for the new leader's handshakes.
+ * Like `bySuccession`, but among the new pods of a large rollout, a connected one precedes a newer one. Only a voter is
+ * connected to the learners, and their named locks would wait for the new leader's handshakes.
  */
 function successorOrder(state: CoreState, now: Now): (a: Progress, b: Progress) => number {
-  const excessConnections = ({ member, promotedAt }: Progress): number => {
-    const votingMs = state.isVoter(member.id) ? now.monotonicMs - (promotedAt ?? -Infinity) : 0;
+  const excessConnections = ({ member, addedAt, promotedAt }: Progress): number => {
+    const isNewVoter = state.isVoter(member.id) && addedAt !== null && now.monotonicMs - addedAt < ROLLOUT_MS;
+    const votingMs = isNewVoter && promotedAt !== null ? now.monotonicMs - promotedAt : 0;
     const missing = state.log.configuration.learners.length - votingMs / LEARNER_CONNECT_INTERVAL_MS;
     return Math.max(0, missing - MAX_MISSING_CONNECTIONS);
   };

@@ -124,6 +124,16 @@ it("a large group hands over to the newest voter that has had time to connect to
   expect(holdersSince(world, start)).toEqual(["app-27"]);
 });
 
+it("a large group hands over to the newest pod if the rollout has replaced no voter", async () => {
+  const workload = await workloadOf(24, true);
+  const { world } = workload;
+  await world.run(300_000);
+  const start = world.events.length;
+  await workload.create([24]);
+  await workload.delete([world.leader()]);
+  expect(holdersSince(world, start)).toEqual(["app-24"]);
+});
+
 describe("the newest member", () => {
   it("is passed over while its application does not request leadership", async () => {
     const workload = await workloadOf(5, true);
