@@ -124,3 +124,23 @@ describe("the documented pause tolerance", () => {
     expect(shortestMs).toSatisfy((ms: number) => ms >= pauseMs - 1 && ms < 1.3 * pauseMs, `${shortestMs} ms`);
   });
 });
+
+describe("the leader of two voters", () => {
+  it.each([0, 50, 130, 210, 290, 370])("keeps working if the follower dies %i ms into a heartbeat", async (afterMs) => {
+    const world = await NodeWorld.formed(2, OPTIONS);
+    const applications = startLibraryLeaders(world);
+    // A write to the Lease or to the disk takes a moment, during which the library's stop time approaches.
+    world.syncMs = () => 5;
+    for (const pod of world.ordinals()) world.setApiTiming(pod, { requestMs: 10, responseMs: 10, timeoutMs: 20_000 });
+    await world.run(15_000 + afterMs);
+    const leader = present(applications[world.leader()], "the leader has an application");
+    await world.kill(world.follower(), "lost");
+    let leastLeftMs = Infinity;
+    for (let step = 0; step < 500; step += 1) {
+      await world.run(10);
+      leastLeftMs = Math.min(leastLeftMs, leader.workLeftMs);
+    }
+    expect(leader.tokens).toHaveLength(1);
+    expect(leastLeftMs, "the margin for delays on a real machine").toBeGreaterThan(200);
+  });
+});

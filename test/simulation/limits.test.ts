@@ -61,6 +61,7 @@ const NOT_LOWERED: Readonly<Record<string, readonly string[]>> = {
     "MAX_UNIT_BYTES",
     "MICROSECONDS_PER_SECOND",
     "MIN_PLEDGE_LEASES",
+    "PARTNER_TIMEOUT_FRACTION",
     "PAUSE_TOLERANCE_FRACTION",
     "PROMPT_HEARTBEATS",
     "SEED_RANGE",

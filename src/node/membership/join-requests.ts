@@ -119,7 +119,7 @@ export class JoinRequests {
     const isSmall = members.length <= SMALL_GROUP_SIZE;
     this.#nextCheckAtMs = now.monotonicMs + (isSmall ? 0 : checkIntervalMs(timing));
     // A silent voter may have to be demoted in the very next round, which can be the last before the lease expires.
-    const silentSince = now.monotonicMs - 2 * timing.heartbeatIntervalMs;
+    const silentSince = now.monotonicMs - timing.heartbeatIntervalMs;
     const isAnySilent = view.peers.some(({ lastContactAt }) => (lastContactAt ?? -Infinity) < silentSince);
     this.#settledUntilMs = now.monotonicMs + (isAnySilent ? 0 : timing.heartbeatIntervalMs);
     return null;

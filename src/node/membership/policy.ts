@@ -17,6 +17,8 @@ import type { CoreView, PeerView } from "../../raft/view.ts";
 
 /** A fraction of the usable lease, chosen to be just below three heartbeat intervals at the default timing. */
 const SYNC_TIMEOUT_FRACTION = 0.7;
+/** The part of the usable lease for which one of two voters may be silent, however frequent the heartbeats are. */
+const PARTNER_TIMEOUT_FRACTION = 0.45;
 
 /** The claims of members to a voter's seat, beyond their current status. */
 export interface SeatClaims {
@@ -69,6 +71,7 @@ export function nextChange(input: MembershipInput): MemberChange | null {
   // Without a quorum no other change could commit, and it would block this one.
   if (!hasResponsiveQuorum(group.voters)) return demoteUnresponsive(group);
   return (
+    demoteSilentPartner(group) ??
     promoteSuccessor(group) ??
     removeLost(group) ??
     promoteStandby(group) ??
@@ -93,6 +96,23 @@ function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | nul
   const unresponsive = voters.filter((voter) => voter.sinceContactMs > timeoutOf(voter));
   const [longest] = unresponsive.toSorted((a, b) => b.sinceContactMs - a.sinceContactMs);
   return longest !== undefined && canDrop(voters, longest) ? { kind: "demote", id: longest.member.id } : null;
+}
+
+/**
+ * The leader of two voters continues alone after two missed heartbeats, when it also revokes the other's ticket (R4).
+ * After the third, a client library would already have begun to stop its work.
+ */
+function demoteSilentPartner({ view, voters, timing, now }: Group): MemberChange | null {
+  const [partner] = voters;
+  if (partner === undefined || voters.length > 1 || view.hasBacklog || partner.ackedRoundSentAt === null) return null;
+  const { heartbeatIntervalMs, leaseDurationMs, clockDrift } = timing;
+  const timeoutMs = Math.max(
+    2 * heartbeatIntervalMs,
+    PARTNER_TIMEOUT_FRACTION * usableLeaseMs(leaseDurationMs, clockDrift),
+  );
+  const isOverdue = now.holderMs - partner.ackedRoundSentAt >= partner.durableStretch * timeoutMs;
+  // A partner whose replies are merely late keeps its seat.
+  return isOverdue && partner.sinceContactMs > heartbeatIntervalMs ? { kind: "demote", id: partner.member.id } : null;
 }
 
 /**
