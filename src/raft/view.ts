@@ -34,6 +34,8 @@ export interface PeerView {
   readonly ackedRoundSentAt: HolderMs | null;
   /** The factor by which that acknowledgement stretches the lease (L9), or 1 if there is none. */
   readonly durableStretch: number;
+  /** False before version 0.7.0, whose replies also wait for disk syncs. */
+  readonly supportsStretch: boolean;
   /** Whether the member has acknowledged the latest round. */
   readonly hasAckedLatestRound: boolean;
   readonly eligible: boolean;
@@ -151,6 +153,7 @@ function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): r
       lastContactAt: peer.lastContactAt,
       ackedRoundSentAt,
       durableStretch: lease.durableStretch(peer.member.id),
+      supportsStretch: peer.supportsStretch,
       hasAckedLatestRound: ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt,
       eligible: peer.eligible,
       locksOnly: peer.locksOnly,

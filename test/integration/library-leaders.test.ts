@@ -7,6 +7,7 @@ import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
 
@@ -142,5 +143,42 @@ describe("the leader of two voters", () => {
     }
     expect(leader.tokens).toHaveLength(1);
     expect(leastLeftMs, "the margin for delays on a real machine").toBeGreaterThan(200);
+  });
+});
+
+describe("the follower of two voters", () => {
+  async function startPair() {
+    const world = await NodeWorld.formed(2, { timing: { ...DEFAULTS.timing, maxLeaseStretch: 4 } });
+    await world.run(15_000);
+    const [follower, first] = [world.follower(), world.events.length];
+    const demotions = (): number =>
+      world.events
+        .slice(first)
+        .filter(({ name }) => name !== nameOf(follower))
+        .flatMap(({ event }) => (event.kind === "configurationChanged" ? [event.voters.length] : []))
+        .filter((voters, at, all) => voters === 1 && all[at - 1] !== 1).length;
+    /** Misses two heartbeats, but not a third. */
+    const stall = async (): Promise<void> => {
+      const core = present(world.core(world.leader()), "the leader has a core");
+      await world.until("a heartbeat is due", () => core.wakeAt(world.clock.now()) - world.clock.nowMs <= 10);
+      world.pause(follower);
+      await world.run(700);
+      world.resume(follower);
+      await world.run(4_000);
+    };
+    return { world, demotions, stall };
+  }
+
+  it("that keeps stalling is demoted once, and then covered by a stretched lease", async () => {
+    const { demotions, stall } = await startPair();
+    for (let count = 0; count < 8; count += 1) await stall();
+    expect(demotions()).toBe(1);
+  });
+
+  it("keeps its seat through a stall while its ticket cannot be revoked", async () => {
+    const { world, demotions, stall } = await startPair();
+    for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
+    await stall();
+    expect(demotions()).toBe(0);
   });
 });

@@ -99,12 +99,15 @@ function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | nul
 }
 
 /**
- * The leader of two voters continues alone after two missed heartbeats, when it also revokes the other's ticket (R4).
+ * The leader of two voters continues alone after two missed heartbeats, once it has revoked the other's ticket (R4).
  * After the third, a client library would already have begun to stop its work.
  */
 function demoteSilentPartner({ view, voters, timing, now }: Group): MemberChange | null {
   const [partner] = voters;
-  if (partner === undefined || voters.length > 1 || view.hasBacklog || partner.ackedRoundSentAt === null) return null;
+  if (partner?.supportsStretch !== true || voters.length > 1) return null;
+  if (view.hasBacklog || partner.ackedRoundSentAt === null) return null;
+  // The lock cannot be renewed before the revocation anyway, and a demoted member would discard its ticket.
+  if (view.configuration.tickets?.some((ticket) => ownerOf(ticket) === partner.member.id) === true) return null;
   const { heartbeatIntervalMs, leaseDurationMs, clockDrift } = timing;
   const timeoutMs = Math.max(
     2 * heartbeatIntervalMs,

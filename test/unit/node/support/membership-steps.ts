@@ -120,6 +120,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
         lastContactAt,
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
         durableStretch: 1,
+        supportsStretch: true,
         hasAckedLatestRound: sinceContactMs !== null && sinceContactMs < H,
         eligible: true,
         locksOnly: false,
