@@ -12,6 +12,7 @@ import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts"
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
 
 const OPTIONS = { ...DEFAULTS, applicationTimeoutMs: 20_000, renewalTimeoutMs: 4_000, drainTimeoutMs: 10_000 };
+const STRETCHING = { timing: { ...present(DEFAULTS.timing, "the defaults have a timing"), maxLeaseStretch: 4 } };
 
 async function start(options: PodOptions = OPTIONS, terms = LIBRARY_TERMS) {
   const world = await NodeWorld.formed(3, options);
@@ -148,7 +149,7 @@ describe("the leader of two voters", () => {
 
 describe("the follower of two voters", () => {
   async function startPair() {
-    const world = await NodeWorld.formed(2, { timing: { ...DEFAULTS.timing, maxLeaseStretch: 4 } });
+    const world = await NodeWorld.formed(2, STRETCHING);
     await world.run(15_000);
     const [follower, first] = [world.follower(), world.events.length];
     const demotions = (): number =>
