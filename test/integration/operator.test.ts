@@ -167,7 +167,10 @@ describe("transfer", () => {
 
   it("reports a target that cannot take over", async () => {
     const { world, at, finish, leader, second } = await start();
-    await expect(finish(at(second).transfer("elsewhere"))).rejects.toMatchObject({ code: "unknown_target" });
+    await expect(finish(at(second).transfer("elsewhere"))).rejects.toMatchObject({
+      code: "unknown_target",
+      message: 'there is no other member named "elsewhere" that is connected and eligible',
+    });
     expect(world.holders()).toEqual([leader]);
   });
 });

@@ -284,7 +284,7 @@ export class DefaultLock {
     const learner = configuration.learners.findLast(({ name }) => name === to);
     const peer = peers.find(({ member }) => member.id === learner?.id);
     if (peer !== undefined) throw new TenureError("unknown_target", describeLearnerTarget(peer));
-    const problem = to === null ? "there is no other voter" : `"${to}" is not another voter`;
+    const problem = to === null ? "there is no other voter" : `there is no other member named "${to}"`;
     throw new TenureError("unknown_target", `${problem} that is connected and eligible`);
   }
 
