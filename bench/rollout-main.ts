@@ -21,6 +21,7 @@ timeout of 2 s. Reports the errors, the leader changes, and what joining and lea
     size: { type: "string", takes: "N", default: "50", about: "number of pods" },
     surge: { type: "string", takes: "N", default: "1", about: "number of pods that are replaced at once" },
     pause: { type: "string", takes: "MS", default: "2000", about: "pause of each pod between two mutex calls" },
+    "min-ready": { type: "string", takes: "S", default: "10", about: "wait before a voter is stopped" },
   },
 });
 
@@ -44,7 +45,8 @@ const size = number("size", 2);
 const stalls = monitorEventLoopDelay();
 stalls.enable();
 const [surge, pauseMs] = [number("surge", 1), number("pause", 0)];
-const result = await measureRollout({ size, surge, pauseMs, mutexTimeoutMs: MUTEX_TIMEOUT_MS });
+const minReadyMs = 1_000 * number("min-ready", 0);
+const result = await measureRollout({ size, surge, pauseMs, minReadyMs, mutexTimeoutMs: MUTEX_TIMEOUT_MS });
 const { durationMs, waitsMs, errors, violations, leaderChanges, warnings, joins, leaves } = result;
 const [p50, p99, max] = [0.5, 0.99, 1].map((part) => percentile(waitsMs, part).toFixed(0));
 console.log(`rolling update of ${size} pods in ${(durationMs / 1_000).toFixed(1)} s`);

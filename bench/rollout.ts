@@ -14,6 +14,8 @@ export interface RolloutOptions {
   readonly size: number;
   /** The number of pods that are replaced at once. The default is that of a Deployment, 25%. */
   readonly surge?: number;
+  /** Like `minReadySeconds`, but to save time the update waits only before it stops a voter. */
+  readonly minReadyMs?: number;
   readonly mutexTimeoutMs: number;
   /** The pause of each application between two mutex calls. */
   readonly pauseMs?: number;
@@ -117,7 +119,7 @@ class Applications {
 
 /** Grows the group to its size, replaces every pod, and shrinks the group again. */
 export async function measureRollout(options: RolloutOptions): Promise<RolloutResult> {
-  const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, pauseMs = PAUSE_MS, env } = options;
+  const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, pauseMs = PAUSE_MS, minReadyMs = 0, env } = options;
   const settings = { size: 2 * size, secure: true, defaultTiming: true, env: { TENURE_SIGTERM: "handover", ...env } };
   // All applications run in this process, which would otherwise get no more CPU time than a single sidecar.
   const group = await LocalGroup.create({ ...settings, command: () => ["nice", "--adjustment=15"] });
@@ -131,7 +133,7 @@ export async function measureRollout(options: RolloutOptions): Promise<RolloutRe
       const pod = await group.startMember(name);
       joins.push(await costOf(first, group.members.length, () => untilReady(group, pod)));
     }
-    const update = await replacePods(group, applications, size, surge);
+    const update = await replacePods(group, applications, { size, surge, minReadyMs });
     await Promise.all(group.members.map((pod) => applications.stop(pod)));
     const leaves: ChangeCost[] = [];
     while (group.members.length > 1) {
@@ -151,8 +153,7 @@ export async function measureRollout(options: RolloutOptions): Promise<RolloutRe
 async function replacePods(
   group: LocalGroup,
   applications: Applications,
-  size: number,
-  surge: number,
+  { size, surge, minReadyMs }: Required<Pick<RolloutOptions, "size" | "surge" | "minReadyMs">>,
 ): Promise<Pick<RolloutResult, "durationMs" | "leaderChanges" | "warnings">> {
   const logged: LogLine[] = [];
   const startApplication = (pod: Sidecar): void => {
@@ -169,13 +170,20 @@ async function replacePods(
   for (let done = 0; done < size; done += surge) {
     const names = group.names.slice(size + done, size + done + surge);
     await Promise.all(names.map(async (name) => startApplication(await startPod(group, name))));
+    const batch = old.slice(done, done + surge);
+    if (await includesVoter(batch)) await delay(minReadyMs);
     // The kubelet stops a native sidecar after the application.
     const terminate = (pod: Sidecar): Promise<void> => applications.stop(pod).then(() => stopPod(group, pod));
-    await Promise.all(old.slice(done, done + surge).map(terminate));
+    await Promise.all(batch.map(terminate));
   }
   await group.until("a new leader", () => (applications.tenures > tenures ? true : null), READY_TIMEOUT_MS);
   const leaderChanges = applications.tenures - tenures;
   return { durationMs: performance.now() - startMs, leaderChanges, warnings: logged.slice(earlierWarnings) };
+}
+
+async function includesVoter(pods: readonly Sidecar[]): Promise<boolean> {
+  const members = (await pods[0]?.cluster())?.members ?? [];
+  return members.some(({ name, voter }) => voter && pods.some((pod) => pod.name === name));
 }
 
 async function startPod(group: LocalGroup, name: string): Promise<Sidecar> {
