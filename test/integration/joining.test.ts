@@ -42,7 +42,10 @@ describe("a joining pod", () => {
     await world.add(12, {}, ({ options: { transport } }) => {
       world.setApiTiming(12, { ...IMMEDIATE, responseMs, timeoutMs: 5_000 });
       const probe = transport.probe.bind(transport);
-      vi.spyOn(transport, "probe").mockImplementation((address) => ((probes += 1), probe(address)));
+      vi.spyOn(transport, "probe").mockImplementation((address) => {
+        probes += 1;
+        return probe(address);
+      });
     });
     await world.until("the pod has joined", () => world.core(12) !== null && world.isMember(12));
     const peers = world.events.flatMap(({ name, event }) =>
