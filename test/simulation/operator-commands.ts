@@ -5,11 +5,16 @@
 import { TenureError } from "../../src/base/errors.ts";
 import type { Operator } from "../../src/ports/operator.ts";
 import type { Environment } from "./environment.ts";
+import { longestLeaseMs, waitUntil } from "./liveness.ts";
 import { SESSION_CLIENT_PREFIX } from "./session-process.ts";
 import { isChecked, Violation } from "./violation.ts";
+import type { World } from "./world.ts";
 
 /** The documented errors of the two commands. */
 const EXPECTED: ReadonlySet<string> = new Set(["not_holder", "unknown_target", "pod_unavailable", "too_many_waiters"]);
+/** Besides the drain, a command may wait for a seat, for the log, for a lock's expiry and for its peer calls. */
+const COMMAND_LEASES = 10;
+const COMMAND_MS = 30_000;
 
 export function scheduleOperatorCommands(env: Environment): void {
   const { scheduler, prng, swarm, machines } = env;
@@ -27,6 +32,15 @@ export function scheduleOperatorCommands(env: Environment): void {
       if (isChecked("refusal")) env.fail(new Violation("refusal", `n${position}: ${String(error)}`, { cause: error }));
     });
   });
+}
+
+/** A command from the fault phase can still move a lock, so the checks for a stable leader wait until it returns. */
+export function awaitOperatorCommands(world: World): void {
+  const { scheduler, machines, swarm } = world;
+  const haveReturned = (): boolean => machines.every(({ sidecar }) => (sidecar?.operatorRequests ?? 0) === 0);
+  const untilMs = scheduler.nowMs + (swarm.drainTimeoutMs + COMMAND_LEASES * longestLeaseMs(world)) * 2 + COMMAND_MS;
+  const missing = "the end of an operator's command";
+  waitUntil(world, haveReturned, { untilMs, stepMs: swarm.unitMs / 4, rule: "liveness", missing });
 }
 
 /** Revokes a lock or a partition that is in use. */

@@ -45,7 +45,10 @@ export class Requests {
 
   /** `POST /transfer`: an operator moves the lock, and the application drains. */
   transfer(to: string | null): void {
-    this.#send(({ application }) => application.transfer(to));
+    this.#send((sidecar) => {
+      sidecar.operatorRequests += 1;
+      return sidecar.application.transfer(to).finally(() => (sidecar.operatorRequests -= 1));
+    });
   }
 
   /** `PUT /eligibility`. */

@@ -8,7 +8,7 @@ import { JobSchedule } from "./job-schedule.ts";
 import { LockClients } from "./lock-clients.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
-import { scheduleOperatorCommands } from "./operator-commands.ts";
+import { awaitOperatorCommands, scheduleOperatorCommands } from "./operator-commands.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { checkRoles, scheduleRoleChanges, withRoles } from "./roles.ts";
 import { withScenario } from "./scenario.ts";
@@ -83,6 +83,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
+  awaitOperatorCommands(world);
   checkRoles(world);
   checkTakeovers(world);
   checkSlowEpisodes(world);
