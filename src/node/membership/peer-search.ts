@@ -220,16 +220,24 @@ export class PeerSearch {
     const { clock, isReleased, transport } = this.#options;
     const results = new Map<string, ProbeResult | null>(addresses.map((address) => [hostPort(address), UNCLEAR]));
     const timeout = Promise.withResolvers<void>();
-    const countDown = (leftMs: number): void => {
-      if (leftMs <= 0) timeout.resolve();
-      else clock.wakeAt(monotonicMs(clock.monotonic() + TIMEOUT_STEP_MS), () => countDown(leftMs - TIMEOUT_STEP_MS));
+    const timer = new Sleeper(clock);
+    let isOver = false;
+    const countDown = async (): Promise<void> => {
+      this.#shortenRound = null;
+      for (let leftMs = releasedTimeoutMs; leftMs > 0; leftMs -= TIMEOUT_STEP_MS) {
+        await timer.sleep(TIMEOUT_STEP_MS);
+        if (isOver) return;
+      }
+      timeout.resolve();
     };
-    this.#shortenRound = () => countDown(releasedTimeoutMs);
+    this.#shortenRound = () => void countDown();
     if (isReleased()) this.#shortenRound();
     const probe = async (address: PeerAddress): Promise<unknown> =>
       results.set(hostPort(address), await transport.probe(address));
     await Promise.race([Promise.all(addresses.map(probe)), timeout.promise]);
     this.#shortenRound = null;
+    isOver = true;
+    timer.wake();
     return new Map(results);
   }
 
