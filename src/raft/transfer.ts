@@ -67,7 +67,8 @@ function handOverWhenDue(
   // The preferred successor may have just failed. Any voter that is ready is then better than an election.
   const isLate = now.monotonicMs >= startedAt + 2 * heartbeatIntervalMs;
   const candidates = rankSuccessors(state, isLate ? null : to, now);
-  const successor = isLate ? candidates.find((progress) => isCaughtUp(state, progress)) : candidates[0];
+  const choices = isLate ? candidates.filter((progress) => isCaughtUp(state, progress)) : candidates.slice(0, 1);
+  const successor = choices.find((progress) => !mayHaveFailed(state, progress, now));
   if (successor !== undefined && haveTenuresEnded) handOver(state, successor, now, out);
   const mayFindSuccessor = candidates.length > 0 || pendingSuccessor(state, to, now) !== null;
   // An election would have to wait for the current, possibly stretched, promises.
@@ -184,6 +185,12 @@ function isCaughtUp(state: CoreState, progress: Progress): boolean {
  */
 function isPrompt({ timing }: CoreState, { lastContactAt }: Progress, now: Now): boolean {
   return lastContactAt !== null && now.monotonicMs - lastContactAt < PROMPT_HEARTBEATS * timing.heartbeatIntervalMs;
+}
+
+/** If every candidate has missed a heartbeat, the fault is more likely this leader's, and a handover may still help. */
+function mayHaveFailed(state: CoreState, progress: Progress, now: Now): boolean {
+  const others = rankSuccessors(state, null, now);
+  return !isPrompt(state, progress, now) && others.some((other) => isPrompt(state, other, now));
 }
 
 /**
