@@ -34,7 +34,7 @@ import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { observeOwnStall } from "./stalls.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
-import { expectsRevocation, isChangeBlocked, onPlanWritten, ticketPlanOf } from "./ticket-list.ts";
+import { expectsRevocation, isChangeBlocked, onPlanWritten, partnerDeadline, ticketPlanOf } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
 import { runLeaderTasks, pendingSuccessor, preferredLearner, resign, transferTarget } from "./transfer.ts";
@@ -91,7 +91,8 @@ export class Core {
     if (!claimState.held && issuedDeadline !== null && issuedDeadline > last.monotonicMs)
       deadlines.push(issuedDeadline);
     const cover = defaultLockCover(this.#state, leadership);
-    for (const end of [leaseEnd(this.#state), groupLeaseEnd, cover, quorumDeadline(this.#state)]) {
+    const partner = partnerDeadline(this.#state, leadership);
+    for (const end of [leaseEnd(this.#state), groupLeaseEnd, cover, partner, quorumDeadline(this.#state)]) {
       if (end !== null && end > last.holderMs) deadlines.push(now.monotonicMs + (end - now.holderMs));
     }
     return monotonicMs(Math.min(...deadlines));

@@ -10,7 +10,7 @@
  *   the field from their logs, and ignore the tickets as leaders.
  */
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
-import type { MemberId, Now } from "../base/types.ts";
+import { type HolderMs, holderMs, type MemberId, type Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import type { MemberChange } from "./effect.ts";
 import { hasBacklog } from "./leadership.ts";
@@ -93,6 +93,17 @@ function isUnresponsive(state: CoreState, leadership: Leadership, id: MemberId, 
   const missedMs = UNRESPONSIVE_HEARTBEATS * toleratedDelayMs(state, leadership, id);
   const timeoutMs = Math.max(missedMs, syncMs, pauseMs, backlogMs);
   return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
+}
+
+/**
+ * When the other of two voters will have missed two heartbeats. The leader must revoke its ticket right then, and an
+ * entry that is appended in the meantime shifts the heartbeats that would otherwise wake it.
+ */
+export function partnerDeadline(state: CoreState, leadership: Leadership): HolderMs | null {
+  const partner = state.voterIds.length === 2 ? state.voterIds.find((id) => id !== state.self.id) : undefined;
+  const ackedAt = partner === undefined ? null : leadership.lease.ackedAt(partner);
+  if (partner === undefined || ackedAt === null) return null;
+  return holderMs(ackedAt + 2 * toleratedDelayMs(state, leadership, partner));
 }
 
 /** One heartbeat interval, stretched like the member's durable promise (L9), so a stalling voter keeps its ticket. */

@@ -97,6 +97,15 @@ describe("Core.wakeAt", () => {
     expect(wakeAt(node)).toBe(node.nowMs + H);
   });
 
+  it("is when the other of two voters has missed two heartbeats, even if the rounds have shifted", () => {
+    const node = new CoreFixture({ voters: 2 }).hold();
+    const ackedAt = node.nowMs;
+    node.after(1.75 * H).tick();
+    expect(wakeAt(node)).toBe(ackedAt + 2 * H);
+    node.wake();
+    expect(wakeAt(node)).toBe(ackedAt + 2.75 * H);
+  });
+
   it("is the end of a new leader's wait if that precedes the next round", () => {
     const node = new CoreFixture();
     node.elect(40);
