@@ -73,6 +73,7 @@ export function initLeadership(
     firstRound: (transferred?.round ?? 0) + 1,
     firstIndex: logIndex(log.lastIndex + 1),
     tookOver: transferred !== null,
+    previousLeaseMs: state.leaderLeaseMs,
     isManual: false,
     // The existing log was durable before this node requested votes or was handed the term.
     persisted: log.lastIndex,

@@ -48,6 +48,8 @@ export interface LeadingView {
   readonly lastTokenIndex: number;
   /** Whether this leadership began with a handover rather than an election. */
   readonly tookOver: boolean;
+  /** The lease duration that the previous leader last requested, including any stretch (L9). */
+  readonly previousLeaseMs: number;
   /** When the promises to previous leaders expire (L5). */
   readonly waitUntil: MonotonicMs;
   /** The send time of the newest round of this leadership that a quorum acknowledged, or null if none (L1). */
@@ -99,6 +101,7 @@ function leadingViewOf(state: CoreState, leadership: Leadership): LeadingView {
     lastIndex: state.log.lastIndex,
     lastTokenIndex: state.lastTokenIndex,
     tookOver,
+    previousLeaseMs: leadership.previousLeaseMs,
     waitUntil,
     leaseStart: lease.start(state.voterIds),
     leaseEnd: limit(leaseEnd(state), defaultLockCover(state, leadership)),

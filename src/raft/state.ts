@@ -143,6 +143,8 @@ export interface Leadership {
    * leader can ever claim at that index (L7).
    */
   readonly tookOver: boolean;
+  /** The lease duration that the previous leader last requested, including any stretch (L9). */
+  readonly previousLeaseMs: number;
   /** Whether an operator requested that handover. */
   isManual: boolean;
   /** The last index that is durable on the leader's own disk. */

@@ -100,7 +100,8 @@ export class LockLeader {
     const longestMs = namedLockTtlMs(Math.max(leaseDurationMs, view.largestPromiseMs));
     this.#priorGrantsExpireAt = monotonicMs(now.monotonicMs + longestMs);
     this.#gracePeriod = new GracePeriod(leading, this.#priorGrantsExpireAt);
-    this.#awaitsTableUntil = leading.tookOver ? monotonicMs(now.monotonicMs + leaseDurationMs / 2) : null;
+    // A stalling predecessor sends the table late. It has also stretched the TTLs, so the holders can wait longer.
+    this.#awaitsTableUntil = leading.tookOver ? monotonicMs(now.monotonicMs + leading.previousLeaseMs / 2) : null;
   }
 
   get awaitsTable(): boolean {

@@ -155,6 +155,19 @@ describe("a successor", () => {
     expect(rowsOf(fixture.step(21).send)).toContainEqual({ name: "z", holder: "m2", token: 1_021, refused: false });
   });
 
+  it.each([
+    { stretch: 1, holder: undefined },
+    { stretch: 3, holder: "m1" },
+  ])("waits for the table for half of its predecessor's lease, stretched $stretch-fold", ({ stretch, holder }) => {
+    const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO });
+    fixture.setView({ round: 9, leads: { tookOver: true, firstRound: 9, previousLeaseMs: stretch * D } });
+    fixture.step(0);
+    fixture.step(D);
+    for (const chunk of tableOf()) fixture.receive(D, ONE, chunk);
+    fixture.step(D);
+    expect(rowsOf(fixture.receive(D, TWO, reportOf(D, { isSubscribed: true }, { round: 9 })))[0]?.holder).toBe(holder);
+  });
+
   it("grants no unreported lock for one TTL if the table is lost (N5)", () => {
     const fixture = successor([]);
     fixture.receive(10, TWO, reportOf(10, { waitedMs: 0, isSubscribed: true }, { round: 9 }));

@@ -55,6 +55,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     firstRound: 1,
     firstIndex: logIndex(4),
     tookOver: false,
+    previousLeaseMs: 1_000,
     isManual: false,
     persisted: logIndex(4),
     progress: new Map(),

@@ -195,6 +195,13 @@ describe("the successor (L7)", () => {
     expect(node.view.role).toBe("follower");
   });
 
+  it("tells the named locks how far its predecessor had stretched the lease", () => {
+    const node = new CoreFixture({ hardState: hardStateOf(1) });
+    node.receive(1, appendRequest(1, { leaseDurationMs: 3 * D }));
+    node.receive(1, handoverFor(node));
+    expect(node.core.leadershipView().leading).toMatchObject({ tookOver: true, previousLeaseMs: 3 * D });
+  });
+
   it("accepts a handover only from its leader and in its current term", () => {
     const node = follower();
     node.receive(2, handoverFor(node));

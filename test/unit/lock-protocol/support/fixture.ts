@@ -33,6 +33,7 @@ const LEADING: LeadingView = {
   lastIndex: logIndex(12),
   lastTokenIndex: Infinity,
   tookOver: false,
+  previousLeaseMs: D,
   waitUntil: monotonicMs(0),
   // Never expires, whatever time the test uses.
   leaseStart: FOREVER,
