@@ -100,8 +100,9 @@ export class LockLeader {
     const longestMs = namedLockTtlMs(Math.max(leaseDurationMs, view.largestPromiseMs));
     this.#priorGrantsExpireAt = monotonicMs(now.monotonicMs + longestMs);
     this.#gracePeriod = new GracePeriod(leading, this.#priorGrantsExpireAt);
-    // A stalling predecessor sends the table late. It has also stretched the TTLs, so the holders can wait longer.
-    this.#awaitsTableUntil = leading.tookOver ? monotonicMs(now.monotonicMs + leading.previousLeaseMs / 2) : null;
+    // A stalling predecessor sends the table late. Its grants may not be stretched, but all survive a gap of one lease.
+    const waitMs = Math.min(leading.previousLeaseMs / 2, leaseDurationMs);
+    this.#awaitsTableUntil = leading.tookOver ? monotonicMs(now.monotonicMs + waitMs) : null;
   }
 
   get awaitsTable(): boolean {

@@ -156,16 +156,19 @@ describe("a successor", () => {
   });
 
   it.each([
-    { stretch: 1, holder: undefined },
-    { stretch: 3, holder: "m1" },
-  ])("waits for the table for half of its predecessor's lease, stretched $stretch-fold", ({ stretch, holder }) => {
+    { stretch: 1, lateMs: 0.75 * D, holder: undefined },
+    { stretch: 2, lateMs: 0.75 * D, holder: "m1" },
+    { stretch: 4, lateMs: D, holder: undefined },
+  ])("has the holder $holder from a table that is $lateMs ms late, at a stretch of $stretch", (row) => {
+    const { stretch, lateMs, holder } = row;
     const fixture = new LockFixture({ earlierPromiseEnd: LONG_AGO });
     fixture.setView({ round: 9, leads: { tookOver: true, firstRound: 9, previousLeaseMs: stretch * D } });
     fixture.step(0);
-    fixture.step(D);
-    for (const chunk of tableOf()) fixture.receive(D, ONE, chunk);
-    fixture.step(D);
-    expect(rowsOf(fixture.receive(D, TWO, reportOf(D, { isSubscribed: true }, { round: 9 })))[0]?.holder).toBe(holder);
+    fixture.step(lateMs);
+    for (const chunk of tableOf()) fixture.receive(lateMs, ONE, chunk);
+    fixture.step(lateMs);
+    const report = reportOf(lateMs, { isSubscribed: true }, { round: 9 });
+    expect(rowsOf(fixture.receive(lateMs, TWO, report))[0]?.holder).toBe(holder);
   });
 
   it("grants no unreported lock for one TTL if the table is lost (N5)", () => {
