@@ -37,7 +37,14 @@ import { type CoreOptions, CoreState } from "./state.ts";
 import { expectsRevocation, isChangeBlocked, onPlanWritten, partnerDeadline, ticketPlanOf } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
-import { runLeaderTasks, pendingSuccessor, preferredLearner, resign, transferTarget } from "./transfer.ts";
+import {
+  fallbackTime,
+  runLeaderTasks,
+  pendingSuccessor,
+  preferredLearner,
+  resign,
+  transferTarget,
+} from "./transfer.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
 
@@ -87,6 +94,8 @@ export class Core {
     const last = this.#lastNow;
     if (leadership.waitUntil > last.monotonicMs) deadlines.push(leadership.waitUntil);
     if (resignation !== null && resignation.stepsDownAt !== null) deadlines.push(resignation.stepsDownAt);
+    const fallbackAt = resignation === null ? -Infinity : fallbackTime(this.#state, resignation);
+    if (fallbackAt > last.monotonicMs) deadlines.push(fallbackAt);
     const { groupLeaseEnd } = this.#state;
     if (!claimState.held && issuedDeadline !== null && issuedDeadline > last.monotonicMs)
       deadlines.push(issuedDeadline);

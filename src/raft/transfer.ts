@@ -47,6 +47,11 @@ export function resign(state: CoreState, request: ResignRequest, now: Now, out: 
   if (successor !== null && !state.isVoter(successor.id)) leadership.nextRoundAt = startedAt;
 }
 
+/** From this time on, a resigned leader hands over to any voter that is ready, instead of the one that it prefers. */
+export function fallbackTime({ timing }: CoreState, { startedAt }: Resignation): number {
+  return startedAt + 2 * timing.heartbeatIntervalMs;
+}
+
 /** Hands over once this leader's tenure and all previous ones have ended (L7). Steps down if no successor appears. */
 function handOverWhenDue(
   state: CoreState,
@@ -65,12 +70,12 @@ function handOverWhenDue(
   const haveTenuresEnded =
     (issuedDeadline === null || now.monotonicMs >= issuedDeadline) && now.monotonicMs >= leadership.waitUntil;
   // The preferred successor may have just failed. Any voter that is ready is then better than an election.
-  const isLate = now.monotonicMs >= startedAt + 2 * heartbeatIntervalMs;
+  const isLate = now.monotonicMs >= fallbackTime(state, resignation);
   const candidates = rankSuccessors(state, isLate ? null : to, now);
   const choices = isLate ? candidates.filter((progress) => isCaughtUp(state, progress)) : candidates.slice(0, 1);
   const successor = choices.find((progress) => !mayHaveFailed(state, progress, now));
   if (successor !== undefined && haveTenuresEnded) handOver(state, successor, now, out);
-  const mayFindSuccessor = candidates.length > 0 || pendingSuccessor(state, to, now) !== null;
+  const mayFindSuccessor = (transferTarget(state, null, now) ?? pendingSuccessor(state, to, now)) !== null;
   // An election would have to wait for the current, possibly stretched, promises.
   if (state.leadership === null || (mayFindSuccessor && now.monotonicMs < startedAt + state.leaderLeaseMs)) return;
   // No successor is available. Try to commit the release, then step down and let an election decide.

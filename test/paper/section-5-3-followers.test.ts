@@ -196,7 +196,7 @@ describe("5.3 log matching (figure 3)", () => {
         const old = cluster.leader();
         cluster.isolate(old);
         // The old leader appends entries that no other server receives, while the others elect a leader and append too.
-        cluster.step(old, { kind: "resign", to: "unknown", stopped: true });
+        cluster.step(old, { kind: "reserve", entries: 1 });
         cluster.run(1_400);
         conflicts += checkLogMatching(cluster);
         cluster.heal();

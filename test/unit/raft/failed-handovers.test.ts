@@ -42,17 +42,17 @@ it("a handover to a pod that has just crashed takes no longer than a failover", 
   expect(cluster.nowMs - from).toBeLessThanOrEqual(D);
 });
 
-it("a named successor that has missed its heartbeats is passed over without an election", () => {
+it.each([500, 900, 1_250, 1_400, 1_550])("a named successor that has been dead for %i ms is passed over", (deadMs) => {
   const heartbeatIntervalMs = 250;
   const cluster = new Cluster({ size: 3, leaseDurationMs: D, heartbeatIntervalMs });
   cluster.run(10_000);
   const leader = cluster.leader();
   const dead = (leader + 1) % 3;
   cluster.crash(dead);
-  cluster.run(2 * heartbeatIntervalMs);
+  cluster.run(deadMs);
   const from = cluster.nowMs;
   cluster.step(leader, { kind: "resign", to: memberAt(dead).name, stopped: true });
   while (cluster.holders().length === 0) cluster.run(5);
   expect(cluster.leader()).toBe((leader + 2) % 3);
-  expect(cluster.nowMs - from).toBeLessThanOrEqual(3 * heartbeatIntervalMs);
+  expect(cluster.nowMs - from).toBeLessThanOrEqual(2 * heartbeatIntervalMs + 20);
 });
