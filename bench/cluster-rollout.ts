@@ -2,29 +2,36 @@
  * Rolls a Deployment on the test cluster while every pod calls a mutex and campaigns for leadership, and reports the
  * mutex errors and leader changes. Exits with status 1 if a call fails.
  */
+import { execFileSync } from "node:child_process";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { clusterSkipReason } from "../test/cluster/support/kubernetes.ts";
+import { createTemporaryDirectory } from "../test/support/temporary-directory.ts";
+import { clusterSkipReason, machine } from "../test/cluster/support/kubernetes.ts";
 import type { MutexCall } from "../test/cluster/support/mutex-load.ts";
 import { MUTEX_LOAD, Shop } from "../test/cluster/support/shop.ts";
 import { waitFor } from "../test/support/timeout.ts";
 import { percentile } from "./statistics.ts";
 
-const HELP = `npm run bench:rollout -- [--pods N] [--rollouts N] [--set KEY=VALUE]…
+const HELP = `npm run bench:rollout -- [--client go|node] [--pods N] [--rollouts N] [--set KEY=VALUE]…
 
 Starts the test cluster, and rolls a Deployment with 25% surge and 25% unavailability. Every pod campaigns for
 leadership, and acquires a shared lock and a lock of its own up to four times a second, with a timeout of 2 s.
 
+  --client NAME     the application: go, which requests 100m of CPU, or node, which requests 50m (default: go)
   --pods N          the number of pods (default: 12)
   --rollouts N      the number of rollouts (default: 2)
   --set KEY=VALUE   a value of examples/shop, such as tenure.leader.deletionCost=1000 or rollingUpdate.maxUnavailable=0
   --help            print this help
 `;
 const MUTEX_TIMEOUT_MS = 2_000;
+const GO_IMAGE = "mutex-load:1";
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 const { values: options } = parseArgs({
   options: {
+    client: { type: "string", default: "go" },
     pods: { type: "string", default: "12" },
     rollouts: { type: "string", default: "2" },
     set: { type: "string", multiple: true, default: [] },
@@ -32,10 +39,28 @@ const { values: options } = parseArgs({
   },
 });
 
+/** Builds the Go application, and puts its image on every node. */
+async function loadGoImage(): Promise<void> {
+  const directory = await createTemporaryDirectory();
+  const [program, archive] = [join(directory.path, "mutex-load"), join(directory.path, "image.tar")];
+  const source = join(import.meta.dirname, "load", "go", "rollout");
+  const pack = join(import.meta.dirname, "..", "test", "cluster", "machine", "image.sh");
+  try {
+    const env = { ...process.env, CGO_ENABLED: "0" };
+    execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: source, env });
+    await writeFile(archive, execFileSync(pack, [GO_IMAGE, program], { maxBuffer: Infinity }));
+    await machine("load-image", archive);
+  } finally {
+    await directory.remove();
+  }
+}
+
 function deploy(shop: Shop): Promise<void> {
+  const isGo = options.client === "go";
   const values = {
+    ...(isGo && { image: GO_IMAGE, resources: { requests: { cpu: "100m" } } }),
     web: { replicas: 0 },
-    worker: { replicas: Number(options.pods), command: [...MUTEX_LOAD, "lead"] },
+    worker: { replicas: Number(options.pods), command: isGo ? ["/mutex-load"] : [...MUTEX_LOAD, "lead"] },
     report: { schedule: "0 0 29 2 *" },
     migration: { asHook: false },
     rollingUpdate: { maxSurge: "25%", maxUnavailable: "25%" },
@@ -85,8 +110,10 @@ async function main(): Promise<void> {
   for (const name of ["pods", "rollouts"] as const) {
     if (!/^[1-9]\d*$/u.test(options[name])) throw new Error(`--${name} is ${options[name]}: expected a number from 1`);
   }
+  if (!["go", "node"].includes(options.client)) throw new Error(`--client is ${options.client}: expected go or node`);
   const reason = clusterSkipReason();
   if (reason !== null) throw new Error(`the benchmark ${reason}`);
+  if (options.client === "go") await loadGoImage();
   const shop = await Shop.prepare("tenure-rollout", MUTEX_TIMEOUT_MS);
   try {
     await deploy(shop);

@@ -25,6 +25,7 @@ migration:
 
 # These values apply to all pods.
 env: []
+resources: { requests: { cpu: 50m } }
 volumes: []
 volumeMounts: []
 minReadySeconds: 10

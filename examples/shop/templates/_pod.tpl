@@ -42,5 +42,5 @@ spec:
   command: {{ (get $values (last .)).command | toJson }}
   env: {{ toJson $values.env }}
   volumeMounts: {{ toJson $values.volumeMounts }}
-  resources: { requests: { cpu: 50m } }
+  resources: {{ toJson $values.resources }}
 {{- end -}}
