@@ -318,10 +318,7 @@ export class TenureNode {
         this.peers.recordHandshake(peer, { version, revision }, this.options.clock.monotonic());
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
         if (this.#needsGroup) transport.sendTo(peer.name, this.replicas.joinRequest);
-        // The peer's first message arrived before there was a connection to reply on, and the next may take a long
-        // time.
-        if (this.replicas.current?.core.isRemoved(peer.id) === true)
-          this.replicas.current.joinRequests.rejectRemoved(peer);
+        this.replicas.current?.onConnected(peer);
       },
       disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
       error: (code, where, message) => this.observe({ kind: "fault", code, where, message }),

@@ -36,6 +36,7 @@ import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
 import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
 import { DeadlineTimer, Debouncer } from "./timers.ts";
+import { UnsentMessages } from "./unsent-messages.ts";
 
 /** Core events after which the Lease may need to be written. */
 const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
@@ -48,7 +49,7 @@ const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
 /** The subset of the node's ports and settings that a replica uses. */
 export type ReplicaDependencies = Omit<NodeDependencies, "storage" | "transport"> & {
   readonly storage: Pick<Storage, "append" | "saveSnapshot">;
-  readonly transport: Pick<Transport, "address" | "send" | "sendTo">;
+  readonly transport: Pick<Transport, "address" | "connectedId" | "send" | "sendTo">;
 };
 type NodeDependencies = Pick<
   NodeOptions,
@@ -122,6 +123,7 @@ export class Replica {
   readonly #shutdown: GracefulShutdown;
   /** The policy that was last submitted to the core, if this incarnation supports tickets. */
   #ticketPolicy: TicketPolicy | undefined;
+  readonly #unsent: UnsentMessages;
   #isStopped = false;
 
   constructor(options: ReplicaOptions) {
@@ -134,6 +136,7 @@ export class Replica {
     this.#limits = capacityLimits(node);
     this.#clock = clock;
     this.#transport = transport;
+    this.#unsent = new UnsentMessages(transport, clock, timing.heartbeatIntervalMs);
     this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration, node.locksOnly);
     this.recoveryTiming = recoveryTimingOf(node);
     const { pledgeMs } = this.recoveryTiming;
@@ -154,7 +157,7 @@ export class Replica {
       saveSnapshot: (committed) => storage.saveSnapshot({ ...committed, groupId, tokenBase }),
       send: (to, message) => {
         const whole = message.kind === "installSnapshot" ? options.snapshots.prepare(to, message) : message;
-        if (whole !== null) transport.send(to, whole);
+        if (whole !== null) this.#unsent.send(to, whole);
       },
       onAcquired: changed,
       afterBatch: (batch, now) => this.#afterBatch(batch, now),
@@ -193,6 +196,12 @@ export class Replica {
     pod.jobs.attach(this.jobs);
     pod.locks.attach(this.namedLocks);
     this.#statusTimer.rearm(this.#clock.now());
+  }
+
+  onConnected(peer: Member): void {
+    // The peer's first message arrived before there was a connection to reply on, and the next may take a long time.
+    if (this.core.isRemoved(peer.id)) this.joinRequests.rejectRemoved(peer);
+    else if (!this.#isStopped) this.#unsent.onConnected(peer.id);
   }
 
   onClientDisconnected(): void {
@@ -430,7 +439,7 @@ export class Replica {
 
   #createNamedLocks(): NamedLockDriver {
     const { node, self, observe, previousLocks } = this.#options;
-    const { clock, timing, transport } = node;
+    const { clock, timing } = node;
     return new NamedLockDriver(
       {
         core: this.core,
@@ -440,7 +449,7 @@ export class Replica {
         clock,
         send: (to, message) => {
           // Named locks can outlive their replica (N11), but its incarnation must not send anything more.
-          if (!this.#isStopped) transport.send(to, message);
+          if (!this.#isStopped) this.#unsent.send(to, message);
         },
         offer: (input) => this.offer(input),
         observe,

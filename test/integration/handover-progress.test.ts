@@ -7,6 +7,7 @@ import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { Candidate } from "./support/candidates.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
+import { LockPods } from "./support/lock-pods.ts";
 
 const JOB = { ...DEFAULTS, locksOnly: true };
 
@@ -30,6 +31,19 @@ function runJobs(world: NodeWorld, pod: number, intervalMs: number): void {
 }
 
 describe("a leader whose best successor is a learner", () => {
+  it("hands over without making the locks of other learners wait for a retransmission", async () => {
+    const world = await joinedInOrder(10);
+    const pods = new LockPods(world);
+    await world.run(10_000, 50);
+    expect(world.roles()).toContain("+ app-5 app-6 app-7 app-8 app-9");
+    await pods.acquire(8, "warm-up", "setup");
+    const { network } = world.env;
+    network.settings = { ...network.settings, latencyMs: 5 };
+    void new NodeApplication(world.node(0)).resign(null, null);
+    await world.until("the newest pod leads", () => world.holders().includes(9));
+    expect(await pods.acquire(8, "report", "client")).toBeLessThan(200);
+  });
+
   it.each(["hangs", "dies"])("hands over to a voter if another voter is down and the learner %s", async (fault) => {
     const world = await joinedInOrder(4, { ...DEFAULTS, fastRecovery: false });
     for (const pod of world.ordinals()) void new Candidate(world, pod);

@@ -1,0 +1,61 @@
+/**
+ * Sends the latest append, reply and lock report for a peer as soon as the connection to it is open. After a handover
+ * to a new voter, each of them would otherwise wait for its retransmission, and named locks would wait for them in
+ * turn. To the protocol, this is an ordinary network delay.
+ */
+import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
+import type { LockMessage } from "../lock-protocol/message.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Transport } from "../ports/transport.ts";
+import type { Message } from "../raft/message.ts";
+
+type Sendable = Message | LockMessage;
+
+const RETAINED_KINDS: ReadonlySet<Sendable["kind"]> = new Set(["appendRequest", "appendReply", "lockReport"]);
+
+interface Unsent {
+  readonly to: Member;
+  readonly message: Sendable;
+  readonly at: MonotonicMs;
+}
+
+export class UnsentMessages {
+  readonly #transport: Pick<Transport, "send" | "connectedId">;
+  readonly #clock: Clock;
+  readonly #maxAgeMs: number;
+  /** By recipient and kind, oldest first. */
+  readonly #latest = new Map<string, Unsent>();
+
+  constructor(transport: Pick<Transport, "send" | "connectedId">, clock: Clock, heartbeatIntervalMs: number) {
+    this.#transport = transport;
+    this.#clock = clock;
+    // By then, a message that still matters has been replaced by its retransmission.
+    this.#maxAgeMs = 2 * heartbeatIntervalMs;
+  }
+
+  send(to: Member, message: Sendable): void {
+    if (this.#transport.send(to, message)) return;
+    if (!RETAINED_KINDS.has(message.kind) || this.#transport.connectedId(to.name) !== null) return;
+    this.#discardExpired();
+    const key = `${to.id} ${message.kind}`;
+    this.#latest.delete(key);
+    this.#latest.set(key, { to, message, at: this.#clock.monotonic() });
+  }
+
+  onConnected(id: MemberId): void {
+    this.#discardExpired();
+    for (const [key, { to, message }] of this.#latest) {
+      if (to.id !== id) continue;
+      this.#latest.delete(key);
+      this.#transport.send(to, message);
+    }
+  }
+
+  #discardExpired(): void {
+    const oldestMs = this.#clock.monotonic() - this.#maxAgeMs;
+    for (const [key, { at }] of this.#latest) {
+      if (at >= oldestMs) return;
+      this.#latest.delete(key);
+    }
+  }
+}
