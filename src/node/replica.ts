@@ -200,8 +200,8 @@ export class Replica {
 
   onConnected(peer: Member): void {
     // The peer's first message arrived before there was a connection to reply on, and the next may take a long time.
-    if (this.core.isRemoved(peer.id)) this.joinRequests.rejectRemoved(peer);
-    else if (!this.#isStopped) this.#unsent.onConnected(peer.id);
+    if (this.core.isRemoved(peer.id)) return this.joinRequests.rejectRemoved(peer);
+    if (!this.#isStopped) this.#unsent.onConnected(peer.id, this.core.lockView(this.#clock.now()).role === "leader");
   }
 
   onClientDisconnected(): void {

@@ -21,12 +21,16 @@ interface Unsent {
 
 export class UnsentMessages {
   readonly #transport: Pick<Transport, "send" | "connectedId">;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, "monotonic">;
   readonly #maxAgeMs: number;
   /** By recipient and kind, oldest first. */
   readonly #latest = new Map<string, Unsent>();
 
-  constructor(transport: Pick<Transport, "send" | "connectedId">, clock: Clock, heartbeatIntervalMs: number) {
+  constructor(
+    transport: Pick<Transport, "send" | "connectedId">,
+    clock: Pick<Clock, "monotonic">,
+    heartbeatIntervalMs: number,
+  ) {
     this.#transport = transport;
     this.#clock = clock;
     // By then, a message that still matters has been replaced by its retransmission.
@@ -42,12 +46,13 @@ export class UnsentMessages {
     this.#latest.set(key, { to, message, at: this.#clock.monotonic() });
   }
 
-  onConnected(id: MemberId): void {
+  /** @param isLeader An append from a node that has stepped down would postpone the election (L8). */
+  onConnected(id: MemberId, isLeader: boolean): void {
     this.#discardExpired();
     for (const [key, { to, message }] of this.#latest) {
       if (to.id !== id) continue;
       this.#latest.delete(key);
-      this.#transport.send(to, message);
+      if (isLeader || message.kind !== "appendRequest") this.#transport.send(to, message);
     }
   }
 
