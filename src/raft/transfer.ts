@@ -5,7 +5,6 @@
  * handover.ts). If no successor is available, it steps down and an election follows. How long the application may drain
  * beforehand is decided in src/node.
  */
-import { LEARNER_CONNECT_INTERVAL_MS } from "../base/limits.ts";
 import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
 import { isKeepingUp } from "./catch-up.ts";
@@ -17,12 +16,8 @@ import { openRound, trackedMembers } from "./replication.ts";
 import { stretchWhenDue } from "./stalls.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
-import { byFitness, bySuccession } from "./succession.ts";
-
-/** A new leader opens this many connections to learners quickly enough, even on a busy node. */
-const MAX_MISSING_CONNECTIONS = 16;
-/** A member that joined within this time is assumed to belong to the current rollout. */
-const ROLLOUT_MS = 300_000;
+import { byFitness } from "./succession.ts";
+import { successorOrder } from "./successor-order.ts";
 
 /** Replies arrive once per heartbeat interval. The rest allows for jitter. */
 const PROMPT_HEARTBEATS = 1.5;
@@ -138,21 +133,6 @@ export function preferredLearner(state: CoreState, now: Now): Member | null {
   const byPreference = successorOrder(state, now);
   const [learner] = learners.filter(({ eligible }) => eligible).toSorted(byPreference);
   return learner !== undefined && byPreference(learner, voter) < 0 ? learner.member : null;
-}
-
-/**
- * Like `bySuccession`, but among the new pods of a large rollout, a connected one precedes a newer one. Only a voter is
- * connected to the learners, and their named locks would wait for the new leader's handshakes.
- */
-function successorOrder(state: CoreState, now: Now): (a: Progress, b: Progress) => number {
-  const excessConnections = ({ member, addedAt, promotedAt }: Progress): number => {
-    const isNewVoter = state.isVoter(member.id) && addedAt !== null && now.monotonicMs - addedAt < ROLLOUT_MS;
-    const votingMs = isNewVoter && promotedAt !== null ? now.monotonicMs - promotedAt : 0;
-    const missing = state.log.configuration.learners.length - votingMs / LEARNER_CONNECT_INTERVAL_MS;
-    return Math.max(0, missing - MAX_MISSING_CONNECTIONS);
-  };
-  return (a, b) =>
-    byFitness(a, b) || b.priority - a.priority || excessConnections(a) - excessConnections(b) || bySuccession(a, b);
 }
 
 /**
