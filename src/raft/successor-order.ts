@@ -12,6 +12,8 @@ import { byFitness, bySuccession } from "./succession.ts";
 const MAX_MISSING_CONNECTIONS = 16;
 /** A member that joined within this time is assumed to belong to the current rollout. */
 const ROLLOUT_MS = 300_000;
+/** The Deployment's name, the hash of its pod template in the alphabet of Kubernetes, and a random suffix. */
+const DEPLOYMENT_POD = /^(?<replicaSet>.+-[4-9bcdf]{6,10})-[a-z0-9]{5}$/u;
 
 export function successorOrder(state: CoreState, now: Now): (a: Progress, b: Progress) => number {
   const learners = state.log.configuration.learners.length;
@@ -26,7 +28,7 @@ export function successorOrder(state: CoreState, now: Now): (a: Progress, b: Pro
   };
   const replicaSet = newReplicaSet(state);
   const missingIfNew = (progress: Progress): number =>
-    replicaSetOf(progress.member) === replicaSet ? missingConnections(progress) : learners;
+    replicaSet !== null && replicaSetOf(progress.member) === replicaSet ? missingConnections(progress) : learners;
   return (a, b) =>
     byFitness(a, b) ||
     b.priority - a.priority ||
@@ -35,16 +37,14 @@ export function successorOrder(state: CoreState, now: Now): (a: Progress, b: Pro
     bySuccession(a, b);
 }
 
-/** The ReplicaSet of the newest eligible member, unless it is the leader's. A rollout does not stop its pods. */
+/** The ReplicaSet of the best successor, unless it is the leader's. A rollout does not stop its pods. */
 function newReplicaSet({ leadership, self }: CoreState): string | null {
-  const eligible = [...(leadership?.progress.values() ?? [])].filter((progress) => progress.eligible);
-  const [newest] = eligible.toSorted((a, b) => b.joinOrder - a.joinOrder);
-  return newest === undefined || replicaSetOf(newest.member) === replicaSetOf(self)
-    ? null
-    : replicaSetOf(newest.member);
+  const [best] = [...(leadership?.progress.values() ?? [])].toSorted(bySuccession);
+  const replicaSet = best === undefined ? null : replicaSetOf(best.member);
+  return replicaSet === replicaSetOf(self) ? null : replicaSet;
 }
 
-/** The names of a ReplicaSet's pods differ only after the last hyphen. So do those of all pods of a StatefulSet. */
-function replicaSetOf({ name }: Member): string {
-  return name.slice(0, name.lastIndexOf("-") + 1);
+/** Returns null for the pods of other workloads, whose names do not reveal their revision. */
+function replicaSetOf({ name }: Member): string | null {
+  return DEPLOYMENT_POD.exec(name)?.groups?.["replicaSet"] ?? null;
 }

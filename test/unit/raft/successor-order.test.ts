@@ -12,7 +12,7 @@ function successorOf(leader: string, pods: Readonly<Record<string, number | null
     promotedAt: votingMs === null ? null : NOW_MS - votingMs,
     addedAt: NOW_MS - 60_000,
     eligible: true,
-    wantsLock: true,
+    wantsLock: !name.startsWith("idle"),
     hasClientId: true,
     priority: 0,
     joinOrder,
@@ -26,15 +26,23 @@ function successorOf(leader: string, pods: Readonly<Record<string, number | null
   return members.toSorted(successorOrder(state, nowOf(NOW_MS)))[0]?.member.name;
 }
 
+const [OLD, NEW] = ["web-657cdd9d", "web-8696df4559"];
+const LEADER = `${OLD}-aaaaa`;
+
 it("a connected voter of the new ReplicaSet precedes a voter that was just promoted, and a newer learner", () => {
-  const pods = { "web-old-b": 50_000, "web-new-a": 5_000, "web-new-b": 10, "web-new-c": null };
-  expect(successorOf("web-old-a", pods)).toBe("web-new-a");
+  const pods = { [`${OLD}-bbbbb`]: 50_000, [`${NEW}-ccccc`]: 5_000, [`${NEW}-ddddd`]: 10, [`${NEW}-fffff`]: null };
+  expect(successorOf(LEADER, pods)).toBe(`${NEW}-ccccc`);
 });
 
 it("a learner of the new ReplicaSet precedes the voters that the rollout has yet to stop", () => {
-  expect(successorOf("web-old-a", { "web-old-b": 50_000, "web-new-a": null })).toBe("web-new-a");
+  expect(successorOf(LEADER, { [`${OLD}-bbbbb`]: 50_000, [`${NEW}-ccccc`]: null })).toBe(`${NEW}-ccccc`);
 });
 
-it("the newest pod of a StatefulSet precedes a voter, whose revision is unknown", () => {
-  expect(successorOf("db-0", { "db-1": 50_000, "db-2": null })).toBe("db-2");
+it("a newer pod that does not request leadership does not determine the ReplicaSet", () => {
+  const pods = { [`${NEW}-ccccc`]: 5_000, [`${NEW}-ddddd`]: null, "idle-5948bb7464-ggggg": null };
+  expect(successorOf(LEADER, pods)).toBe(`${NEW}-ccccc`);
+});
+
+it.each(["db-0", LEADER])("the newest pod of a StatefulSet precedes its voters if %s leads", (leader) => {
+  expect(successorOf(leader, { "db-1": 50_000, "db-2": null })).toBe("db-2");
 });
