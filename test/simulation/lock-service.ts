@@ -27,13 +27,14 @@ export function recoveryMs(world: World): number {
 /**
  * How long the group may take to grant a free lock or to refuse a request. A member may defer a report until its next
  * heartbeat, and so may the leader with its update. A group that has reached its token ceiling first writes the Lease.
- * The row may also be queued behind all others, or be dropped under a lowered backpressure limit. A retransmission
- * follows within three heartbeats.
+ * The row may also be queued behind all others, be dropped under a lowered backpressure limit, or be discarded because
+ * a later update has overtaken it. A retransmission follows within three heartbeats.
  */
 export function responseMs({ machines, swarm }: Pick<World, "machines" | "swarm">): number {
   const heartbeatMs = Math.max(...machines.map(({ settings }) => settings.timing.heartbeatIntervalMs));
   const leaseWriteMs = swarm.tokenHeadroom === 0 ? 0 : LEASE_WRITE_PAUSE_MS + swarm.groupLeaseMs / 10;
-  const heartbeats = 2 + 3 * retransmissions(swarm);
+  const isReordering = !swarm.healthyLink.ordered && swarm.limits.maxLockRows === undefined;
+  const heartbeats = 2 + 3 * (retransmissions(swarm) + Number(isReordering));
   return (heartbeats * heartbeatMs) / (1 - swarm.driftBound) + leaseWriteMs + backlogMs(swarm) + ROUND_TRIPS_MS;
 }
 
