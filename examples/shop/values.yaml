@@ -7,8 +7,8 @@ web:
   command: [node, -e, "http.createServer((_, reply) => reply.end()).listen(8080); process.on('SIGTERM', process.exit)"]
 
 worker:
-  # Use 3 in production. With 2, the pods of the other workloads lose their locks if the leader crashes.
-  replicas: 2
+  # With only 2, the pods of the other workloads would lose their locks if the leader crashes.
+  replicas: 3
   # Runs on the leader.
   command: [tenure-run, --, node, -e, "setInterval(console.log, 5000, 'working')"]
 
