@@ -153,11 +153,13 @@ describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
     const fill = async (pod: Sidecar, group: LocalGroup): Promise<void> => {
       // The open connection keeps the client's locks without polling.
       await openConnections(pod, 1, () => rawRequest("GET", `/locks/${sets[0]}%2F0/leader?client=${CLIENT}`));
-      await group.until(`${MAX_LOCKS} locks`, async () => {
+      const isFull = async (): Promise<true | null> => {
         const shares = sets.map((set) => call(pod, "PUT", `/shares/${set}?client=${CLIENT}`, { of: MAX_SHARED_LOCKS }));
         const answers = (await Promise.all(shares)) as ShareResponse[];
         return answers.flatMap(({ locks }) => locks).length === MAX_LOCKS ? true : null;
-      });
+      };
+      // With this lease, a new group's grace period alone takes 10 s.
+      await group.until(`${MAX_LOCKS} locks`, isFull, 60_000);
       tokens = await tokensOf(pod);
     };
     await acrossLeaderChanges(async (pod, group) => {
