@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 
 /** The first two use disk format 1 with peer protocol 2, and disk format 3 with peer protocol 4. */
-export type Released = "0.1.0-cf04f66" | "0.1.0-dfe0d0e" | "0.2.0" | "0.3.0" | "0.4.0" | "0.5.0" | "0.6.0";
+export type Released = "0.1.0-cf04f66" | "0.1.0-dfe0d0e" | "0.2.0" | "0.3.0" | "0.4.0" | "0.5.0" | "0.6.0" | "0.7.0";
 
 export const releasedPath = (version: Released, part: string): string =>
   join(import.meta.dirname, "../compat/released", version, part);
@@ -30,6 +30,6 @@ export async function copyDirectory(version: Released, to: string): Promise<void
  * The archive was made from the release's commit with
  * `git archive COMMIT clients/{go,java/client,python/src,typescript/src} test/clients/drivers`.
  */
-export function unpackClients(version: "0.5.0" | "0.6.0", directory: string): void {
+export function unpackClients(version: "0.5.0" | "0.6.0" | "0.7.0", directory: string): void {
   execFileSync("tar", ["-xzf", join(import.meta.dirname, "../clients/released", `${version}.tar.gz`), "-C", directory]);
 }
