@@ -3,7 +3,7 @@
 # [values]
 workload:
   singleton: true
-  image: tenure:0.7.0 # used only for its Node.js runtime
+  image: tenure:0.8.0 # used only for its Node.js runtime
   command: [node, /opt/code/writer.ts]
   env:
     - { name: STORE_URL, value: "http://store:8080/" }
