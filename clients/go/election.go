@@ -96,10 +96,11 @@ func callSafely(name string, callback func()) (hasReturned bool) {
 	return true
 }
 
-// IsLeader reports whether this process holds the lock. It compares the clock with the deadline on every call.
+// IsLeader reports whether this process holds the lock. It reads the clock and never waits, so after a pause beyond the
+// stop time, it is false until the sidecar has renewed the lock.
 func (e *Election) IsLeader() bool {
 	hold := e.hold.Load()
-	return hold != nil && e.ctx.Err() == nil && hold.ctx.Err() == nil && time.Now().Before(hold.Deadline())
+	return hold != nil && e.ctx.Err() == nil && hold.isHeld()
 }
 
 // Close ends the election. If this process is the leader, Close waits for OnRevoked and then releases the lock, so it

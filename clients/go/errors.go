@@ -13,8 +13,8 @@ type Error interface {
 	isTenureError()
 }
 
-// ErrLost matches the cause of a hold's cancelled context, the error of a step that did not start, and the error of a
-// [Hold.Release] after the deadline.
+// ErrLost matches the result of [Hold.Err], the cause of a hold's cancelled context, the error of a step that did not
+// start, and the error of a [Hold.Release] after the deadline.
 const ErrLost = lossError("this process has lost the lock")
 
 var (

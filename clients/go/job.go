@@ -75,7 +75,7 @@ func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
 	}
 	outcome = backend.JobFailed // This remains if work panics.
 	defer func() {
-		if hold.isLost() || ctx.Err() != nil {
+		if hold.lossReason() != nil || ctx.Err() != nil {
 			outcome = backend.Interrupted
 		}
 		if outcome == backend.Interrupted {
@@ -91,12 +91,10 @@ func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
 }
 
 func describeInterruption(hold *Hold) string {
-	hold.mu.Lock()
-	defer hold.mu.Unlock()
-	switch {
-	case hold.loss == errMaxHold:
+	switch hold.lossReason() {
+	case errMaxHold:
 		return "its maximum hold time has elapsed"
-	case hold.loss == errStopping, hold.loss == nil && time.Now().Before(hold.stopAt()):
+	case errStopping, nil:
 		return "the call was cancelled, or the process is stopping"
 	}
 	return "its lock was lost"

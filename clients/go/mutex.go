@@ -180,8 +180,8 @@ func (l *Lock) waitError(cause error, explanation string) error {
 }
 
 func releaseMutex(hold *Hold) error {
-	hold.finish()
-	isOverdue := !time.Now().Before(hold.Deadline())
+	endedAt := hold.finish()
+	isOverdue := !endedAt.Before(hold.Deadline())
 	hold.ticket.Close(backend.Unknown, backend.Written)
 	if isOverdue {
 		return errorOf(ErrLost, "%s was lost before the work finished", describeLock(hold.Name()))

@@ -146,7 +146,7 @@ func (r *request) removePending(hold *Hold) {
 
 // release releases a hold whose work has stopped or never started. The request continues.
 func (r *request) release(hold *Hold) {
-	r.ticket.Release(hold.grant, hold.wasNotRenewed())
+	r.ticket.Release(hold.grant, hold.lossReason() == errNotRenewed)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.holds, hold.grant)

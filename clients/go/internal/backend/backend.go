@@ -183,4 +183,5 @@ var Fakes sync.Map
 
 // RenewAfterPause lets a hold wait for a renewal before it signals a loss that a pause of this process caused. A
 // supervisor clears it at startup, because its child process cannot check the deadline and has to be stopped at once.
+// A pause then postpones neither the loss nor the overrun handler.
 var RenewAfterPause = true

@@ -28,6 +28,7 @@ const (
 
 // Client is the connection of this process to one sidecar.
 type Client struct {
+	backend.Heartbeat
 	// address has the form http://HOST:PORT.
 	address string
 	session *session
@@ -51,6 +52,7 @@ func At(address string) *Client {
 	if !ok {
 		created := &Client{address: address, rejectedAt: map[string]time.Time{}}
 		created.session = newSession(created)
+		created.OnPause = created.session.renewNow // A poller renews continuously.
 		client, _ = clients.LoadOrStore(address, created)
 	}
 	return client.(*Client)

@@ -211,6 +211,12 @@ func (s *session) renewBy(at time.Time) {
 	}
 }
 
+func (s *session) renewNow() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.renewBy(time.Now())
+}
+
 func (s *session) renewOnSchedule() {
 	s.mu.Lock()
 	now := time.Now()

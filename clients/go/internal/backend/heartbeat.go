@@ -1,0 +1,91 @@
+package backend
+
+// This file detects pauses of the process.
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// beatInterval bounds the error in the length of a pause.
+	beatInterval = 25 * time.Millisecond
+	// A beat that is later than pauseThreshold indicates a pause rather than ordinary scheduling delay.
+	pauseThreshold = 100 * time.Millisecond
+	// MaxResponseWait is the longest wait for the sidecar after a pause.
+	MaxResponseWait = time.Second
+)
+
+// Pause is a period in which this process did not run.
+type Pause struct {
+	End    time.Time
+	Length time.Duration
+}
+
+// PauseDetector is implemented by a Backend whose locks depend on timely renewal, by embedding a Heartbeat. The test
+// fake has none, because its beats would slow down the clock of testing/synctest.
+type PauseDetector interface {
+	StartHeartbeat()
+	StopHeartbeat()
+	LastPause() Pause
+}
+
+// Heartbeat detects pauses for all holds of a backend. It uses one timer and no goroutine, and only while it has users.
+type Heartbeat struct {
+	// OnPause is called in its own goroutine after each pause.
+	OnPause func()
+
+	mu    sync.Mutex
+	users int
+	timer *time.Timer
+	// seenAt is the latest time at which the process is known to have run.
+	seenAt time.Time
+	last   Pause
+}
+
+// StartHeartbeat adds a user, which must call StopHeartbeat.
+func (h *Heartbeat) StartHeartbeat() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.users++; h.users == 1 {
+		h.seenAt, h.last, h.timer = time.Now(), Pause{}, time.AfterFunc(beatInterval, h.beat)
+	}
+}
+
+// StopHeartbeat removes a user.
+func (h *Heartbeat) StopHeartbeat() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.users--; h.users == 0 {
+		h.timer.Stop()
+	}
+}
+
+// LastPause returns the latest pause, or the zero value. Goroutines resume in any order, so it also detects a pause
+// that the timer has not observed yet.
+func (h *Heartbeat) LastPause() Pause {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.users > 0 {
+		h.observe()
+	}
+	return h.last
+}
+
+func (h *Heartbeat) beat() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.users > 0 {
+		h.observe()
+		h.timer.Reset(beatInterval)
+	}
+}
+
+func (h *Heartbeat) observe() {
+	now := time.Now()
+	if gap := now.Sub(h.seenAt); gap > beatInterval+pauseThreshold {
+		h.last = Pause{End: now, Length: gap}
+		go h.OnPause()
+	}
+	h.seenAt = now
+}

@@ -1,0 +1,99 @@
+package tenure
+
+// This file derives a hold's deadline and stop time from the events of its grant.
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
+)
+
+// The sidecar rounds the remaining time down.
+const rounding = time.Millisecond
+
+// apply processes an event of the hold's grant.
+func (h *Hold) apply(event backend.Event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch event.Kind {
+	case backend.Granted, backend.Renewed:
+		h.extend(event)
+	case backend.Wanted:
+		h.isWanted = event.IsWanted
+	case backend.Lost, backend.Revoked:
+		if event.Kind == backend.Revoked {
+			h.deadline, h.onOverrun = time.Now(), nil
+			if h.cancelSteps != nil {
+				h.cancelSteps()
+			}
+		}
+		h.isFinal = true
+		h.signalLoss(lossError("the sidecar no longer renews the lock (" + event.Reason + ")"))
+		if h.extending != nil {
+			go h.extendDrain(h.extending)
+			h.extending = nil
+		}
+	}
+}
+
+// checkStopTime is for a caller that cannot wait for a whole lease. It returns an error if the grant is valid but has
+// never had twice the stop time left.
+func (h *Hold) checkStopTime() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.longest <= 2*h.stopTime() && time.Now().Before(h.deadline) {
+		return h.stopTimeError()
+	}
+	return nil
+}
+
+// The remaining methods require h.mu.
+
+func (h *Hold) extend(event backend.Event) {
+	if event.Kind == backend.Granted {
+		h.firstDeadline = time.Now().Add(event.Remaining + rounding)
+	}
+	h.lease = event.Lease
+	if deadline := event.SentAt.Add(event.Remaining); event.Remaining > 0 {
+		h.longest = max(h.longest, event.Remaining)
+		h.hasWholeLease = h.hasWholeLease || event.SentAt.After(h.firstDeadline)
+		if deadline.After(h.deadline) {
+			h.deadline, h.stepCtx, h.isFinal, h.waitLimit = deadline, nil, false, time.Time{}
+		}
+	}
+	if !h.longPause.End.After(h.deadline) {
+		h.longPause = backend.Pause{}
+	}
+	if h.timer != nil {
+		h.reschedule()
+	}
+	h.notifyChange()
+}
+
+func (h *Hold) stopTime() time.Duration {
+	return cmp.Or(h.configuredStopTime, cmp.Or(h.lease, h.longest)/4)
+}
+
+func (h *Hold) stopAt() time.Time { return h.deadline.Add(-h.stopTime()) }
+
+// checkLease returns an error if it is known that no renewal will leave more than needed for work.
+func (h *Hold) checkLease(needed time.Duration) error {
+	most := h.lease
+	// A stretched renewal is temporary, so it never raises the announced lease. Renewals that always fall short of that
+	// lease do lower it, or the caller would wait forever.
+	if h.hasWholeLease && (most == 0 || h.longest < most) {
+		most = h.longest
+	}
+	if available := most - h.stopTime(); most > 0 && available <= needed {
+		const format = "tenure: the lease is too short: it leaves %v for work, but %v is required"
+		return &detailedError{message: fmt.Sprintf(format, available, needed)}
+	}
+	return nil
+}
+
+func (h *Hold) stopTimeError() error {
+	const format = "tenure: the lease is too short: it lasts %v, but must exceed twice the stop time of %v"
+	return &detailedError{message: fmt.Sprintf(format, cmp.Or(h.lease, h.longest), h.stopTime())}
+}

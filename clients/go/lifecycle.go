@@ -1,0 +1,107 @@
+package tenure
+
+// This file starts and ends the work under a hold.
+
+import (
+	"context"
+	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
+)
+
+// holdOptions configure a hold when its work starts.
+type holdOptions struct {
+	maxHold   time.Duration
+	onOverrun func()
+	// extendsDrain keeps the deadline valid while the work stops in a planned handover.
+	extendsDrain bool
+}
+
+// tryStart starts the hold's timers if the grant has at least twice the stop time left. It returns the loss if the
+// grant is lost, and another error if no renewal can provide enough time.
+func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options holdOptions) (bool, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.loss != nil {
+		return false, h.loss
+	}
+	// The default stop time fits into a whole lease, although a degraded group may renew with less for a while.
+	if h.configuredStopTime > 0 && h.checkLease(h.stopTime()) != nil {
+		return false, h.stopTimeError()
+	}
+	if time.Until(h.stopAt()) <= h.stopTime() {
+		return false, nil
+	}
+	h.ticket, h.onOverrun = ticket, options.onOverrun
+	h.ctx, h.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(parent), holdMarker{h}, true))
+	localHolds.Store(lockKey{h.source, h.grant.Name}, h)
+	if pauses, ok := h.source.(backend.PauseDetector); ok && backend.RenewAfterPause {
+		h.pauses = pauses
+		pauses.StartHeartbeat()
+	}
+	if options.extendsDrain {
+		h.extending, h.stopExtending = context.WithCancel(context.Background())
+	}
+	if options.maxHold > 0 {
+		h.maxHoldAt = time.Now().Add(options.maxHold)
+		h.maxHoldTimer = time.AfterFunc(options.maxHold, func() {
+			if options.extendsDrain {
+				h.stopExtending()
+			}
+			h.lose(errMaxHold)
+			ticket.Abandon(h.grant)
+		})
+	}
+	h.reschedule()
+	return true, nil
+}
+
+// run calls work, and returns when work and all its steps have ended, even after a panic. Cancelling ctx is a loss.
+func (h *Hold) run(ctx context.Context, work Work) (wasLost bool, err error) {
+	defer context.AfterFunc(ctx, func() { h.lose(errStopping) })()
+	defer func() {
+		h.finish()
+		wasLost = h.lossReason() != nil || ctx.Err() != nil
+	}()
+	return false, work(h.Context(), h)
+}
+
+// finish prevents new steps, waits for the running ones, and stops the timers. After a pause, it also waits to learn
+// whether the sidecar has kept the lock. It returns the time at which the work ended.
+func (h *Hold) finish() time.Time {
+	h.mu.Lock()
+	h.cancel(errReleased)
+	h.mu.Unlock()
+	h.steps.Wait()
+	endedAt := time.Now()
+	h.mu.Lock()
+	h.onOverrun = nil
+	h.mu.Unlock()
+	h.settle()
+	localHolds.CompareAndDelete(lockKey{h.source, h.grant.Name}, h)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.timer.Stop()
+	h.timer, h.isFinished = nil, true
+	h.notifyChange()
+	if h.pauses != nil {
+		h.pauses.StopHeartbeat()
+	}
+	if h.stopExtending != nil {
+		h.stopExtending()
+	}
+	if h.maxHoldTimer != nil {
+		h.maxHoldTimer.Stop()
+	}
+	if h.cancelSteps != nil {
+		h.cancelSteps()
+	}
+	return endedAt
+}
+
+// lossReason returns why the hold was lost, or nil. The result does not change after finish.
+func (h *Hold) lossReason() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.loss
+}
