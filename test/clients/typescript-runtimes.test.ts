@@ -27,6 +27,8 @@ async function main(name) {
   const fail = () => Promise.reject(new Error("failed"));
   console.log(await tryRun(name, fail, options).catch(({ message }) => message));
   console.log(await tryRun(name, () => {}, options), await tryRun(name, () => {}, options));
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_700);
+  console.log(await withLock(name + "-blocked", (hold) => (block(), hold.lost.aborted), { stopMs: 1_500 }));
   FakeSidecar.install();
   console.log(await withLock(name, ({ token }) => token));
 }
@@ -54,9 +56,12 @@ beforeAll(async () => {
   return () => group.stop();
 });
 
-it.for(["app.cjs", "app.mjs", "bundle.cjs", "bundle.mjs"])("%s runs a mutex, an election and a job", async (file) => {
-  const env = { ...process.env, TENURE_URL: `127.0.0.1:${group.member("app-0").ports.api}` };
-  const options = { env, timeout: 60_000, killSignal: "SIGKILL" } as const;
-  const { stdout, stderr } = await run(process.execPath, [join(group.directory, file), file], options);
-  expect({ stdout, stderr }).toEqual({ stdout: "true\ntrue\nfailed\ntrue false\n1\n", stderr: "" });
-});
+it.for(["app.cjs", "app.mjs", "bundle.cjs", "bundle.mjs"])(
+  "%s runs a mutex, an election, a job and a blocking check",
+  async (file) => {
+    const env = { ...process.env, TENURE_URL: `127.0.0.1:${group.member("app-0").ports.api}` };
+    const options = { env, timeout: 60_000, killSignal: "SIGKILL" } as const;
+    const { stdout, stderr } = await run(process.execPath, [join(group.directory, file), file], options);
+    expect({ stdout, stderr }).toEqual({ stdout: "true\ntrue\nfailed\ntrue false\nfalse\n1\n", stderr: "" });
+  },
+);

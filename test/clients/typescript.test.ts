@@ -109,6 +109,32 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
   });
 });
 
+it("a job succeeds only if its work has run to completion", async () => {
+  const { releases, stderr } = await execute(
+    "session",
+    `const later = () => new Promise((resolve) => setTimeout(resolve, 20));
+     const jobs = [
+       function* () {},
+       async function* () {},
+       (hold) => void hold.step(() => later().then(() => Promise.reject(new Error()))).catch(() => {}),
+       () => [1, 2].map(later),
+       (hold) => void hold.step(later),
+       (hold) => hold.step(() => Promise.reject(new Error())).catch(later),
+     ];
+     for (const [index, job] of jobs.entries()) await tenure.tryRun("job" + index, job);`,
+  );
+  expect(releases.map(({ outcome }) => outcome)).toEqual([
+    "failed",
+    "failed",
+    "failed",
+    null,
+    "succeeded",
+    "succeeded",
+  ]);
+  expect(stderr).toContain('job "job0" returned a generator');
+  expect(stderr).toContain('job "job3" returned an array of promises');
+});
+
 it("a second election does not blame another process", async () => {
   const { stderr } = await execute(
     "session",

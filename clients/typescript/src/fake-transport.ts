@@ -78,6 +78,7 @@ export class FakeTransport implements Transport {
     const names = count === undefined ? [name] : Array.from({ length: count }, (_, index) => `${name}/${index}`);
     let acceptsMore = true;
     const owner: GrantOwner = {
+      endpoint: null,
       renew: () => {},
       abandon: (grant) => this.#expire(grant),
       release: async (grant) => {

@@ -1,7 +1,16 @@
 export type JobOutcome = "succeeded" | "failed" | "interrupted";
 
+/** A sidecar, and the terms on which it knows a client. */
+export interface Endpoint {
+  readonly url: string;
+  readonly client: string;
+  readonly isContinuous: boolean;
+}
+
 /** The operations on a grant that its transport implements. */
 export interface GrantOwner {
+  /** Null for the fake. */
+  readonly endpoint: Endpoint | null;
   /** Requests a new deadline soon. */
   renew(): void;
   /** Stops renewing the grant although its work may still be running. */

@@ -1,16 +1,15 @@
 /** A held lock, as the application's function sees it. Timers only trigger checks; every decision reads the clock. */
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
+import { renewBlocking } from "./blocking-renewal.ts";
 import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
 import { runAsHolder } from "./local-holds.ts";
 import { type OptionNames, warnOfUnknownOptions } from "./options.ts";
-import { lastResumeMs, watchPauses } from "./pauses.ts";
+import { graceEndMs, logLossAfterPause, watchPauses } from "./pauses.ts";
 import type { Control } from "./transport.ts";
 import { Condition, onAbort, startTimer } from "./waiting.ts";
 
-/** After a pause of this process, how long a hold waits for a renewal before it signals a loss. */
-const GRACE_MS = 1_000;
 /** An extension is requested this many times per lease, like a renewal of the default lock. */
 const EXTENSIONS_PER_LEASE = 8;
 const MIN_EXTENSION_INTERVAL_MS = 50;
@@ -39,6 +38,9 @@ export interface Hold {
   /**
    * Aborted when the function must stop, because the lock is lost or may soon be. This is a signal and not a boolean,
    * so `if (hold.lost)` is always true. Check `hold.lost.aborted`.
+   *
+   * Each read of this property checks the clock, and after a pause waits for a renewal. A signal that was saved in a
+   * variable is aborted only when the event loop runs.
    */
   readonly lost: AbortSignal;
   /** Whether this partition of a share should move to another process. Return when convenient; it is not revoked. */
@@ -79,6 +81,8 @@ export interface Outcome<T> {
   readonly wasAbandoned: boolean;
   /** The function or one of its steps finished after the last deadline. */
   readonly wasLate: boolean;
+  /** A step that the function had not awaited failed after the function had returned. */
+  readonly hasFailedStep: boolean;
 }
 
 /** Returns the function's result, or throws its error. */
@@ -108,6 +112,7 @@ export class ActiveHold implements Hold {
   #isExtending = false;
   #hasResigned = false;
   #hasReturned = false;
+  #hasFailedStep = false;
   #hasOverrun = false;
   #hasEnded = false;
   #grace = { forDeadlineMs: Number.NaN, untilMs: 0 };
@@ -125,6 +130,7 @@ export class ActiveHold implements Hold {
   }
 
   get lost(): AbortSignal {
+    while (!this.#isLost && !this.isHeld) this.#check(true);
     this.#lossController ??= newSharedController();
     if (this.#isLost && !this.#lossController.signal.aborted) this.#lossController.abort(new LockLostError());
     return this.#lossController.signal;
@@ -164,6 +170,9 @@ export class ActiveHold implements Hold {
     this.#runningSteps += 1;
     try {
       return await work(this.#stepForDeadline());
+    } catch (error) {
+      this.#hasFailedStep ||= this.#hasReturned;
+      throw error;
     } finally {
       this.#runningSteps -= 1;
       if (this.#hasReturned) this.#changed.notify();
@@ -205,7 +214,8 @@ export class ActiveHold implements Hold {
     this.#hasEnded = true;
     stopWatchingPauses?.();
     unsubscribe();
-    return { result, wasLost, wasAbandoned: this.#isAbandoned, wasLate: finishedMs > grant.deadlineMs };
+    const wasLate = finishedMs > grant.deadlineMs;
+    return { result, wasLost, wasAbandoned: this.#isAbandoned, wasLate, hasFailedStep: this.#hasFailedStep };
   }
 
   #update(): void {
@@ -213,9 +223,14 @@ export class ActiveHold implements Hold {
     this.#changed.notify();
   }
 
-  /** Acts on the current time and schedules the next check. Returns true while awaiting a renewal after a pause. */
-  #check(): boolean {
+  /**
+   * Acts on the current time and schedules the next check. Returns true while awaiting a renewal after a pause.
+   *
+   * @param mustDecide blocks for that renewal instead
+   */
+  #check(mustDecide = false): boolean {
     if (this.#hasEnded) return false;
+    this.#renewIfBlocked(mustDecide);
     const grant = this.#grant;
     const nowMs = performance.now();
     if (nowMs >= this.#abandonAtMs && !grant.isLost) {
@@ -225,10 +240,7 @@ export class ActiveHold implements Hold {
     if (grant.isLost && !this.#isExtending) void this.#extendDrain();
     const isInGrace = this.#isInGrace(nowMs);
     if (isInGrace) grant.owner.renew();
-    else if (grant.isLost || nowMs >= grant.stopAtMs) {
-      grant.hasLapsed ||= !grant.isLost && !this.#isLost;
-      this.#signalLoss();
-    }
+    else if (grant.isLost || nowMs >= grant.stopAtMs) this.#loseGrant();
     if (nowMs >= grant.deadlineMs) this.#currentStep?.timeOut();
 
     let dueMs = this.#hasOverrun ? Infinity : grant.deadlineMs;
@@ -236,6 +248,23 @@ export class ActiveHold implements Hold {
     else if (!this.#isLost) dueMs = grant.stopAtMs;
     this.#scheduleCheck(grant.isLost ? dueMs : Math.min(dueMs, this.#abandonAtMs), nowMs);
     return isInGrace;
+  }
+
+  /** Bypasses the event loop if the caller cannot wait for it, or if a further pause has used up the grace period. */
+  #renewIfBlocked(mustDecide: boolean): void {
+    const grant = this.#grant;
+    const nowMs = performance.now();
+    if (this.#isLost || grant.isLost || nowMs < grant.stopAtMs || nowMs >= this.#abandonAtMs) return;
+    if (nowMs >= graceEndMs(grant.deadlineMs) || (this.#isInGrace(nowMs) && !mustDecide)) return;
+    if (!renewBlocking(grant)) this.#loseGrant();
+    this.#changed.notify();
+  }
+
+  #loseGrant(): void {
+    if (this.#isLost) return;
+    this.#grant.hasLapsed = !this.#grant.isLost;
+    if (!this.#isAbandoned) logLossAfterPause(this.#grant);
+    this.#signalLoss();
   }
 
   /** The sidecar refuses an extension unless the loss was planned, and never extends beyond its drain timeout. */
@@ -258,7 +287,7 @@ export class ActiveHold implements Hold {
     const { isLost, stopAtMs, deadlineMs } = this.#grant;
     if (isLost || nowMs < stopAtMs) return false;
     if (this.#grace.forDeadlineMs !== deadlineMs) {
-      this.#grace = { forDeadlineMs: deadlineMs, untilMs: lastResumeMs() + GRACE_MS };
+      this.#grace = { forDeadlineMs: deadlineMs, untilMs: graceEndMs(deadlineMs) };
     }
     return nowMs < this.#grace.untilMs;
   }

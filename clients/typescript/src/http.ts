@@ -7,6 +7,7 @@ import { SidecarError } from "./errors.ts";
 
 /** How long a response may take, in addition to the wait that the request specifies. */
 export const RESPONSE_TIMEOUT_MS = 3_000;
+const TIMEOUT_SLICES = 4;
 
 export interface HttpRequest {
   readonly method: "GET" | "PUT" | "POST";
@@ -17,12 +18,10 @@ export interface HttpRequest {
 }
 
 export class ResponseTimeoutError extends Error {
-  /** How long the response was overdue, or 0 if the timer fired late because this process was paused. */
-  readonly overdueMs: number;
+  readonly overdueMs = RESPONSE_TIMEOUT_MS;
 
-  constructor(dueMs: number) {
+  constructor() {
     super(`no response within ${RESPONSE_TIMEOUT_MS / 1_000} s`);
-    this.overdueMs = performance.now() - dueMs > 50 ? 0 : RESPONSE_TIMEOUT_MS;
   }
 }
 
@@ -34,9 +33,14 @@ export function newClientId(): string {
 
 /** Applies one timeout to the whole exchange, rather than to each socket operation. */
 export function limitDuration(outgoing: ClientRequest, timeoutMs: number): void {
-  const dueMs = performance.now() + timeoutMs;
-  const timer = setTimeout(() => outgoing.destroy(new ResponseTimeoutError(dueMs)), timeoutMs).unref();
-  outgoing.once("close", () => clearTimeout(timer));
+  // The timeout elapses in slices, so that a pause of this process uses up only one of them. After a pause the response
+  // may simply be unread, and closing the connection would give up the lock.
+  let slicesLeft = TIMEOUT_SLICES;
+  const timer = setInterval(() => {
+    slicesLeft -= 1;
+    if (slicesLeft === 0) outgoing.destroy(new ResponseTimeoutError());
+  }, timeoutMs / TIMEOUT_SLICES).unref();
+  outgoing.once("close", () => clearInterval(timer));
 }
 
 /** Returns the JSON object in a response. Throws a `SidecarError` if the sidecar has rejected the request. */

@@ -1,6 +1,6 @@
 /** The HTTP API for one lock or share under one client ID. */
 import { SidecarError } from "./errors.ts";
-import { ROUNDING_MS } from "./grant.ts";
+import { type Endpoint, ROUNDING_MS } from "./grant.ts";
 import { newClientId, PersistentConnection, RESPONSE_TIMEOUT_MS, sendOnce } from "./http.ts";
 import type { RequestSpec, WaitStatus } from "./transport.ts";
 
@@ -45,23 +45,21 @@ const ownClients = new Set<string>();
 
 export class PollingApi {
   readonly connection: PersistentConnection;
-  readonly #url: string;
+  readonly endpoint: Endpoint;
   readonly #spec: RequestSpec;
-  readonly #client = newClientId();
   readonly #path: string;
 
   constructor(url: string, spec: RequestSpec) {
     this.connection = new PersistentConnection(url);
-    this.#url = url;
+    this.endpoint = { url, client: newClientId(), isContinuous: spec.isContinuous === true };
     this.#spec = spec;
-    ownClients.add(this.#client);
-    const renewal = spec.isContinuous === true ? "&stretch=true&continuous=true" : "&stretch=true";
-    this.#path = `${pollPath(spec)}?client=${this.#client}${spec.name === undefined ? renewal : ""}`;
+    ownClients.add(this.endpoint.client);
+    this.#path = pollPath(spec, this.endpoint);
   }
 
   /** Call this once the request has released everything. */
   retire(): void {
-    ownClients.delete(this.#client);
+    ownClients.delete(this.endpoint.client);
   }
 
   /** Acquires or renews. `query` may let the sidecar delay its response by up to `waitMs`. */
@@ -82,7 +80,7 @@ export class PollingApi {
     const path = `${this.#path}&index=0&wait=0ms`;
     const body = { of: this.#spec.of, more: false };
     try {
-      const response = await sendOnce(this.#url, { method: "PUT", path, body, timeoutMs: RESPONSE_TIMEOUT_MS });
+      const response = await sendOnce(this.endpoint.url, { method: "PUT", path, body, timeoutMs: RESPONSE_TIMEOUT_MS });
       return this.#parse(response as ResponseBody, 0).locks;
     } catch {
       return null;
@@ -96,7 +94,7 @@ export class PollingApi {
   async leaveQueue(): Promise<boolean> {
     const path = `${this.#path}&try=0ms`;
     try {
-      await sendOnce(this.#url, { method: "PUT", path, body: undefined, timeoutMs: RESPONSE_TIMEOUT_MS });
+      await sendOnce(this.endpoint.url, { method: "PUT", path, body: undefined, timeoutMs: RESPONSE_TIMEOUT_MS });
       return true;
     } catch (error) {
       return error instanceof SidecarError;
@@ -110,10 +108,10 @@ export class PollingApi {
     { keepMs = 0, hasLapsed = false } = {},
   ): Promise<"released" | "not held" | "failed"> {
     const defaultPath = hasLapsed ? "/resign?expiring=true" : "/resign";
-    const path = name === undefined ? defaultPath : `/locks/${encodeName(name)}/resign?client=${this.#client}`;
+    const path = name === undefined ? defaultPath : `/locks/${encodeName(name)}/resign?client=${this.endpoint.client}`;
     const body = keepMs > 0 ? { token, keepMs: Math.ceil(keepMs) } : { token };
     try {
-      await sendOnce(this.#url, { method: "POST", path, body, timeoutMs: RESIGN_TIMEOUT_MS });
+      await sendOnce(this.endpoint.url, { method: "POST", path, body, timeoutMs: RESIGN_TIMEOUT_MS });
       return "released";
     } catch (error) {
       return error instanceof SidecarError && error.code === "not_holder" ? "not held" : "failed";
@@ -144,9 +142,15 @@ function exactDeadline({ deadlineMonotonicNs, remainingMs }: ResponseBody, sentM
   return issuedMs >= sentMs - ROUNDING_MS && issuedMs <= nowMs + ROUNDING_MS ? deadlineMs : null;
 }
 
-function pollPath({ name, of }: RequestSpec): string {
-  if (name === undefined) return "/leader";
-  return of === undefined ? `/locks/${encodeName(name)}/leader` : `/shares/${encodeName(name)}`;
+function pollPath({ name, of }: RequestSpec, endpoint: Endpoint): string {
+  if (name === undefined || of === undefined) return statusPath(name, endpoint);
+  return `/shares/${encodeName(name)}?client=${endpoint.client}`;
+}
+
+/** A GET of this path returns a new deadline if the client holds the lock, even through a session or a share. */
+export function statusPath(name: string | undefined, { client, isContinuous }: Endpoint): string {
+  if (name !== undefined) return `/locks/${encodeName(name)}/leader?client=${client}`;
+  return `/leader?client=${client}&stretch=true${isContinuous ? "&continuous=true" : ""}`;
 }
 
 export function encodeName(name: string): string {

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { HttpControl } from "./control.ts";
 import { SidecarError } from "./errors.ts";
-import { Grant, type GrantOwner } from "./grant.ts";
+import { type Endpoint, Grant, type GrantOwner } from "./grant.ts";
 import { RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
 import { logOnce, Outage } from "./log.ts";
 import { type HeldLock, PollingApi, type PollResult } from "./polling-api.ts";
@@ -100,6 +100,10 @@ class PollingRequest implements LockRequest, GrantOwner {
     this.#spec = spec;
     this.#listener = listener;
     this.#outage = outage;
+  }
+
+  get endpoint(): Endpoint {
+    return this.#api.endpoint;
   }
 
   get outage(): string | null {

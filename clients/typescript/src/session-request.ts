@@ -1,6 +1,6 @@
 /** One request of a session. It uses a new protocol ID each time it has to enter the sidecar's queue again. */
 import { SidecarError } from "./errors.ts";
-import { Grant, type GrantOwner } from "./grant.ts";
+import { type Endpoint, Grant, type GrantOwner } from "./grant.ts";
 import type { SessionEvent } from "./session-connection.ts";
 import {
   type LockRequest,
@@ -19,6 +19,7 @@ const UNSUPPORTED: WaitStatus = { holder: null, reason: OLD_VERSION };
 
 /** The parts of a session that its requests use. */
 export interface SessionLink {
+  readonly endpoint: Endpoint;
   /** The transport to use instead, if the sidecar does not support sessions. */
   readonly fallback: Transport | null;
   /** The features of the sidecar, or null while the session is disconnected. */
@@ -62,6 +63,10 @@ export class SessionRequest implements LockRequest, GrantOwner {
     this.#spec = spec;
     this.#listener = listener;
     this.#start();
+  }
+
+  get endpoint(): Endpoint {
+    return this.#session.endpoint;
   }
 
   get outage(): string | null {

@@ -3,7 +3,7 @@
  * docs/reference/session-protocol.md.
  */
 import { SidecarError } from "./errors.ts";
-import type { Grant } from "./grant.ts";
+import type { Endpoint, Grant } from "./grant.ts";
 import { newClientId, RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
 import { log, Outage } from "./log.ts";
 import { SessionConnection, type SessionEvent, upgrade } from "./session-connection.ts";
@@ -26,12 +26,11 @@ const PROBE_INTERVAL_MS = 60_000;
 
 export class Session implements Transport, SessionLink {
   readonly control: Control;
+  readonly endpoint: Endpoint;
   leaseMs = 0;
   /** Null until the current connection has received `hello`. */
   features: readonly string[] | null = null;
-  readonly #url: string;
   readonly #polling: Transport;
-  readonly #client = newClientId();
   readonly #outage: Outage;
   /** In the order of their IDs, so that a reconnect preserves the order of the waiters. */
   readonly #requests = new Map<number, SessionRequest>();
@@ -55,7 +54,7 @@ export class Session implements Transport, SessionLink {
 
   constructor(url: string, polling: Transport) {
     this.control = polling.control;
-    this.#url = url;
+    this.endpoint = { url, client: newClientId(), isContinuous: false };
     this.#polling = polling;
     this.#outage = new Outage(url);
   }
@@ -133,7 +132,7 @@ export class Session implements Transport, SessionLink {
   async #connect(): Promise<void> {
     this.#lastAttemptMs = performance.now();
     try {
-      const socket = await upgrade(this.#url, this.#client);
+      const socket = await upgrade(this.endpoint.url, this.endpoint.client);
       if (socket === null) {
         this.#outage.end();
         this.#unsupportedUntilMs = performance.now() + PROBE_INTERVAL_MS;

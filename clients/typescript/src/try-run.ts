@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { types } from "node:util";
 import { Acquisition } from "./acquisition.ts";
 import { LockUnknownError } from "./errors.ts";
 import type { JobOutcome } from "./grant.ts";
@@ -85,7 +86,7 @@ export async function runJob(lock: string, work: (hold: Hold) => unknown, option
         if (isBackground) acquisition.request.unref();
         if (job.retryFailed === true && !grant.recordsOutcome) warnOfNoRetry(lock);
         const outcome = await new ActiveHold(grant, { signal, maxHoldMs, onOverrun, isBackground }).execute(work);
-        grant.outcome = jobOutcomeOf(outcome, options);
+        grant.outcome = jobOutcomeOf(lock, outcome, options);
         if (grant.outcome === "interrupted") logInterruption(job.name ?? lock, outcome, signal);
         unwrap(outcome);
         return true;
@@ -103,10 +104,22 @@ export async function runJob(lock: string, work: (hold: Hold) => unknown, option
   }
 }
 
-function jobOutcomeOf({ result, wasLost, wasLate }: Outcome<unknown>, options: JobOptions): JobOutcome | undefined {
+function jobOutcomeOf(name: string, outcome: Outcome<unknown>, options: JobOptions): JobOutcome | undefined {
+  const { result, wasLost, wasLate, hasFailedStep } = outcome;
   if (wasLost || wasLate) return "interrupted";
   if (options.hidesResult === true) return undefined;
-  return result.status === "fulfilled" ? "succeeded" : "failed";
+  if (result.status === "rejected" || hasFailedStep) return "failed";
+  const job = `job ${JSON.stringify(name)}`;
+  if (types.isGeneratorObject(result.value)) {
+    log(`${job} returned a generator, whose code has not run. Iterate over it inside the function`);
+    return "failed";
+  }
+  if (Array.isArray(result.value) && result.value.some((item) => types.isPromise(item))) {
+    // This work may still complete, so a retry could duplicate it.
+    log(`${job} returned an array of promises, which may continue without the lock. Await them with Promise.all`);
+    return undefined;
+  }
+  return "succeeded";
 }
 
 function logInterruption(name: string, { wasAbandoned }: Outcome<unknown>, signal: AbortSignal | undefined): void {
