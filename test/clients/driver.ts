@@ -24,6 +24,7 @@ export interface DriverEvent {
   readonly address?: string | null;
   readonly isSelf?: boolean;
   readonly priority?: number;
+  readonly value?: number | string;
   readonly looksNs?: readonly number[];
   readonly stepsNs?: readonly number[];
 }

@@ -1,0 +1,88 @@
+/** Sweeps pauses across the stop time and the deadline, in every client library. Select one with `-t LANGUAGE`. */
+import { setTimeout as delay } from "node:timers/promises";
+import { afterAll, describe, expect, it } from "vitest";
+import { missingProgram } from "../../support/example-worker.ts";
+import { LocalGroup } from "../../support/local-group.ts";
+import { checkSafety, retryTimeouts } from "../../support/safety.ts";
+import type { Sidecar } from "../../support/sidecar.ts";
+import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
+import { Timeout, waitFor } from "../../support/timeout.ts";
+import { Driver, EVENT_TIMEOUT_MS } from "../driver.ts";
+import { LIBRARIES } from "./libraries.ts";
+import { APPLICATION_TIMEOUT_MS, hindrances, leaderSweep, losses, namedSweep } from "./plans.ts";
+import { type Plan, type Subject, Trial } from "./trial.ts";
+import { findFailures, findViolations } from "./verdict.ts";
+
+retryTimeouts();
+
+const ENV = {
+  TENURE_APPLICATION_TIMEOUT: `${APPLICATION_TIMEOUT_MS}ms`,
+  TENURE_RENEWAL_TIMEOUT: "4s",
+  TENURE_MAX_LEASE_STRETCH: "1",
+};
+/** The shortest time that the rule gives the sidecar to respond. */
+const RESPONSE_MS = 250;
+const PROBE_INTERVAL_MS = 100;
+
+const directory = await createTemporaryDirectory();
+afterAll(() => directory.remove());
+
+/** A job does not wait for a sidecar that has only just started or resumed. */
+async function untilGranting(sidecar: Sidecar): Promise<void> {
+  await waitFor(async () => {
+    expect((await sidecar.request("PUT", "/locks/ready/leader?client=test&try=2s")).status).toBe(200);
+  }, EVENT_TIMEOUT_MS);
+}
+
+/** Runs the trial, and returns the longest time in which the sidecar or this process may have been stalled. */
+async function runAndMeasureStall(trial: Trial): Promise<number> {
+  const done = trial.run().then(() => true);
+  let longestMs = 0;
+  for (let isDone = false; !isDone;) {
+    const startMs = performance.now();
+    const probe = delay(PROBE_INTERVAL_MS).then(() => trial.subject.sidecar.request("GET", "/holder"));
+    isDone = await Promise.race([done, probe.then(() => false)]);
+    longestMs = Math.max(longestMs, performance.now() - startMs);
+  }
+  return longestMs;
+}
+
+describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
+  let program: readonly string[] | undefined;
+
+  it.for([...library.stoppedBy, ...library.hinderedBy])("handles %s", { timeout: 240_000 }, async (cause, context) => {
+    const missing = missingProgram(library.needs);
+    context.skip(missing !== null, `needs ${missing}`);
+    const command = (program ??= library.command(directory.path));
+    const group = await LocalGroup.start({ size: 1, defaultTiming: true, env: ENV });
+    context.onTestFinished(() => group.stop());
+    const sidecar = group.member("app-0");
+    const startWorker = (): Subject => {
+      const worker = new Driver(command, `http://127.0.0.1:${sidecar.ports.api}`);
+      context.onTestFinished(() => worker.kill("SIGKILL"));
+      return { library, cause, sidecar, worker };
+    };
+
+    const trials: Trial[] = [];
+    const failures: string[] = [];
+    const inconclusive: string[] = [];
+    context.onTestFinished(() => checkSafety(() => trials.flatMap((trial) => findViolations(trial))));
+    context.onTestFinished(() => expect(failures).toEqual([]));
+    const play = async (subject: Subject, plans: readonly Plan[]): Promise<void> => {
+      for (const plan of plans) {
+        if (plan.loops.some(({ call }) => call === "job")) await untilGranting(sidecar);
+        const trial = new Trial(subject, plan);
+        trials.push(trial);
+        const stallMs = await runAndMeasureStall(trial);
+        (stallMs < RESPONSE_MS ? failures : inconclusive).push(...findFailures(trial));
+      }
+    };
+
+    const subject = startWorker();
+    if (library.stoppedBy.includes(cause)) {
+      await Promise.all([play(subject, namedSweep(library)), play(startWorker(), leaderSweep(library))]);
+      await play(subject, losses(library));
+    } else await play(subject, hindrances(library));
+    if (inconclusive.length > 0) throw new Timeout(`the machine stalled in these trials:\n${inconclusive.join("\n")}`);
+  });
+});
