@@ -4,9 +4,13 @@ import (
 	"errors"
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
+
+// maxUnixSeconds is the end of the year 9999.
+const maxUnixSeconds = 253402300799
 
 var errDue = errors.New("expected an RFC 3339 time such as 2026-03-01T02:00:00Z, a date, or Unix seconds")
 
@@ -49,6 +53,13 @@ func parseDue(text string, now time.Time) (time.Time, error) {
 	}
 	if unixTime.MatchString(text) {
 		readings = append(readings, unixReadings(strings.TrimPrefix(text, "@"))...)
+	}
+	// A number with a sign is always in Unix seconds.
+	if seconds, err := strconv.ParseInt(text, 10, 64); err == nil && strings.ContainsAny(text, "+-") {
+		if seconds < 0 || seconds > maxUnixSeconds {
+			return time.Time{}, errDue
+		}
+		return time.Unix(seconds, 0), nil
 	}
 	var closest time.Time
 	distance := func(t time.Time) int64 { return max(t.Unix()-now.Unix(), now.Unix()-t.Unix()) }

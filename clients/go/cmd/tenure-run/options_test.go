@@ -12,7 +12,7 @@ func TestDurationSpellings(t *testing.T) {
 	for want, spellings := range map[time.Duration][]string{
 		0:                      {"0", "0s", "0d", "0.0"},
 		500 * time.Millisecond: {"500ms", "0.5", ".5s", "500 msec", "PT0.5S"},
-		90 * time.Minute:       {"1.5h", "5400", "90min", "1 hour 30 minutes", "1h, 30m", "01:30:00", "PT1H30M"},
+		90 * time.Minute:       {"1.5h", "+90m", "5400", "90min", "1 hour 30 minutes", "1h, 30m", "01:30:00", "PT1H30M"},
 		day:                    {"1d", "1D", "24H", " 1 day\n", "86400", "P1D", "p1d"},
 		15 * day:               {"2w1d", "2 weeks 1 day", "P2W1D", "14d24h"},
 		-day:                   {"-1d"},
@@ -49,8 +49,10 @@ func TestDueSpellings(t *testing.T) {
 		},
 		"2026-12-25T23:00:00Z": {"20261226", "2026-12-26", "2026/12/26"},
 		"2026-11-30T23:00:00Z": {"202612", "2026-12"},
-		"1970-01-01T00:00:42Z": {"42"},
-		"1970-08-23T12:07:06Z": {"@20261226"},
+		"1970-01-01T00:00:42Z": {"42", "+42", "+042"},
+		"1970-01-01T00:00:00Z": {"0", "+0", "-0"},
+		"2026-12-27T08:26:40Z": {"+1798360000"},
+		"1970-08-23T12:07:06Z": {"@20261226", "+20261226"},
 	} {
 		for _, text := range spellings {
 			if got, err := parseDue(text, testNow); err != nil || got.UTC().Format(time.RFC3339Nano) != want {
@@ -59,7 +61,7 @@ func TestDueSpellings(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"", "yesterday", "-1", "2026-02-30", "12/26/2026", "1969-12-30", "Sat Dec 26 09:00:00 EST 2026",
+		"", "yesterday", "-1", "+", "+1798360000000", "2026-02-30", "12/26/2026", "1969-12-30", "Sat Dec 26 09:00:00 EST 2026",
 	} {
 		if got, err := parseDue(text, testNow); err == nil {
 			t.Errorf("%q: got %v, want an error", text, got)
