@@ -112,7 +112,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
     for (const { output } of savers) expect(output).not.toContain("warning");
   });
 
-  it("kills a program at the drain timeout, and warns if it survives", async (context) => {
+  it("kills a program at the drain timeout, and exits if it survives", async (context) => {
     const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "5s" }));
     const program = ["sh", "-c", 'echo $$ >"$PID_FILE"; exec sleep 1000'];
     const env = { PID_FILE: join(group.directory, "pid") };
@@ -121,7 +121,8 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
     context.skip(singleton.output.includes("cannot be traced"), "needs strace with ptrace permission");
     drain(group);
     await waitForOutput(singleton, "is still running, although another pod may now acquire the lock");
-    await waitForOutput(singleton, "killing the remaining processes");
+    await waitForOutput(singleton, "exited with 125");
+    expect(singleton.output).toContain("killing the remaining processes");
   });
 
   it("names the drain timeout when it kills a program", async () => {
@@ -179,5 +180,9 @@ describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {
     }
     expect(savers[0]?.output).toContain("because the lock has already expired");
     group.member("app-0").resume();
+    for (const { output } of savers) expect(output).not.toContain("Exiting");
+    for (const { output } of savers.slice(0, LOCKS.length)) {
+      expect(output.match(/(?<=longer pauses, raise )\w+/gu)).toEqual(["TENURE_LEASE_DURATION"]);
+    }
   });
 });

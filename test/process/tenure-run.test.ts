@@ -1,4 +1,5 @@
 /** Runs tenure-run beside real sidecars. Only one program may run at a time, and no process may be left behind. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
@@ -179,6 +180,32 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       const late = start("terminated", "exit 6", "--retry-failed");
       expect(await late.exited).toBe(0);
       expect(late.output).toContain("interrupted");
+    });
+
+    it.each(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"] as const)(
+      "records a job as interrupted if it exits with 0 after %s",
+      async (signal) => {
+        const job = ["--lock", signal, "--try", "--period", "30d"];
+        const first = run([
+          ...job,
+          "sh",
+          "-c",
+          "trap 'exit 0' TERM INT QUIT HUP; echo up; while :; do sleep 0.1; done",
+        ]);
+        await waitForOutput(first, "up\n");
+        first.kill(signal);
+        expect(await first.exited).toBe(0);
+        const late = run([...job, "true"]);
+        await late.exited;
+        expect(late.output).toContain("interrupted");
+      },
+    );
+
+    it("records a job as failed if it cannot start", async () => {
+      const [job, script] = [["--lock", "broken", "--try", "--period", "30d"], join(group.directory, "broken")];
+      writeFileSync(script, "#!/no/such/interpreter\n", { mode: 0o755 });
+      expect(await run([...job, script]).exited).toBe(126);
+      expect(await run([...job, "--retry-failed", "sh", "-c", "exit 3"]).exited).toBe(3);
     });
 
     it("stops a program that exceeds --max-hold, and releases its lock", async () => {

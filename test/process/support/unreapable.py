@@ -21,5 +21,7 @@ with subprocess.Popen(sys.argv[1:]) as supervisor:
         time.sleep(0.02)
     result = ctypes.CDLL(None).ptrace(PTRACE_SEIZE, int(pid_file.read_text()), None, None)
     print("traced" if result == 0 else "cannot be traced", flush=True)
-    signal.sigwait({signal.SIGTERM})
+    while supervisor.poll() is None and signal.sigtimedwait({signal.SIGTERM}, 0.02) is None:
+        pass
+    print(f"exited with {supervisor.returncode}", flush=True)
     supervisor.kill()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -82,7 +83,10 @@ func (a *execAction) check(ctx context.Context, target *program) error {
 	}()
 	select {
 	case <-ctx.Done():
-		_ = syscall.Kill(-pid, syscall.SIGKILL)
+		// A command that survives is a descendant like any other, and ends with the program.
+		if errors.Is(syscall.Kill(-pid, syscall.SIGKILL), syscall.EPERM) {
+			_ = deliver(pid, syscall.SIGKILL)
+		}
 		return ctx.Err()
 	case status := <-exited:
 		if exitStatus(status) == 0 {

@@ -21,7 +21,7 @@ func (s *supervisor) runJob(ctx context.Context, lock tenure.Lock) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {
-		case s.wasSignalled:
+		case s.wasSignalled, s.wasHungUp && s.status == 0:
 			return backend.Interrupted
 		case s.status != 0:
 			return backend.JobFailed

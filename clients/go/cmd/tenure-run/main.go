@@ -108,6 +108,7 @@ func run(args []string) int {
 		say("cannot supervise the program's child processes: %v", err)
 		return fault
 	}
+	warnOfPermissions(path)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	s := &supervisor{path: path, command: o.command, once: o.then == "exit" || o.isTry, isJob: o.isTry, end: cancel}
@@ -145,9 +146,8 @@ func (s *supervisor) supervise(ctx context.Context, o *options) int {
 	slog.SetDefault(slog.New(operator{}))
 	os.Args = o.command // by which the client names itself to others: they want to know what runs
 	// The second half of the time is for the kernel: it has to end what does not stop, on a node that may be busy.
-	lock := tenure.Lock{Name: o.lock, Keep: o.keepTime(), StopTime: 2 * o.stopTime, OnOverrun: func() {
-		say("%s is still running, although another pod may now acquire the lock", path)
-	}}
+	lock := tenure.Lock{Name: o.lock, Keep: o.keepTime(), StopTime: 2 * o.stopTime}
+	lock.OnOverrun = func() {} // The default would exit before a program that was frozen can be killed: see abortOnOverrun.
 	lock.Due, lock.Period, lock.MaxHold, lock.RetryFailed = o.due, o.period, o.maxHold, o.retryFailed
 	backend.RenewAfterPause = false
 	var err error
@@ -193,6 +193,8 @@ type supervisor struct {
 	stopped bool
 	// wasSignalled is true once tenure-run has received a signal that stops the program.
 	wasSignalled bool
+	// wasHungUp is true once SIGHUP has been forwarded, which stops some programs and reloads others.
+	wasHungUp bool
 	// isUnhealthy is true once a startup or liveness probe has failed.
 	isUnhealthy bool
 	// endProbes ends the probes of the running program.
@@ -210,6 +212,7 @@ func (s *supervisor) pass(signals <-chan os.Signal, onRepeat func()) {
 		}
 		s.mu.Lock()
 		p := s.running
+		s.wasHungUp = s.wasHungUp || p != nil && signal == syscall.SIGHUP
 		if signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGQUIT {
 			if p == nil && !s.stopped {
 				s.status = bySignal + int(signal)
@@ -247,16 +250,17 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 	defer endProbes()
 	s.relay.Starting(isHeld)
 	defer s.relay.Exited()
-	p := s.start(hold.Token(), isHeld, endProbes)
+	p := s.start(hold, killTime, endProbes)
 	if p == nil {
 		return nil
 	}
+	defer context.AfterFunc(ctx, p.abortOnOverrun)()
 	go s.watchHealth(probing, p)
 	if s.letRun(ctx, p) {
 		s.ended(p.status, true)
 		return nil
 	}
-	s.stopAfterLoss(p, hold, killTime)
+	s.stopAfterLoss(p, hold)
 	s.ended(p.status, s.once)
 	s.reportCutOff(context.Cause(ctx))
 	return nil
@@ -291,14 +295,15 @@ func (s *supervisor) isStopped(status syscall.WaitStatus) bool {
 }
 
 // start returns nil when there is nothing to run any more.
-func (s *supervisor) start(token int64, isHeld func() bool, endProbes func()) *program {
+func (s *supervisor) start(hold *tenure.Hold, killTime time.Duration, endProbes func()) *program {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
 		return nil
 	}
+	token := hold.Token()
 	env := append(os.Environ(), "TENURE_TOKEN="+strconv.FormatInt(token, 10))
-	p, err := start(s.path, s.command, env, isHeld)
+	p, err := start(s.path, s.command, env, hold.Deadline, killTime)
 	if err != nil {
 		say("cannot run %s: %v", s.path, err)
 		s.status = cannotRun

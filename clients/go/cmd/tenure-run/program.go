@@ -23,9 +23,10 @@ const (
 type program struct {
 	pid int
 	env []string
-	// isHeld reports whether the deadline of the lock is still ahead.
-	isHeld func() bool
-	probes probeProcesses
+	// deadline returns the current deadline of the lock. The program is killed killTime before it.
+	deadline func() time.Time
+	killTime time.Duration
+	probes   probeProcesses
 	// ended is closed when the command itself has ended, with this status.
 	ended  chan struct{}
 	status syscall.WaitStatus
@@ -39,6 +40,8 @@ type program struct {
 	told map[int]bool
 	// readers has when those get SIGTERM that read from a pipe; zero: somebody still writes to it.
 	readers map[int]time.Time
+	// wasRefused is true once the failure of a signal has been logged.
+	wasRefused bool
 }
 
 // adopt makes this process the parent of all its descendants that lose theirs, as the first process of a container is.
@@ -54,7 +57,7 @@ func adopt() error {
 
 // start runs the command in a process group of its own. The kernel kills it when the calling thread ends, so that has
 // to be one that lives as long as the process (https://go.dev/issue/27505).
-func start(path string, command, env []string, isHeld func() bool) (*program, error) {
+func start(path string, command, env []string, deadline func() time.Time, killTime time.Duration) (*program, error) {
 	pid, err := syscall.ForkExec(path, command, &syscall.ProcAttr{
 		Env:   env,
 		Files: []uintptr{0, 1, 2},
@@ -65,7 +68,8 @@ func start(path string, command, env []string, isHeld func() bool) (*program, er
 	if err != nil {
 		return nil, err
 	}
-	p := &program{pid: pid, env: env, isHeld: isHeld, told: make(map[int]bool), readers: make(map[int]time.Time)}
+	p := &program{pid: pid, env: env, deadline: deadline, killTime: killTime}
+	p.told, p.readers = make(map[int]bool), make(map[int]time.Time)
 	p.ended, p.reaped, p.gone = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
 	go p.reap()
 	return p, nil
@@ -79,11 +83,12 @@ func (p *program) reap() {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WALL, nil)
 		switch {
-		case errors.Is(err, syscall.EINTR):
-			continue
-		case err != nil:
+		case errors.Is(err, syscall.ECHILD):
 			return
-		case pid == p.pid:
+		case err != nil: // No other error proves that the children have gone.
+			time.Sleep(killEvery)
+			continue
+		case pid == p.pid && !p.hasEnded(): // An orphan may reuse the ID.
 			p.status = status
 			close(p.ended)
 		default:
@@ -96,6 +101,15 @@ func (p *program) reap() {
 	}
 }
 
+func (p *program) hasEnded() bool {
+	select {
+	case <-p.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 // signal is for the program alone, which knows what its children need; or for those that it has left behind.
 func (p *program) signal(signal syscall.Signal) {
 	p.mu.Lock()
@@ -103,7 +117,7 @@ func (p *program) signal(signal syscall.Signal) {
 	p.told[p.pid] = p.told[p.pid] || signal == syscall.SIGTERM
 	select {
 	case <-p.ended:
-		for _, each := range orphans(descendants()) {
+		for _, each := range orphans(p.processes()) {
 			p.send(each.pid, signal)
 		}
 	default:
@@ -122,11 +136,14 @@ func (p *program) terminate() {
 
 // send delivers a signal only before the deadline. Afterwards, no handler may run, because a successor may be active.
 func (p *program) send(pid int, signal syscall.Signal) {
-	if !p.isHeld() {
+	if !time.Now().Before(p.deadline()) {
 		p.killGroup()
 		signal = syscall.SIGKILL
 	}
-	_ = syscall.Kill(pid, signal)
+	if err := deliver(pid, signal); err != nil && !p.wasRefused {
+		p.wasRefused = true
+		say("warning: cannot send signal %d to process %d: %v. %s", signal, pid, err, permissionRemedy)
+	}
 }
 
 // killGroup is the fast part of killAll: it does not search /proc, and misses processes that have left the group.
@@ -154,7 +171,7 @@ func (p *program) tell(processes []process) {
 // none on, so what it has started gets one now, each when it has lost its parent.
 func (p *program) stopOrphans(done <-chan struct{}) bool {
 	for {
-		all := descendants()
+		all := p.processes()
 		p.tell(slices.DeleteFunc(orphans(all), func(each process) bool { return p.isReader(each, all) }))
 		select {
 		case <-p.gone:
@@ -181,20 +198,6 @@ func (p *program) isReader(each process, all []process) bool {
 	}
 	p.readers[each.pid] = end
 	return end.IsZero() || time.Now().Before(end)
-}
-
-// killAll returns when nothing is left.
-func (p *program) killAll() {
-	for {
-		for _, each := range descendants() {
-			_ = syscall.Kill(each.pid, syscall.SIGKILL)
-		}
-		select {
-		case <-p.gone:
-			return
-		case <-time.After(killEvery):
-		}
-	}
 }
 
 type process struct {

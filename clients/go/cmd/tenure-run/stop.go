@@ -39,17 +39,20 @@ func awaitUntil(done <-chan struct{}, limit func() time.Time) bool {
 }
 
 // stopAfterLoss ends the program before the deadline, which keeps advancing during a planned drain.
-func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold, killTime time.Duration) {
+func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 	cause, left := context.Cause(hold.Context()), time.Until(hold.Deadline())
 	if left <= 0 {
 		// A successor may be running, and a shutdown handler would overwrite its work with stale state.
 		p.killGroup()
 		say("killing %s, because the lock has already expired", s.path)
 		p.killAll()
+		// The sidecar's timeouts do not matter here, because the program is killed without waiting for a renewal.
+		say("warning: the lock was lost after this process was paused or blocked until %.1f s past its deadline. "+
+			"To tolerate longer pauses, raise TENURE_LEASE_DURATION in the sidecar", -left.Seconds())
 		return
 	}
 	settled := s.withdraw()
-	killAt := func() time.Time { return hold.Deadline().Add(-min(left/2, killTime)) }
+	killAt := func() time.Time { return hold.Deadline().Add(-min(left/2, p.killTime)) }
 	if cause.Error() == backend.NotRenewed {
 		// Renewals may resume, and no drain timeout would then end a program that ignores SIGTERM.
 		fixed := time.Now().Add(left / 2)
@@ -58,7 +61,7 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold, killTime time.
 		awaitUntil(settled, func() time.Time { return hold.Deadline().Add(-left * 2 / 3) })
 	}
 	say("stopping %s because %v", s.path, cause)
-	p.tell(descendants())
+	p.tell(p.processes())
 	if !awaitUntil(p.gone, killAt) {
 		s.killRemaining(p)
 		if text := cause.Error(); strings.Contains(text, "draining") || strings.Contains(text, "revoked") {
