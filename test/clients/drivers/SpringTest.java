@@ -14,17 +14,22 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledFuture;
 import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock.InterceptMode;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.aop.framework.Advised;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
@@ -38,6 +43,7 @@ import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.scheduling.support.SimpleTriggerContext;
 import tenure.Hold;
 import tenure.TenureLock;
+import tenure.shedlock.Occurrence;
 import tenure.shedlock.TenureLockProvider;
 import tenure.spring.DueTimeConfigurer;
 import tenure.testing.FakeSidecar;
@@ -95,6 +101,13 @@ final class SpringTest {
         @SchedulerLock(name = "report", lockAtLeastFor = "${lockAtLeastFor}")
         public void write() {
             work.run();
+        }
+    }
+
+    static class FutureReport {
+        @SchedulerLock(name = "report")
+        public CompletableFuture<Void> write() {
+            return new CompletableFuture<>();
         }
     }
 
@@ -271,6 +284,40 @@ final class SpringTest {
         };
         assertThrows(IllegalStateException.class, () -> pod.fire(Duration.ZERO));
         assertTrue(retry.due(ClockProvider.now()).tryRun(hold -> {}));
+    }
+
+    @Test
+    void aMethodThatReturnsAFutureHasNoOutcome() {
+        report = FutureReport.class;
+        startPod(ProxyMethod.class, START, null);
+        Occurrence.run(START, null, contexts.get(0).getBean(FutureReport.class)::write);
+        assertOutcomeIsUnknown();
+    }
+
+    @Test
+    void aMethodThatOtherAdviceSkipsOrDefersHasNoOutcome() {
+        MethodInterceptor skip = invocation -> null;
+        SchedulingConfigurer advise = registrar -> ((Advised) contexts.get(0).getBean(report)).addAdvice(skip);
+        startPod(ProxyMethod.class, START, advise).fire(Duration.ZERO);
+        assertOutcomeIsUnknown();
+    }
+
+    @Test
+    void aNestedMethodDoesNotReportTheOutcomeOfItsCaller() {
+        startPod(ProxyMethod.class, START, null);
+        Runnable caller = () -> {
+            contexts.get(0).getBean(CronReport.class).write();
+            throw new IllegalStateException("a failure that the test expects");
+        };
+        LockConfiguration lock = new LockConfiguration(START, "report", DELAY, Duration.ZERO);
+        Runnable job = () -> new DefaultLockingTaskExecutor(new TenureLockProvider()).executeWithLock(caller, lock);
+        assertThrows(IllegalStateException.class, () -> Occurrence.run(START, null, job));
+        assertOutcomeIsUnknown();
+    }
+
+    private void assertOutcomeIsUnknown() {
+        assertFalse(new TenureLock("report").due(ClockProvider.now()).tryRun(hold -> {}));
+        assertEquals(1, log.count(INFO, "this occurrence has already run"));
     }
 
     /** Fires the next occurrences in all pods, each pod later than the previous one. */

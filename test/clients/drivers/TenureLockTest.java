@@ -89,6 +89,23 @@ final class TenureLockTest {
     }
 
     @Test
+    void aJobThatEndsWithAnErrorHasFailed() {
+        TenureLock job = new TenureLock("import").due(MIDNIGHT).retryFailed(true);
+        assertThrows(StackOverflowError.class, () -> job.tryRun(hold -> {
+            throw new StackOverflowError();
+        }));
+        assertTrue(job.tryRun(hold -> {}));
+    }
+
+    @Test
+    void aFunctionThatClosesItsHoldEarlyDoesNotClaimSuccess() {
+        TenureLock job = new TenureLock("import").due(MIDNIGHT).retryFailed(true);
+        assertTrue(job.tryRun(Hold::close));
+        assertFalse(job.tryRun(hold -> {}));
+        assertEquals(1, log.count(WARNING, "this occurrence has already run"));
+    }
+
+    @Test
     void closingAJobsHoldDoesNotClaimSuccess() {
         TenureLock job = new TenureLock("import").due(MIDNIGHT);
         job.tryHold().orElseThrow().close();
