@@ -48,6 +48,9 @@ public final class FakeSidecar implements AutoCloseable {
     /** As with a real sidecar, an occurrence of a job waits this long for the previous one to end. */
     private static final Executor AFTER_OVERLAP_TIMEOUT =
             CompletableFuture.delayedExecutor(7, TimeUnit.SECONDS, Runnable::run);
+    /** As with a real sidecar, work that reaches its maximum hold time has until its last deadline to stop. */
+    private static final Executor AT_LAST_DEADLINE =
+            CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
     private static final Pattern NUMBER_SUFFIX = Pattern.compile("(?<=.)/\\d+$");
     private static final String OTHER_POD = "other-pod";
 
@@ -278,6 +281,11 @@ public final class FakeSidecar implements AutoCloseable {
 
         @Override
         public void abandon(Lease lease) {
+            lease.lose();
+            AT_LAST_DEADLINE.execute(() -> expire(lease));
+        }
+
+        private void expire(Lease lease) {
             synchronized (FakeSidecar.this) {
                 if (held.remove(keyOf(lease.name()), lease)) lease.simulateExpiry();
                 assignLocks();
