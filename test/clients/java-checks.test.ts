@@ -21,7 +21,14 @@ const DEPENDENCIES = [
   ["org.springframework.boot", "spring-boot-starter-webmvc", "4.0.7"],
   ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
 ] as const;
-const JUNIT_TESTS = ["FakeSidecarTest", "InterruptTest", "TenureLockTest", "ShedLockTest", "SpringTest"];
+const JUNIT_TESTS = [
+  "FakeSidecarTest",
+  "InterruptTest",
+  "LateTimerTest",
+  "TenureLockTest",
+  "ShedLockTest",
+  "SpringTest",
+];
 const MODES = ["PROXY_METHOD", "PROXY_SCHEDULER"];
 /** These programs run for only a few seconds, so the options minimize the startup time. */
 const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];

@@ -22,7 +22,7 @@ public final class Sheds {
             Thread.sleep(1_200);
             System.out.println("lost when it is extended: " + Hold.current().isLost());
             while (!Hold.current().isLost()) Thread.sleep(10);
-            while (PROVIDER.lock(times(60, 0)).isEmpty()) Thread.sleep(10);
+            PROVIDER.lock(times(60, 0)).orElseThrow();
             System.out.println("after lockAtMostFor, the job goes on beside another one");
         }, times(1, 1));
         System.exit(0); // the last lock is held

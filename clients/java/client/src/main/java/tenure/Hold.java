@@ -31,7 +31,10 @@ public final class Hold implements AutoCloseable {
         return state.lease.token();
     }
 
-    /** True when your function has to end: the lock is wanted elsewhere, or may soon be. */
+    /**
+     * True when your function has to end: the lock is wanted elsewhere, or may soon be. After a pause of the process,
+     * the call waits for the renewal; see "Pauses" in docs/reference/writing-a-client.md.
+     */
     public boolean isLost() {
         return state.isLost();
     }

@@ -27,8 +27,8 @@ final class HoldState {
         JOB
     }
 
-    /** After a pause of the process, how long a renewal may take before the loss is signaled. */
-    private static final long PAUSE_GRACE = Clock.SECOND;
+    /** Work cannot stop while it waits in a check, so it has this long after the check before it overruns. */
+    private static final long RETURN_TIME = 250 * Clock.MS;
     /** An extension is requested this many times per lease, like a renewal of the default lock. */
     private static final int EXTENSIONS_PER_LEASE = 8;
     private static final long MIN_EXTENSION_INTERVAL = 50 * Clock.MS;
@@ -47,6 +47,7 @@ final class HoldState {
     private final boolean interruptsOnLoss;
     private final Runnable onOverrun;
     private final long abandonAt;
+    private final PauseGrace grace;
     private final Thread owner = Thread.currentThread();
     private final Interrupt interrupt = new Interrupt();
     private final ConcurrentNavigableMap<Long, HoldState> ownerHolds = OPEN_HOLDS.get();
@@ -70,8 +71,8 @@ final class HoldState {
     private boolean isAbandoned;
     private boolean isExtending;
     private boolean hasOverrun;
-    private long graceEnd;
-    private long graceDeadline = -1;
+    private int waitingChecks;
+    private long earliestOverrun;
     private Timers.Timer timer;
 
     private HoldState(Lease lease, Kind kind, Options options, Runnable onOverrun) {
@@ -81,6 +82,7 @@ final class HoldState {
         key = new LockKey(options.transport(), lease.name());
         interruptsOnLoss = options.interruptsOnLoss();
         abandonAt = Clock.after(Clock.now(), options.maxHold());
+        grace = new PauseGrace(lease);
     }
 
     /**
@@ -110,6 +112,12 @@ final class HoldState {
         return HOLDERS.get(key);
     }
 
+    /** Call this before requesting a lock, so that a late timer cannot make an expired job's lock appear taken. */
+    static void releaseExpired(LockKey key) {
+        HoldState holder = HOLDERS.get(key);
+        if (holder != null) holder.releaseIfExpired();
+    }
+
     /** Whether the current thread acquired this hold for work of its own, as opposed to asynchronous work. */
     boolean belongsToCurrentThread() {
         return owner == Thread.currentThread() && (interruptsOnLoss || kind == Kind.MANAGED);
@@ -120,22 +128,31 @@ final class HoldState {
         return !isLost && !lease.isLost() && Clock.now() < stopAt();
     }
 
-    /** Makes a loss permanent, because the application may already be acting on it. */
+    /**
+     * After a pause of the process, first waits for the outcome of the renewal. A loss is permanent, because the
+     * application may already be acting on it.
+     */
     boolean isLost() {
         if (isValid()) return false;
         synchronized (this) {
-            if (!isValid()) signalLoss();
+            if (timeToOutcome() > 0) {
+                waitingChecks++;
+                Threads.uninterruptibly(() -> {
+                    for (long time; (time = timeToOutcome()) > 0; ) TimeUnit.NANOSECONDS.timedWait(this, time);
+                });
+                waitingChecks--;
+            }
             return isLost;
         }
     }
 
-    /** Like {@link #isLost}, but after a pause of the process it first waits for the outcome of the renewal. */
-    synchronized boolean isLostOnceSettled() {
-        if (isValid()) return false;
-        Threads.uninterruptibly(() -> {
-            while (!isLost && !isValid()) wait();
-        });
-        return isLost;
+    /** Returns how long a check must still wait, or 0 if the hold is valid or lost. Signals a loss that is due. */
+    private long timeToOutcome() {
+        if (isLost || isValid()) return 0;
+        long now = Clock.now();
+        long time = Math.min(grace.end(now), Math.min(abandonAt, releaseAt)) - now;
+        if (time <= 0) signalLoss();
+        return Math.max(0, time);
     }
 
     Duration remaining() {
@@ -160,6 +177,8 @@ final class HoldState {
         if (!lease.isLost() && Clock.now() >= lease.stopAt()) lease.markExpiring();
         boolean isOverdue = Clock.now() >= Math.min(abandonAt, releaseAt);
         stopCause = isOverdue ? "its maximum hold time has elapsed" : "its lock was lost";
+        if (!isOverdue) grace.warnOfLoss();
+        if (waitingChecks > 0) earliestOverrun = Clock.now() + RETURN_TIME;
         isLost = true;
         notifyAll();
         interruptOwner();
@@ -168,7 +187,7 @@ final class HoldState {
     }
 
     synchronized Step beginStep(long atLeast) {
-        while (!isLostOnceSettled()) {
+        while (!isLost()) {
             if (lease.stopAt() - Clock.now() > atLeast) {
                 // The step cannot end before the pending timer fires, so it needs no timer of its own.
                 Step step = new Step(lease.token(), stopAt());
@@ -203,24 +222,46 @@ final class HoldState {
         if (kind != Kind.JOB) return false;
         JobLock.validateKeep(keep);
         synchronized (this) {
-            if (!isLostOnceSettled()) {
+            if (!isLost()) {
                 extendedKeepUntil = Clock.after(Clock.now(), keep);
                 releaseAt = Clock.after(Clock.now(), atMost);
                 checkAt(releaseAt);
                 return true;
             }
-            if (Clock.now() < releaseAt || !steps.isEmpty()) return false;
         }
         // The caller concludes that the lock has expired, so the release must not be left to the timer.
-        closeRequest();
-        lease.request().confirm();
+        releaseIfExpired();
         return false;
     }
 
-    void close() {
-        if (kind == Kind.MANAGED || !finish()) return;
-        boolean isLate = Clock.now() >= lease.deadline();
+    /** Releases the lock of a job whose {@code atMost} time has passed, and waits for the sidecar to process that. */
+    void releaseIfExpired() {
+        synchronized (this) {
+            if (Clock.now() < releaseAt || !steps.isEmpty()) return;
+            signalLoss();
+        }
         closeRequest();
+        lease.request().confirm();
+    }
+
+    /** Waits until a loss after a pause has been logged. */
+    void awaitWarning() {
+        grace.awaitWarning();
+    }
+
+    void close() {
+        if (kind == Kind.MANAGED) return;
+        long endedAt = Clock.now();
+        synchronized (this) {
+            // After a pause, the result depends on whether the sidecar has kept the lock.
+            if (kind == Kind.JOB || endedAt >= lease.deadline()) isLost();
+            boolean hasSteps = !steps.isEmpty();
+            if (!finish()) return;
+            if (hasSteps) endedAt = Clock.now();
+        }
+        boolean isLate = endedAt >= lease.deadline();
+        closeRequest();
+        awaitWarning();
         if (kind == Kind.JOB) {
             if (outcome() == Outcome.INTERRUPTED) {
                 String cause = stopCause != null ? stopCause : "its thread was interrupted";
@@ -359,27 +400,26 @@ final class HoldState {
     }
 
     private void checkLease(long now) {
-        long deadline = lease.deadline();
-        long stopAt = deadline - lease.stopTime();
-        if (now < stopAt) {
-            checkAt(stopAt);
-            return;
-        }
-        // The sidecar may have kept the lock during a pause of this process. Each deadline gets one grace period.
-        if (graceDeadline != deadline) {
-            graceDeadline = deadline;
-            graceEnd = Timers.resumedAt() + PAUSE_GRACE;
-        }
-        if (now < graceEnd && !lease.isLost()) {
-            checkAt(graceEnd);
+        long lostAt = grace.end(now);
+        if (now < lostAt) {
+            checkAt(lostAt);
             return;
         }
         signalLoss();
-        if (now < deadline) {
-            checkAt(deadline);
+        long overrunAt = Math.max(lease.deadline(), earliestOverrun);
+        if (now < overrunAt) {
+            checkAt(overrunAt);
         } else if (!hasOverrun && onOverrun != null && !lease.isSimulatedExpiry()) {
             hasOverrun = true;
-            Threads.startDaemon("tenure-overrun", onOverrun);
+            Threads.startDaemon("tenure-overrun", this::reportOverrun);
         }
+    }
+
+    private void reportOverrun() {
+        boolean hasWaited = grace.awaitWarning();
+        synchronized (this) {
+            if (hasWaited && isFinished && steps.isEmpty()) return;
+        }
+        onOverrun.run();
     }
 }

@@ -62,7 +62,7 @@ final class HttpConnection implements AutoCloseable {
         socket.connect(new InetSocketAddress(address.host(), address.port()), millisUntil(deadline));
     }
 
-    /** Returns an unbuffered stream for one response, which fails after the deadline or the size limit. */
+    /** Returns an unbuffered stream for one response, which waits only until the deadline and has a size limit. */
     static InputStream limitedInput(Socket socket, long deadline) throws IOException {
         InputStream input = socket.getInputStream();
         return new InputStream() {
@@ -76,7 +76,8 @@ final class HttpConnection implements AutoCloseable {
 
             @Override
             public int read(byte[] buffer, int offset, int length) throws IOException {
-                socket.setSoTimeout(millisUntil(deadline));
+                // A response that arrived during a pause is not a timeout, and disconnecting would give up the lock.
+                if (input.available() == 0) socket.setSoTimeout(millisUntil(deadline));
                 int count = input.read(buffer, offset, length);
                 total += count;
                 if (total > MAX_RESPONSE_BYTES) throw new IOException("the response is too long");

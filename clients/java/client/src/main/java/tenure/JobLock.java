@@ -27,6 +27,7 @@ final class JobLock {
 
     /** Describes a run that is requested now. */
     static Transport.Job describe(Settings settings) {
+        long requestedAt = Clock.now();
         Duration period = settings.period;
         long calledAtMs = settings.calledAt == null ? System.currentTimeMillis() : settings.calledAt.toEpochMilli();
         long keepMs = DEFAULT_KEEP_MS;
@@ -44,10 +45,11 @@ final class JobLock {
         if (settings.due != null) dueAt = settings.due.toEpochMilli();
         if (settings.keep != null) keepMs = Math.max(0, settings.keep.toMillis());
         return new Transport.Job(Names.randomHex(), calledAtMs, dueAt, roundedTo, keepMs, settings.retriesFailed,
-                Clock.now());
+                requestedAt);
     }
 
     static Optional<Hold> tryHold(Options options, Transport.Job job, Duration atMost) {
+        HoldState.releaseExpired(new LockKey(options.transport(), options.name()));
         Lease lease;
         try {
             lease = acquire(options, job);
@@ -62,6 +64,7 @@ final class JobLock {
         }
         HoldState state = HoldState.begin(lease, HoldState.Kind.JOB, options, options.onOverrunOrWarn());
         state.beginJob(job.requestedAt() + job.keepMs() * Clock.MS, Clock.after(job.requestedAt(), atMost));
+        state.releaseIfExpired(); // the acquisition may have taken longer than atMost
         return Optional.of(state.hold);
     }
 

@@ -114,9 +114,9 @@ final class LeaderLoop {
         try {
             work.run(state.hold);
         } catch (Exception e) {
-            if (!state.isLostOnceSettled()) throw e;
+            if (!state.isLost()) throw e;
         }
-        return !state.isLostOnceSettled();
+        return !state.isLost();
     }
 
     private <E extends Exception> boolean serve(Lease lease, Term<E> term) throws E, InterruptedException {
@@ -129,6 +129,7 @@ final class LeaderLoop {
         } finally {
             state.finish();
             holds.remove(state);
+            state.awaitWarning();
         }
     }
 

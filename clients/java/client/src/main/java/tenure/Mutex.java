@@ -32,6 +32,7 @@ final class Mutex {
         List<String> slots = slotsOf(options.name(), permits);
         if (Thread.interrupted()) throw new InterruptedException();
         Mutex mutex = new Mutex(options, timeout);
+        HoldState.releaseExpired(new LockKey(options.transport(), options.name()));
         if (timeout == null && mutex.holdsAll(slots, HoldState::belongsToCurrentThread)) {
             // This is not an error, because another thread may close the first hold.
             Log.warnOnce("reentry", "waiting without a timeout for " + Names.describe(options.name())

@@ -47,6 +47,7 @@ final class Poller implements Transport.Request {
     private HttpConnection connection;
     /** The index of the previous response, or -1 if the next request must not wait. */
     private long index = -1;
+    private long polledAt;
     private long respondedAt;
     /** The configured usable lease in the latest response, or 0. Only the default lock reports it, since 0.7.0. */
     private long leaseLength;
@@ -194,6 +195,9 @@ final class Poller implements Transport.Request {
             current = connection;
             more = acceptsMore;
             if (!more && !hasSentDecline) index = -1;
+            // The previous response may predate a pause, and a long poll would delay the renewal.
+            if (Timers.hasPausedSince(polledAt)) index = -1;
+            polledAt = Clock.now();
             wait = isTrying ? Math.max(Clock.MS, tryDeadline() - Clock.now()) : index < 0 ? 0 : pollTime();
             String time = wait / Clock.MS + "ms";
             query = isTrying ? "&try=" + time : index < 0 ? "" : "&index=" + index + "&wait=" + time;
@@ -211,7 +215,8 @@ final class Poller implements Transport.Request {
         synchronized (this) {
             hasSentDecline = !more;
             notifyAll();
-            if (isPolling && (hasFailed || isTrying)) TimeUnit.NANOSECONDS.timedWait(this, Outage.RETRY_DELAY);
+            boolean backsOff = isTrying || hasFailed && !Timers.hasPausedSince(polledAt);
+            if (isPolling && backsOff) TimeUnit.NANOSECONDS.timedWait(this, Outage.RETRY_DELAY);
             if (isPolling && isTrying && Clock.now() >= tryDeadline()) giveUp();
         }
     }

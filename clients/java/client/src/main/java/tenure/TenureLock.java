@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import tenure.internal.Control;
 import tenure.internal.JobResult;
+import tenure.internal.Transport;
 
 /**
  * A lock of this pod's group, with settings. Choose them before you use it.
@@ -244,7 +245,9 @@ public final class TenureLock {
     public Optional<Hold> tryHold() {
         if (name == null || of > 0) throw new IllegalStateException("tenure: a job requires a single named lock");
         Settings settings = store.take();
-        return JobLock.tryHold(exclusiveOptions(settings), JobLock.describe(settings), settings.atMost);
+        // The job's times count from here, and not from the end of the client's initialization.
+        Transport.Job job = JobLock.describe(settings);
+        return JobLock.tryHold(exclusiveOptions(settings), job, settings.atMost);
     }
 
     private TenureLock set(String option, Consumer<Settings> change) {

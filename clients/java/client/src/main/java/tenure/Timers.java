@@ -7,8 +7,8 @@ import tenure.internal.Clock;
 /** One thread that watches the deadlines of all holds. Its tasks never block and never run application code. */
 final class Timers {
     /** While timers are pending, the thread wakes at least this often in order to detect pauses of the process. */
-    private static final long HEARTBEAT = 250 * Clock.MS;
-    private static final long MIN_PAUSE = 500 * Clock.MS;
+    private static final long HEARTBEAT = 50 * Clock.MS;
+    private static final long MIN_PAUSE = 100 * Clock.MS;
     private static final long IDLE_TIMEOUT = 10 * Clock.SECOND;
 
     private static final TreeSet<Timer> PENDING = new TreeSet<>();
@@ -16,9 +16,12 @@ final class Timers {
     private static boolean isRunning;
     /** When the thread should next read the clock. A much later reading means that the process was paused. */
     private static long expectedAt;
-    private static volatile long resumedAt = Long.MIN_VALUE;
+    private static Pause latestPause;
 
     private Timers() {}
+
+    /** A time during which the heartbeat was overdue, such as a long garbage collection. */
+    record Pause(long start, long end) {}
 
     record Timer(long time, long order, Runnable task) implements Comparable<Timer> {
         @Override
@@ -44,9 +47,23 @@ final class Timers {
         if (timer != null) PENDING.remove(timer);
     }
 
-    /** Returns when the most recent pause of this process ended, such as a long garbage collection. */
-    static long resumedAt() {
-        return resumedAt;
+    /** Returns the latest pause of this process, or null. The caller may be the first thread to run after it. */
+    static synchronized Pause latestPause() {
+        if (isRunning) detectPause(Clock.now());
+        return latestPause;
+    }
+
+    static boolean hasPausedSince(long time) {
+        Pause pause = latestPause();
+        return pause != null && pause.end() > time;
+    }
+
+    private static void detectPause(long now) {
+        if (now - expectedAt <= MIN_PAUSE) return;
+        // A pause continues until a heartbeat is on time.
+        boolean continues = latestPause != null && expectedAt - latestPause.end() <= HEARTBEAT;
+        latestPause = new Pause(continues ? latestPause.start() : expectedAt, now);
+        expectedAt = now;
     }
 
     private static void runTasks() {
@@ -65,7 +82,7 @@ final class Timers {
         while (!PENDING.isEmpty() || Clock.now() < idleUntil) {
             long now = Clock.now();
             long next = PENDING.isEmpty() ? Clock.NEVER : PENDING.first().time();
-            if (now - expectedAt > MIN_PAUSE) resumedAt = now;
+            detectPause(now);
             long wait = Math.max(0, Math.min(HEARTBEAT, next - now));
             expectedAt = now + wait;
             if (wait == 0) return PENDING.pollFirst();
