@@ -73,10 +73,27 @@ type httpCall struct {
 	method, url string
 	body        any
 	timeout     time.Duration
+	// pauses, if not nil, postpones the timeout after a pause. The response may be waiting unread, and a timeout closes the
+	// connection, which the sidecar treats as the holder's exit.
+	pauses backend.PauseDetector
+}
+
+func (c httpCall) withTimeout(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	timer := time.AfterFunc(c.timeout, func() {
+		if c.pauses != nil {
+			sleep(ctx, time.Until(c.pauses.LastPause().End.Add(backend.MaxResponseWait)))
+		}
+		cancel(errNoResponse(c.timeout))
+	})
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
 }
 
 func (c httpCall) send(ctx context.Context, client *http.Client, result any) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, errNoResponse(c.timeout))
+	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
 	var body []byte
 	if c.body != nil {
@@ -172,7 +189,8 @@ func (c *Client) Extend(ctx context.Context, grant backend.Grant) (time.Duration
 	if grant.Name != "" {
 		path = "/locks/" + escapeName(grant.Name) + "/extend"
 	}
-	call := httpCall{http.MethodPost, c.address + path, map[string]int64{"token": grant.Token}, responseTimeout}
+	call := httpCall{method: http.MethodPost, url: c.address + path, timeout: responseTimeout}
+	call.body = map[string]int64{"token": grant.Token}
 	var extension struct{ RemainingMs, DrainRemainingMs float64 }
 	if err := call.send(ctx, extensions, &extension); err != nil {
 		return 0, backend.CodeOf(err) != ""

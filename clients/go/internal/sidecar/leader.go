@@ -84,7 +84,8 @@ func (c *Client) sendPriority(ctx context.Context) error {
 	for giveUpAt := time.Now().Add(priorityTimeout); ; {
 		priority := *c.priority.Load()
 		var result struct{ Priority *int }
-		call := httpCall{http.MethodPut, c.address + "/priority", map[string]int{"priority": priority}, responseTimeout}
+		call := httpCall{method: http.MethodPut, url: c.address + "/priority", timeout: responseTimeout}
+		call.body = map[string]int{"priority": priority}
 		switch err := call.send(ctx, oneShot, &result); {
 		case backend.CodeOf(err) == notFound:
 			return errors.New("the sidecar is older than 0.7.0. Upgrade it, or set TENURE_PRIORITY")

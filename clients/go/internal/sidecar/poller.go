@@ -179,7 +179,7 @@ type undecided struct{ error }
 func (p *poller) poll(
 	ctx context.Context, client *http.Client, query string, wait time.Duration, isDeclining bool,
 ) (lockStatus, error) {
-	call := httpCall{method: http.MethodPut, timeout: wait + responseTimeout}
+	call := httpCall{method: http.MethodPut, timeout: wait + responseTimeout, pauses: p.client}
 	switch name := escapeName(p.request.Name); {
 	case name == "":
 		call.method, call.url = http.MethodGet, "/leader"
