@@ -15,7 +15,8 @@ import (
 const DefaultLock = ""
 
 // Sidecar is a fake sidecar. It grants every free lock, with rising tokens, and queues competing requests in order. Its
-// locks do not expire. A share receives every free partition of its set. Its methods are safe for concurrent use.
+// locks do not expire, except 1 s after their maximum hold time. A share receives every free partition of its set. Its
+// methods are safe for concurrent use.
 //
 // Deny, Grant, Drain and Revoke also select the slots of a semaphore and the partitions of a set: the name "exports"
 // includes "exports/0". The fake uses only package time, so inside a testing/synctest bubble it follows its clock.

@@ -19,6 +19,8 @@ const (
 	reportedLease = 2 * time.Second
 	// occurrenceWait is how long a sidecar lets a job with a due time wait for its lock.
 	occurrenceWait = 7 * time.Second
+	// lastDeadline is how long a lock stays valid after its maximum hold time, as it does with a sidecar.
+	lastDeadline = time.Second
 
 	ownPod, otherPod = "test-pod", "other-pod"
 )
@@ -256,8 +258,12 @@ func (t *ticket) Status() backend.Status { return backend.Status{WasReached: tru
 
 func (t *ticket) Decline() { t.table.update(func() { t.isEnded = true }) }
 
-// Abandon frees the lock immediately, so that a test does not wait for a deadline.
+// Abandon frees the lock after its last deadline, unless the work has stopped by then.
 func (t *ticket) Abandon(grant backend.Grant) {
+	time.AfterFunc(lastDeadline, func() { t.expire(grant) })
+}
+
+func (t *ticket) expire(grant backend.Grant) {
 	t.table.update(func() {
 		if t.table.holders[grant.Name] == t && t.tokens[grant.Name] == grant.Token {
 			t.table.revoke(grant.Name, "abandoned")
