@@ -15,7 +15,7 @@ func ExampleRun() {
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
 	err := tenure.Run(ctx, func(ctx context.Context, hold *tenure.Hold) error {
-		for ctx.Err() == nil {
+		for hold.Err() == nil {
 			if err := hold.Step(ctx, 200*time.Millisecond, write); err != nil {
 				log.Print(err)
 			}

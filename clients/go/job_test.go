@@ -3,6 +3,7 @@ package tenure_test
 import (
 	"context"
 	"errors"
+	"runtime"
 	"testing"
 	"time"
 
@@ -24,10 +25,12 @@ func testRetries(t *testing.T, url string) {
 		isRetried bool
 		level     string
 	}{
-		"success":      {func(func()) error { return nil }, false, "INFO"},
-		"error":        {func(func()) error { return failure }, true, "WARN"},
-		"panic":        {func(func()) error { panic("bug") }, true, "WARN"},
-		"cancellation": {func(cancel func()) error { cancel(); return failure }, false, "WARN"},
+		"success":        {func(func()) error { return nil }, false, "INFO"},
+		"error":          {func(func()) error { return failure }, true, "WARN"},
+		"panic":          {func(func()) error { panic("bug") }, true, "WARN"},
+		"goroutine exit": {func(func()) error { runtime.Goexit(); return nil }, true, "WARN"},
+		"early return":   {func(cancel func()) error { cancel(); return nil }, false, "WARN"},
+		"cancellation":   {func(cancel func()) error { cancel(); return failure }, false, "WARN"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			logged, lock := captureLogs(t), tenure.Lock{URL: url, Name: "retries/" + name, Due: time.Now()}
@@ -37,12 +40,15 @@ func testRetries(t *testing.T, url string) {
 					t.Fatalf("TryRun = %v, %v; want %v, nil", ran, err, want)
 				}
 			}
-			func() {
+			ended := make(chan struct{})
+			go func() {
+				defer close(ended)
 				ctx, cancel := context.WithCancel(context.Background())
 				defer cancel()
 				defer func() { _ = recover() }()
 				_, _ = lock.TryRun(ctx, func(context.Context, *tenure.Hold) error { return test.work(cancel) })
 			}()
+			receive(t, ended)
 			expectRun(false)
 			logged.expect(t, test.level+` tenure: skipped job "`+lock.Name+`": `, 1)
 			lock.RetryFailed = true

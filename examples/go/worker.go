@@ -29,7 +29,7 @@ func main() {
 
 // [readme]
 func work(ctx context.Context, hold *tenure.Hold) error {
-	for steps := 1; ctx.Err() == nil; steps++ {
+	for steps := 1; hold.Err() == nil; steps++ {
 		err := hold.Step(ctx, 0, func(ctx context.Context, token int64) error {
 			return write(ctx, token, fmt.Sprintf("%s step %d", os.Getenv("HOSTNAME"), steps))
 		})

@@ -31,7 +31,6 @@ type lock struct {
 
 	mu   sync.Mutex
 	hold *tenure.Hold
-	lost context.Context
 	// leads: the manager was told that it may, and has not said that it ended.
 	leads bool
 	// failed: the last time that it asked to go on, it was refused.
@@ -96,14 +95,14 @@ func (l *lock) Update(_ context.Context, record resourcelock.LeaderElectionRecor
 
 // covers compares the clock with the deadline, each time.
 func (l *lock) covers() bool {
-	return l.hold != nil && l.lost.Err() == nil && time.Until(l.hold.Deadline()) > l.needed
+	return l.hold != nil && l.hold.Err() == nil && time.Until(l.hold.Deadline()) > l.needed
 }
 
 // keep holds the lock as long as the manager leads, also after a loss: then only the end of the process helps, and the
 // client sees to it at the deadline.
 func (l *lock) keep(ctx context.Context, hold *tenure.Hold) error {
 	l.mu.Lock()
-	l.hold, l.lost = hold, ctx
+	l.hold = hold
 	l.mu.Unlock()
 	<-ctx.Done()
 	l.mu.Lock()

@@ -5,6 +5,7 @@
 package gocron
 
 import (
+	"context"
 	"errors"
 	"log"
 	"os"
@@ -16,9 +17,11 @@ import (
 	"time"
 	_ "time/tzdata"
 
+	tenure "example.com/tenure/clients/go"
 	"example.com/tenure/clients/go/internal/backend"
 	"example.com/tenure/clients/go/tenuretest"
 	"github.com/go-co-op/gocron/v2"
+	"github.com/google/uuid"
 )
 
 // The clock of a bubble starts in 2000. In that year, Berlin skipped 02:00 to 03:00 on March 26, and repeated that hour
@@ -208,6 +211,38 @@ func TestAnotherPodRetriesAFailedOccurrence(t *testing.T) {
 			g.mu.Unlock()
 			g.sleepUntil("Jan 2 01:45 CET")
 			g.expectRuns("Jan 2 01:10 CET", "Jan 2 01:20 CET")
+		})
+	}
+}
+
+func TestOnlyACompletedRunSucceeds(t *testing.T) {
+	recovers := gocron.AfterJobRunsWithPanic(func(uuid.UUID, string, any) {})
+	vetoes := gocron.BeforeJobRunsSkipIfBeforeFuncErrors(func(uuid.UUID, string) error { return errors.New("veto") })
+	for name, test := range map[string]struct {
+		task     any
+		listener gocron.EventListener
+	}{
+		"completion": {func() {}, recovers},
+		"error":      {func() error { return errors.New("failed") }, recovers},
+		"panic":      {func() { panic("bug") }, recovers},
+		"shutdown":   {func(ctx context.Context) { <-ctx.Done() }, recovers},
+		"veto":       {func() {}, vetoes},
+	} {
+		inBubble(t, func(g *group) {
+			scheduler, due := g.newScheduler(), time.Now().Add(time.Minute)
+			options := []gocron.JobOption{gocron.WithName("report"), gocron.WithEventListeners(test.listener)}
+			if _, err := scheduler.NewJob(gocron.CronJob("* * * * *", false), gocron.NewTask(test.task), options...); err != nil {
+				g.t.Fatal(err)
+			}
+			scheduler.Start()
+			time.Sleep(90 * time.Second)
+			_ = scheduler.Shutdown()
+			// A retry is a routine skip only after a success.
+			retry := tenure.Lock{Name: "report", Due: due, RetryFailed: true}
+			_, _ = retry.TryRun(g.t.Context(), func(context.Context, *tenure.Hold) error { return nil })
+			if strings.Contains(g.logged.String(), "INFO tenure: skipped") != (name == "completion") {
+				g.t.Errorf("wrong outcome after %s:\n%s", name, &g.logged)
+			}
 		})
 	}
 }

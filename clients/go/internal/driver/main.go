@@ -170,7 +170,7 @@ func measure(ctx context.Context, hold *tenure.Hold) {
 	for range 1000 {
 		began := time.Now()
 		for range 100 {
-			_ = ctx.Err()
+			_ = hold.Err()
 		}
 		looked := time.Now()
 		for range 100 {

@@ -1,0 +1,34 @@
+//go:build go1.25
+
+//go:debug asynctimerchan=0
+
+package backend
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestHeartbeatReportsOnlyMissedBeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		notified := make(chan struct{})
+		heartbeat := Heartbeat{OnPause: func() { close(notified) }}
+		heartbeat.StartHeartbeat()
+		heartbeat.StopHeartbeat()
+		time.Sleep(time.Second)
+		heartbeat.StartHeartbeat()
+		defer heartbeat.StopHeartbeat()
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if pause := heartbeat.LastPause(); pause.Length != 0 {
+			t.Fatalf("got %v without a pause", pause)
+		}
+		heartbeat.timer.Stop()
+		time.Sleep(time.Second)
+		if pause := heartbeat.LastPause(); pause.Length != time.Second || !pause.End.Equal(time.Now()) {
+			t.Fatalf("got %v, want a pause of 1 s that has just ended", pause)
+		}
+		<-notified
+	})
+}
