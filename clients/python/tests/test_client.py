@@ -70,6 +70,16 @@ class ThreadTest(unittest.TestCase):
         ):
             tenure.set_priority(5)
 
+    def test_continuous_renewal_is_announced_only_on_request(self) -> None:
+        self.sidecar.close()
+        for options in ({}, {"continuous": True}):
+            with (
+                socket.create_server(("127.0.0.1", 0)) as server,
+                tenure.elect(url=f"127.0.0.1:{server.getsockname()[1]}", **options),
+                server.accept()[0] as connection,
+            ):
+                self.assertEqual(b"continuous=true" in connection.recv(4096), bool(options))
+
     def test_a_lock_can_be_left_in_another_thread(self) -> None:
         lock = tenure.lock("a")
         lock.__enter__()
@@ -306,6 +316,7 @@ class ThreadTest(unittest.TestCase):
             lambda: tenure.lock("a", max_hold=0),
             lambda: tenure.lock("a", stop_time=timedelta(seconds=-1)),
             lambda: tenure.elect(lock=""),
+            lambda: tenure.elect(lock="a", continuous=True),
             lambda: tenure.run(id, share="a" * 126, of=64),
             lambda: tenure.try_run("a", keep=32 * 86400),
             lambda: tenure.try_run("a", period=0),

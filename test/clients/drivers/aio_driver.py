@@ -78,7 +78,7 @@ async def main():
             if share := order.get("share"):
                 await tenure.run_async(work, share=share, of=64, on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
             else:
-                await tenure.run_async(work, lock=order.get("lock"), on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
+                await tenure.run_async(work, lock=order.get("lock"), continuous=order.get("continuous", False), on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
             say("ended")
         except tenure.LockUnknownError as error:
             print(error, file=sys.stderr, flush=True)

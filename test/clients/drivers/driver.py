@@ -98,7 +98,7 @@ def run(order):
         if share := order.get("share"):
             tenure.run(work, share=share, of=64, on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
         else:
-            tenure.run(work, lock=order.get("lock"), on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
+            tenure.run(work, lock=order.get("lock"), continuous=order.get("continuous", False), on_overrun=on_overrun, stop_time=stop_time, max_hold=max_hold)
         say("ended")
     except tenure.LockUnknownError as error:
         print(error, file=sys.stderr, flush=True)

@@ -1,9 +1,10 @@
 /** Runs a mutex, an election and a job against a real sidecar, in each runtime that the Python README lists. */
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { basename, join } from "node:path";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../../process/support/python-packages.ts";
 import { missingProgram } from "../../support/example-worker.ts";
@@ -207,4 +208,26 @@ describe("the client for Python", () => {
     await application.until(1, "ran");
     expect(application.output).not.toContain("tenure");
   });
+
+  it.for(["gevent", "eventlet"])("judges a job by the %s greenlet that it returns", async (library) => {
+    const env = { PYTHONPATH: `${import.meta.dirname}:${SOURCES}` };
+    const { stdout } = await promisify(execFile)(PYTHON, ["-m", "green_results", library], { env });
+    expect(stdout).toBe("succeeded failed interrupted interrupted\n");
+  });
+
+  it.concurrent.for(["contended", "green_pause gevent", "green_pause eventlet"])(
+    "keeps its locks while their renewal is delayed in %s",
+    async (program, context) => {
+      // Each program needs a default lock of its own.
+      const own = await LocalGroup.start({ size: 1, defaultTiming: true });
+      context.onTestFinished(() => own.stop());
+      const env = {
+        PYTHONPATH: `${import.meta.dirname}:${SOURCES}`,
+        TENURE_URL: `http://127.0.0.1:${own.member("app-0").ports.api}`,
+      };
+      const options = { env, timeout: TIMEOUT_MS, killSignal: "SIGKILL" } as const;
+      const { stdout, stderr } = await promisify(execFile)(PYTHON, ["-m", ...program.split(" ")], options);
+      expect(stdout, stderr).toBe("kept\n");
+    },
+  );
 });

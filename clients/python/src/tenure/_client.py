@@ -38,6 +38,8 @@ def make_spec(name: str | None, stop_time: Duration | None, max_hold: Duration |
     )
     if name is not None:
         check_name(name)
+        if spec.is_continuous:
+            raise ValueError("continuous applies only to the default lock; remove it, or remove lock and share")
     if spec.of is not None:
         if not isinstance(spec.of, int) or not 1 <= spec.of <= MAX_PARTITIONS:
             raise ValueError(f"of must be an integer from 1 to {MAX_PARTITIONS}, not {spec.of!r}")

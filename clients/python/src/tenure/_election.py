@@ -34,6 +34,7 @@ def elect(
     lock: str | None = None,
     stop_time: Duration | None = None,
     max_hold: Duration | None = None,
+    continuous: bool = False,
     url: str | None = None,
 ) -> "Election":
     """Joins the leader election in the background, and returns immediately.
@@ -47,10 +48,12 @@ def elect(
     :param lock: the name of the lock; by default, the default lock is used
     :param stop_time: how long before the deadline leadership is revoked; by default a quarter of the lease
     :param max_hold: the longest term of leadership
+    :param continuous: set this if the process is never paused or blocked for seconds. A frozen leader is then replaced
+        after TENURE_RENEWAL_TIMEOUT instead of TENURE_APPLICATION_TIMEOUT. It applies only to the default lock
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
     log_overrun = partial(logger.warning, "leadership expired before on_revoked returned; another leader may start")
-    spec = make_spec(lock, stop_time, max_hold, repeats=True, on_overrun=log_overrun)
+    spec = make_spec(lock, stop_time, max_hold, repeats=True, is_continuous=continuous, on_overrun=log_overrun)
     loop = running_loop()
     if loop is None and (iscoroutinefunction(on_elected) or iscoroutinefunction(on_revoked)):
         raise RuntimeError("elect() must be called from a running event loop if a callback is a coroutine function")
@@ -87,7 +90,7 @@ class Election:
 
     @property
     def is_leader(self) -> bool:
-        """Whether this process is the leader. Every read compares the clock with the deadline."""
+        """Whether this process is the leader. Every read compares the clock with the deadline, and never waits."""
         if os.getpid() != self._pid:
             notice_fork()
             self._pid = os.getpid()
@@ -97,7 +100,7 @@ class Election:
                 _FORK_REMEDY,
             )
         hold = self._hold
-        return hold is not None and monotonic() < hold._stop_at
+        return hold is not None and hold._is_current()
 
     def close(self) -> None:
         """Leaves the election, and waits for `on_revoked` and the release.

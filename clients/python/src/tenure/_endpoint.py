@@ -7,11 +7,12 @@ from contextlib import suppress
 from functools import lru_cache
 from http.client import HTTPConnection
 from math import inf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 from urllib.parse import quote, urlsplit
 
 from ._reactor import log_later, mutex, reactor
 from ._runtime import monotonic
+from ._sockets import Stream, receive_now
 
 if TYPE_CHECKING:
     from ._hold import Hold
@@ -129,28 +130,47 @@ class Endpoint:
         self._rejected_at[error.code] = now
 
 
-class Connection(HTTPConnection):
+class Connection:
     """A persistent connection. It opens again if it is used after `close`."""
 
     def __init__(self, endpoint: Endpoint) -> None:
-        super().__init__(endpoint.host, endpoint.port)
+        self.sock: socket.socket | None = None
         self._endpoint = endpoint
+        self._http = HTTPConnection(endpoint.host, endpoint.port)
 
     def connect(self) -> None:
-        self.sock = self._endpoint.connect()
+        stream = Stream(self._endpoint.connect(), RESPONSE_TIMEOUT)
+        self._http.sock, self.sock = stream, stream.sock
+
+    def close(self) -> None:
+        self._http.close()
+        sock, self.sock = self.sock, None
+        if sock:
+            sock.close()
 
     def exchange(self, method: str, path: str, body: Body | None, timeout: float = RESPONSE_TIMEOUT) -> Body:
         if self.sock is None:
             self.connect()
-        self.sock.settimeout(timeout)
-        self.request(method, path, None if body is None else json.dumps(body), {"Content-Type": "application/json"})
-        response = self.getresponse()
-        text = response.read()
+        http = self._http
+        cast(Stream, http.sock).timeout = timeout
+        try:
+            http.request(method, path, None if body is None else json.dumps(body), {"Content-Type": "application/json"})
+            response = http.getresponse()
+            text = response.read()
+        finally:
+            if http.sock is None:
+                self.close()
         with suppress(ValueError):
             parsed = json.loads(text)
             if isinstance(parsed, dict) and "error" not in parsed:
                 return parsed
         raise response_error(response.status, text)
+
+    def has_unread_data(self) -> bool:
+        if sock := self.sock:
+            with suppress(OSError):
+                return bool(receive_now(sock, 1, socket.MSG_PEEK))
+        return False
 
     def interrupt(self) -> None:
         """Makes a pending exchange of another thread fail."""

@@ -8,8 +8,9 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from math import inf
 from types import TracebackType
 from typing import TYPE_CHECKING
@@ -17,15 +18,21 @@ from typing import TYPE_CHECKING
 from ._durations import Duration, to_seconds
 from ._errors import LockLostError
 from ._fork import FORKS_WITHOUT_HOOKS, notice_fork
+from ._names import describe_lock
+from ._pauses import MAX_GRACE, Grace
 from ._reactor import Timer, mutex, reactor
 from ._runtime import monotonic, spawn
-from ._waiting import Notifier, Operation, Wait, block, running_task, suspend, until
+from ._waiting import Notifier, Operation, Wait, block, can_block, running_task, suspend, until
 
 if TYPE_CHECKING:
     from ._request import Request
 
 #: How often the interruption of a step is repeated while the main thread is inside this package, in seconds.
 _INTERRUPT_INTERVAL = 0.01
+#: How often a hold checks whether a starved thread has read its response, in seconds.
+_STARVED_INTERVAL = 0.02
+#: How long work has to return before an overrun is reported, if a pause has used up its stop time, in seconds.
+_RETURN_TIME = 0.1
 
 
 class StepInterrupt(BaseException):
@@ -52,7 +59,9 @@ class Hold:
         #: When the work must stop. It is 0 once the loss has been signalled, and stays 0.
         self._stop_at = deadline - request.stop_time
         self._abandon_at = inf
+        self._grace = Grace()
         self._grace_until = 0.0
+        self._return_by = 0.0
         #: The sidecar no longer renews the lock. The deadline remains valid.
         self._is_revoked = False
         #: The maximum hold time has elapsed, before any other loss.
@@ -73,19 +82,18 @@ class Hold:
 
     @property
     def lost(self) -> bool:
-        """Whether the work must stop. Every read compares the clock, and a True result is final."""
+        """Whether the work must stop. Every read compares the clock, and after a pause waits for the renewal."""
         if FORKS_WITHOUT_HOOKS:
             notice_fork()
-        if monotonic() < self._stop_at:
+        now = monotonic()
+        if now < self._stop_at and now < self._abandon_at:
             return False
-        with mutex:
-            if monotonic() >= self._stop_at:
-                self._lapse()
-            return not self._stop_at
+        return not self._stop_at or not can_block() or block(self._settle())
 
     def wait(self, seconds: Duration | None = None) -> bool:
         """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
-        return block(self._wait(to_seconds(seconds)))
+        timeout = to_seconds(seconds)
+        return self.lost if timeout == 0 else block(self._wait(timeout))
 
     def step(self, *, at_least: Duration = 0) -> Step:
         """Returns a context manager for one unit of work, which raises LockLostError if the lock is lost.
@@ -99,29 +107,38 @@ class Hold:
 
     def _wait(self, seconds: float | None) -> Operation[bool]:
         yield from until(self._changed, lambda: not self._stop_at, inf if seconds is None else monotonic() + seconds)
-        # After a process pause, the pending renewal decides whether the lock is lost.
-        while self._stop_at and monotonic() >= self._stop_at:
-            self._check()
-            if self._stop_at:
-                yield Wait(self._changed)
+        return (yield from self._settle())
+
+    def _is_current(self) -> bool:
+        """Whether the lock counts as held, according to the clock. It does not require the mutex."""
+        return monotonic() < min(self._abandon_at, self._stop_at)
+
+    def _settle(self) -> Operation[bool]:
+        """Returns whether the lock is lost. After a process pause, the pending renewal decides."""
+        yield from self._await_verdict(lambda: not self._stop_at or self._is_current())
         return not self._stop_at
 
+    def _await_verdict(self, is_decided: Callable[[], bool]) -> Operation[None]:
+        """The background thread decides, because it reads buffered renewals first. The caller does if that fails."""
+        while not (yield from until(self._changed, is_decided, monotonic() + MAX_GRACE)):
+            self._check()
+
     def _next_step(self, at_least: float) -> Operation[Step]:
-        while self._stop_at and not self._request.has_time(self, at_least):
+        while not (yield from self._settle()) and not self._request.has_time(self, at_least):
             yield Wait(self._changed)
         self._latest_step = Step(self)
         return self._latest_step
 
     def _has_overrun(self) -> Operation[bool]:
         """Returns whether the last deadline has passed. After a process pause, the pending renewal decides."""
-        while not self._is_expired and monotonic() >= self._deadline:
-            self._check()
-            if not self._is_expired:
-                yield Wait(self._changed)
+        yield from self._await_verdict(lambda: self._is_expired or monotonic() < self._deadline)
         return self._is_expired
 
     def _is_held_by_caller(self) -> bool:
         return self._thread == threading.get_ident() and self._task in (None, running_task())
+
+    def _is_running(self) -> bool:
+        return self._request.running.get(self.name) is self
 
     def _start(self) -> None:
         self._thread, self._task = threading.get_ident(), running_task()
@@ -132,10 +149,15 @@ class Hold:
     def _extend(self, deadline: float) -> None:
         if deadline <= self._deadline or self._is_expired:
             return
+        if monotonic() < deadline - self._request.stop_time:
+            self._grace = Grace()
+        else:  # The renewal was buffered during a pause.
+            self._grace.observe(deadline)
+            self._grace.waits_since = inf
         self._deadline, self._grace_until, self._latest_step = deadline, 0.0, None
         if self._stop_at:
             self._stop_at = max(self._stop_at, deadline - self._request.stop_time)
-        if self._interruptible_steps:
+        if self._is_running():
             self._schedule_check()
         self._changed.notify()
 
@@ -147,11 +169,25 @@ class Hold:
         """Signals the loss of a hold that has reached its stop time, unless the work is stopping for another reason."""
         if self._stop_at:
             self._request.lapsed_token = self.token
-        self._signal_loss()
+        self._lose()
 
     def _revoke(self) -> None:
-        self._is_revoked = True
+        self._is_revoked, self._grace_until = True, 0.0
+        self._lose()
+        if self._is_running():
+            self._schedule_check()
+
+    def _lose(self) -> None:
+        is_new = bool(self._stop_at) and self._is_running()
         self._signal_loss()
+        if is_new and self._grace.was_paused:
+            self._grace.observe(self._deadline)
+            self._return_by = monotonic() + _RETURN_TIME
+            cause = self._grace.explain_loss(
+                is_revoked=self._is_revoked, is_continuous=self._request.spec.is_continuous
+            )
+            if cause and not self._is_abandoned:
+                self._request.warn(f"{describe_lock(self.name)} was lost {cause}")
 
     def _expire(self) -> None:
         self._is_expired = True
@@ -167,24 +203,39 @@ class Hold:
         """Enforces the maximum hold time, the stop time, the deadline and the timeouts of interruptible steps."""
         now = monotonic()
         if now >= self._abandon_at:
-            self._abandon_at, self._is_abandoned = inf, bool(self._stop_at)
+            self._is_abandoned = bool(self._stop_at)
             self._request.abandon(self)
+            self._abandon_at = inf  # Only now, because checks read it without the mutex.
         if not self._is_expired and now >= (self._stop_at or self._deadline):
-            if not self._grace_until and not self._is_revoked and (grace_until := reactor.pause_grace()) > now:
-                self._grace_until = grace_until
+            self._grace_until = 0.0 if self._is_revoked else self._grace_end(now)
+            if now < self._grace_until:
                 self._request.channel.renew()
-            if self._is_revoked or now >= self._grace_until:
+            else:
                 self._lapse()
                 if now >= self._deadline:
                     self._expire()
                     if on_overrun := self._request.spec.on_overrun:
-                        spawn("tenure-overrun", on_overrun)
+                        spawn("tenure-overrun", partial(self._report_overrun, on_overrun))
         if now >= self._interrupt_at():
             signal.pthread_kill(self._interruptible_thread, signal.SIGALRM)
         self._schedule_check()
 
+    def _grace_end(self, now: float) -> float:
+        if self._request.channel.is_starved():
+            self._grace.on_starved(now)
+            return now + _STARVED_INTERVAL
+        return self._grace.ends_at(self._deadline, now)
+
+    def _report_overrun(self, on_overrun: Callable[[], None]) -> None:
+        """Runs in its own thread, without the mutex."""
+        if self._return_by:
+            block(self._request.flush_warnings())
+            if block(until(self._request.changed, lambda: not self._is_running(), self._return_by)):
+                return
+        on_overrun()
+
     def _schedule_check(self) -> None:
-        """A renewal does not reschedule the timer: the timer fires early and then schedules itself again."""
+        """A renewal does not postpone the timer: the timer fires early and then schedules itself again."""
         when = inf if self._is_expired else max(self._stop_at or self._deadline, self._grace_until)
         interrupt_at = max(self._interrupt_at(), monotonic() + _INTERRUPT_INTERVAL)
         when = min(when, interrupt_at, self._abandon_at)
@@ -211,14 +262,13 @@ class Step:
         return max(0, self.end - monotonic())
 
     def __enter__(self) -> Step:
-        if FORKS_WITHOUT_HOOKS:
-            notice_fork()
         hold = self._hold
+        is_lost = hold.lost
         (hold._interruptible_steps if threading.get_ident() == hold._interruptible_thread else hold._steps).append(
             self.end
         )
         # The step is registered before this check, so that the lock cannot be released in between.
-        if not hold._stop_at:
+        if is_lost or not hold._stop_at:
             self.__exit__(None, None, None)
             raise LockLostError("the lock is lost, or the process is stopping")
         return self
@@ -250,7 +300,7 @@ class AsyncHold:
 
     @property
     def lost(self) -> bool:
-        """Whether the work must stop. Every read compares the clock, and a True result is final."""
+        """Like `Hold.lost`. While it waits for a renewal, it blocks the event loop, unlike `await hold.wait(0)`."""
         return self._hold.lost
 
     @property

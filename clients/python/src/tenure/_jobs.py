@@ -1,5 +1,6 @@
 """`try_run`: a job that every pod schedules and one pod runs."""
 
+import asyncio
 import inspect
 import logging
 import time
@@ -21,6 +22,7 @@ from ._names import check_name
 from ._polling import MAX_POLLING_KEEP_MS, PollingChannel
 from ._reactor import logger
 from ._request import Job, Outcome, Request
+from ._results import is_lazy, outcome_of
 from ._runtime import monotonic
 from ._signals import call_interruptibly
 from ._waiting import Operation, Wait, block, suspend
@@ -31,6 +33,7 @@ MAX_KEEP = 31 * 24 * 3600
 _MAX_EARLY_MS = 5000
 #: The attribute in which a decorated function has the name of its job.
 JOB_NAME_ATTRIBUTE = "_tenure_job"
+_CANCELLED = "the call was cancelled, or the process is stopping"
 
 
 class Occurrence(NamedTuple):
@@ -224,13 +227,12 @@ def _run_job(request: Request, function: Callable[..., object], args: tuple[Any,
         if hold is None:
             _log_skip(request)
             return False
-        with _running(hold):
-            result = call_interruptibly(function, hold, *args, **kwargs)
-        if inspect.iscoroutine(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
-            warn_once(
-                f'job "{hold.name}" returned a coroutine or a generator, whose code does not run. '
-                "Pass try_run a function that does the work itself, or one that is defined with async def."
-            )
+        run = _Run(hold)
+        try:
+            with run.running():
+                run.on_returned(call_interruptibly(function, hold, *args, **kwargs))
+        finally:
+            run.end(is_lost=hold.lost)
         return True
     finally:
         block(close_request(request, confirm=True))
@@ -244,16 +246,66 @@ async def _run_job_async(
         if hold is None:
             _log_skip(request)
             return False
-        with _running(hold):
-            await function(AsyncHold(hold), *args, **kwargs)
+        run, cancellations = _Run(hold), _count_cancellations()
+        try:
+            with run.running():
+                result = await function(AsyncHold(hold), *args, **kwargs)
+                if _count_cancellations() <= cancellations:  # The function may have caught a cancellation.
+                    run.on_returned(result)
+        finally:
+            run.end(is_lost=await suspend(hold._settle()))
         return True
     finally:
         await suspend(close_request(request, confirm=True), shield=True)
 
 
-@contextmanager
-def _running(hold: Hold) -> Iterator[None]:
+def _count_cancellations() -> int:
+    task = asyncio.current_task()
+    return task.cancelling() if task else 0
+
+
+class _Run:
     """Determines the outcome of the job's function, which the release then reports."""
+
+    def __init__(self, hold: Hold) -> None:
+        self._hold = hold
+        self._outcome: Outcome = "interrupted"
+        self._cause = _CANCELLED
+        hold._request.outcome = self._outcome
+        _warn_of_old_sidecars(hold)
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        try:
+            with scheduled_as(None):  # The occurrence does not apply to other jobs that this one starts.
+                yield
+        except SystemExit as error:
+            # Status 0 does not prove completion: SIGTERM handlers commonly exit with it in the middle of the work.
+            self._outcome = "interrupted" if error.code in (None, 0) else "failed"
+            self._cause = "sys.exit() was called before its function returned"
+            raise
+        except Exception:
+            self._outcome = "failed"
+            raise
+
+    def on_returned(self, result: object) -> None:
+        self._outcome = outcome_of(result)
+        self._cause = f"its function returned an unfinished {type(result).__name__}. Wait for it in the function"
+        if is_lazy(result):
+            warn_once(
+                f'job "{self._hold.name}" returned a coroutine or a generator, whose code does not run. '
+                "Pass try_run a function that does the work itself, or one that is defined with async def."
+            )
+
+    def end(self, *, is_lost: bool) -> None:
+        hold = self._hold
+        if is_lost or self._outcome == "interrupted":
+            logger.warning('job "%s" was interrupted: %s', hold.name, _describe_loss(hold) if is_lost else self._cause)
+        else:
+            hold._request.outcome = self._outcome
+
+
+def _warn_of_old_sidecars(hold: Hold) -> None:
     request, job = hold._request, hold._request.spec.job
     assert job is not None
     if job.retries_failed and not request.records_outcome:
@@ -263,29 +315,12 @@ def _running(hold: Hold) -> Iterator[None]:
             f'only a keep time of at most 1 hour prevents a second run of job "{hold.name}": '
             "due times and longer keep times need tenure 0.6.0 in every sidecar"
         )
-    outcome: Outcome = "interrupted"  # by a cancellation or a KeyboardInterrupt
-    try:
-        with scheduled_as(None):  # The occurrence does not apply to other jobs that this one starts.
-            yield
-        outcome = "succeeded"
-    except SystemExit as error:
-        outcome = "succeeded" if error.code in (None, 0) else "failed"
-        raise
-    except Exception:
-        outcome = "failed"
-        raise
-    finally:
-        request.outcome = outcome if hold._stop_at else "interrupted"
-        if request.outcome == "interrupted":
-            logger.warning('job "%s" was interrupted: %s', hold.name, _describe_interruption(hold))
 
 
-def _describe_interruption(hold: Hold) -> str:
+def _describe_loss(hold: Hold) -> str:
     if hold._is_abandoned:
         return "its maximum hold time has elapsed"
-    if hold._stop_at or hold._request.is_stopping:
-        return "the call was cancelled, or the process is stopping"
-    return "its lock was lost"
+    return _CANCELLED if hold._request.is_stopping else "its lock was lost"
 
 
 def _log_skip(request: Request) -> None:

@@ -36,6 +36,7 @@ def run(
     stop_time: Duration | None = None,
     max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
+    continuous: bool = False,
     url: str | None = None,
 ) -> T | None:
     """Waits for the lock, and calls `work` while this process holds it.
@@ -53,11 +54,14 @@ def run(
     :param stop_time: how long before the deadline `hold.lost` becomes true; by default a quarter of the lease
     :param max_hold: the time after which the lock is no longer renewed, even if `work` is still running
     :param on_overrun: called instead of exiting the process if `work` is still running at the deadline
+    :param continuous: set this if the process is never paused or blocked for seconds. A frozen leader is then replaced
+        after TENURE_RENEWAL_TIMEOUT instead of TENURE_APPLICATION_TIMEOUT. It applies only to the default lock
     :param url: the sidecar's address; by default TENURE_URL or 127.0.0.1:4040
     """
     if iscoroutinefunction(work):
         raise TypeError("run() does not accept an async function: use asyncio.run(tenure.run_async(work))")
-    with _open_run(_run_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+    spec = _run_spec(lock, share, of, stop_time, max_hold, on_overrun, continuous)
+    with _open_run(spec, url) as request:
         if share is not None:
             _serve_share(request, work)
             return None
@@ -86,10 +90,12 @@ async def run_async(
     stop_time: Duration | None = None,
     max_hold: Duration | None = None,
     on_overrun: Callable[[], None] | None = None,
+    continuous: bool = False,
     url: str | None = None,
 ) -> T | None:
     """Like `run`, for a coroutine function. Cancelling it cancels `work`, waits for `work`, and releases the lock."""
-    with checking_signals(), _open_run(_run_spec(lock, share, of, stop_time, max_hold, on_overrun), url) as request:
+    spec = _run_spec(lock, share, of, stop_time, max_hold, on_overrun, continuous)
+    with checking_signals(), _open_run(spec, url) as request:
         if share is not None:
             await _serve_share_async(request, work)
             return None
@@ -136,11 +142,14 @@ def _run_spec(
     stop_time: Duration | None,
     max_hold: Duration | None,
     on_overrun: Callable[[], None] | None,
+    continuous: bool,
 ) -> Spec:
     if (share is None) != (of is None) or (share is not None and lock is not None):
         raise ValueError('share and of must be used together, and without lock: for example, share="orders", of=64')
     name = lock if share is None else share
-    return make_spec(name, stop_time, max_hold, of=of, repeats=True, on_overrun=on_overrun or _exit_process)
+    return make_spec(
+        name, stop_time, max_hold, of=of, repeats=True, is_continuous=continuous, on_overrun=on_overrun or _exit_process
+    )
 
 
 @contextmanager

@@ -14,9 +14,9 @@ from ._endpoint import RESPONSE_TIMEOUT, RETRY_DELAY, Body, Connection, Endpoint
 from ._hold import Hold
 from ._names import new_client_id
 from ._priority import restore_priority
-from ._reactor import log_later, mutex
+from ._reactor import MIN_PAUSE, log_later, mutex
 from ._request import TRY_TIMEOUT, UNREACHABLE_JOB_TIMEOUT, Channel, Denial, Request
-from ._runtime import are_threads_disabled, has_green_threads, monotonic, spawn
+from ._runtime import monotonic, spawn
 from ._waiting import Notifier, Operation, block, until
 
 #: The sidecar rounds the remaining time down by less than this many seconds.
@@ -45,9 +45,10 @@ class PollingChannel(Channel):
         self._target = f"{path}?client={self._client_id}"
         if spec.name is None:
             self._target += "&stretch=true"
-            # The application can keep a green thread from polling, so only a native thread promises to poll at once.
-            if not has_green_threads() and not are_threads_disabled():
-                self._target += "&continuous=true"
+        if spec.is_continuous:
+            self._target += "&continuous=true"
+        #: When the response to the latest poll counts as late.
+        self._late_at = inf
         #: The configured lease of the default lock, if the sidecar announces it.
         self._lease: float | None = None
         self._changed = Notifier()
@@ -79,6 +80,9 @@ class PollingChannel(Channel):
         # After a longer wait, the job could acquire the lock once another pod's keep time has ended, and run again.
         job = self.request.spec.job
         return min(UNREACHABLE_JOB_TIMEOUT, job.keep_ms / 2000) if job and job.keep_ms else UNREACHABLE_JOB_TIMEOUT
+
+    def is_starved(self) -> bool:
+        return monotonic() > self._late_at and self._connection.has_unread_data()
 
     def abandon(self, hold: Hold) -> None:
         # One request renews all partitions of a share, so they can only be abandoned together.
@@ -148,6 +152,7 @@ class PollingChannel(Channel):
         with mutex:
             is_try = spec.is_try and self._deadline is None
             query, wait = self._next_query(is_try)
+            self._late_at = monotonic() + wait + MIN_PAUSE
             takes_more = not self.request.is_stopping
         body = None if spec.of is None else {"of": spec.of, "more": takes_more}
         sent_at = monotonic()
@@ -178,7 +183,8 @@ class PollingChannel(Channel):
         if is_try:
             wait = max(0.001, self._try_time_left())
             return f"&try={int(wait * 1000)}ms", wait
-        if self._index is None:
+        # A response that was read late has a stale deadline, so the next one must not wait.
+        if self._index is None or (self._deadline is not None and monotonic() > self._late_at):
             return "", 0
         wait = _IDLE_WAIT
         # Without a common clock, the deadline counts from the start of the poll, so the poll uses up the lease.

@@ -18,19 +18,21 @@ from contextlib import suppress
 from heapq import heapify, heappop, heappush
 from itertools import count
 from math import inf
+from typing import NamedTuple
 from weakref import WeakSet
 
 from ._runtime import has_green_threads, monotonic, spawn
+from ._sockets import new_selector, receive_now, send_now
 
 logger = logging.getLogger("tenure")
 mutex = threading.RLock()
 
 #: While timers are pending, the thread wakes at least this often, in seconds, so that it detects process pauses.
-_HEARTBEAT = 0.5
+_HEARTBEAT = 0.1
 #: A wakeup that is later than this, in seconds, counts as a process pause.
-_MIN_PAUSE = 0.25
-#: The longest time for which a renewal is awaited after a pause, in seconds.
-_MAX_GRACE = 1.0
+MIN_PAUSE = 0.1
+#: The longest time for which a pause explains a missing response, in seconds.
+_MAX_RECOVERY = 1.0
 _MIN_TIMERS_TO_COMPACT = 1024
 #: The pause after an unexpected error, in seconds, so that a persistent fault cannot starve the application.
 _FAILURE_DELAY = 0.1
@@ -40,6 +42,12 @@ def log_later(level: int, message: str) -> None:
     """Logs from another thread, because the caller holds the mutex."""
     if logger.isEnabledFor(level):
         spawn("tenure-log", lambda: logger.log(level, "%s", message))
+
+
+class Pause(NamedTuple):
+    number: int
+    end: float
+    length: float
 
 
 class Timer:
@@ -79,7 +87,7 @@ class Reactor:
         self._ready: deque[Callable[[], None]] = deque()
         self._watched: dict[int, tuple[int, Callable[[], None]]] = {}
         self._wakes_by = inf
-        self._grace_until = 0.0
+        self._pause = Pause(0, -inf, 0)
         self._failure: str | None = None
 
     @property
@@ -90,6 +98,7 @@ class Reactor:
         if not self.is_started:
             reader, writer = socket.socketpair()
             self._sockets.update((reader, writer))
+            reader.setblocking(False)
             writer.setblocking(False)
             self._waker, self.is_green = writer, has_green_threads()
             self.is_running = True
@@ -116,7 +125,7 @@ class Reactor:
         """Explains why the thread is not processing the sidecar's messages, if that is the case."""
         if self._failure:
             return f"the client's background thread has failed: {self._failure}"
-        if self.pause_grace() > monotonic():
+        if self.was_just_paused():
             return (
                 "the client's background thread could not run, because this process was paused, blocked or overloaded"
             )
@@ -154,25 +163,28 @@ class Reactor:
     def unwatch(self, sock: socket.socket) -> None:
         self._watched.pop(sock.fileno(), None)
 
-    def pause_grace(self) -> float:
-        """Returns the time until which a loss should not be signalled, because the process has just been paused."""
+    def last_pause(self) -> Pause:
+        """Also detects a pause that the thread has not noticed yet."""
         now = monotonic()
-        if now - self._wakes_by > _MIN_PAUSE:
-            self._grace_until = now + min(_MAX_GRACE, now - self._wakes_by)
+        if now - self._wakes_by > MIN_PAUSE:
+            self._pause = Pause(self._pause.number + 1, now, now - self._wakes_by + _HEARTBEAT)
             self._wakes_by = now
-        return self._grace_until
+        return self._pause
+
+    def was_just_paused(self) -> bool:
+        pause = self.last_pause()
+        return monotonic() < pause.end + min(pause.length, _MAX_RECOVERY)
 
     def _wake(self) -> None:
         if self._waker:
             with suppress(BlockingIOError):
-                self._waker.send(b"\0")
+                send_now(self._waker, b"\0")
 
     def _run(self, reader: socket.socket, writer: socket.socket) -> None:
         """Runs until the next reset. A green thread survives a fork, and must end in the child."""
         while self._waker is writer:
             try:
-                # poll() needs no descriptor of its own, and has no limit on their numbers. eventlet removes it.
-                with getattr(selectors, "PollSelector", selectors.DefaultSelector)() as selector:
+                with new_selector() as selector:
                     with mutex:
                         if self._waker is not writer:
                             return
@@ -197,23 +209,24 @@ class Reactor:
         selector.register(waker.fileno(), selectors.EVENT_READ)
         for descriptor, (events, _) in self._watched.items():
             selector.register(descriptor, events)
-        self.pause_grace()
+        self.last_pause()
         now = monotonic()
         self._wakes_by = max(now, min(self._timers[0][0], now + _HEARTBEAT)) if self._timers else inf
         return 0 if self._ready else self._wakes_by - now if self._timers else None
 
     def _dispatch(self, ready: list[int], waker: socket.socket) -> None:
-        self.pause_grace()
-        self._wakes_by = now = monotonic()
-        # Sockets come before timers, because a buffered renewal may extend a deadline that is due.
-        for descriptor in ready:
-            if descriptor == waker.fileno():
-                waker.recv(4096)
-            elif watched := self._watched.get(descriptor):
-                watched[1]()
+        self.last_pause()
+        self._wakes_by = monotonic()
+        if waker.fileno() in ready:
+            with suppress(BlockingIOError):
+                receive_now(waker, 4096)
+        # Sockets come before timers, because a buffered renewal may extend a deadline that is due. All of them are
+        # read, because the renewal may have arrived while this thread waited for the interpreter lock.
+        for _, on_ready in list(self._watched.values()):
+            on_ready()
         while self._ready:
             self._ready.popleft()()
-        while self._timers and self._timers[0][0] <= now:
+        while self._timers and self._timers[0][0] <= monotonic():
             timer = heappop(self._timers)[2]
             if action := timer.action:
                 timer.cancel()

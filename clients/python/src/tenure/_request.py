@@ -6,6 +6,7 @@ back through the `on_*` methods. All methods require the mutex.
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from math import inf
 from typing import Literal
@@ -15,12 +16,14 @@ from ._endpoint import RESPONSE_TIMEOUT, Endpoint, RejectedError
 from ._errors import LockUnknownError
 from ._hold import Hold
 from ._names import describe_lock
-from ._reactor import log_later, reactor
-from ._runtime import monotonic
+from ._reactor import log_later, logger, mutex, reactor
+from ._runtime import monotonic, spawn
 from ._waiting import Notifier, Operation, Wait, until
 
 #: How long a caller that never started its work waits for the release, in seconds.
 _CANCEL_TIMEOUT = 0.5
+#: How long a blocked log handler can delay the end of a call or an overrun, in seconds.
+_LOG_TIMEOUT = 0.25
 #: How long a job waits for a sidecar that it cannot reach, in seconds.
 UNREACHABLE_JOB_TIMEOUT = 10.0
 #: How long a mutex with a timeout of 0 waits for the lock's state to be known, in seconds.
@@ -69,6 +72,8 @@ class Spec:
     job: Job | None = None
     #: Whether the request acquires the lock again after a loss, and retries after the sidecar has reached a limit.
     repeats: bool = False
+    #: Whether the sidecar may judge this process frozen after TENURE_RENEWAL_TIMEOUT. Requires the default lock.
+    is_continuous: bool = False
     stop_time: float | None = None
     max_hold: float | None = None
     #: Called in a new thread if the work is still running at the deadline.
@@ -94,6 +99,10 @@ class Channel:
 
     def renew(self) -> None:
         """Requests a new deadline as soon as possible."""
+
+    def is_starved(self) -> bool:
+        """Whether a response has arrived that the channel's own thread has had no chance to read."""
+        return False
 
     def decline(self) -> None:
         """Keeps the current partitions of a share and declines further ones."""
@@ -144,6 +153,7 @@ class Request:
         #: The most time that a grant can have left, or infinity while that is unknown.
         self._lease = inf
         self._announced_lease = inf
+        self._pending_warnings = 0
         self._is_closing = False
         self._is_released = False
         open_requests.add(self)
@@ -234,6 +244,22 @@ class Request:
                 logging.WARNING, f"possible deadlock on {describe_lock(self.spec.name)}: {self.describe_status()}"
             )
 
+    def warn(self, message: str) -> None:
+        """Like `log_later`, for a message that must not be lost if the process is about to exit."""
+
+        def log() -> None:
+            logger.warning("%s", message)
+            with mutex:
+                self._pending_warnings -= 1
+                self.changed.notify()
+
+        with suppress(RuntimeError):  # No more threads can be started.
+            spawn("tenure-log", log)
+            self._pending_warnings += 1
+
+    def flush_warnings(self) -> Operation[None]:
+        yield from until(self.changed, lambda: not self._pending_warnings, monotonic() + _LOG_TIMEOUT)
+
     def has_time(self, hold: Hold, seconds: float) -> bool:
         """Returns whether the hold has more than `seconds` for work. Raises ValueError if it never will."""
         if hold._stop_at - monotonic() > seconds:
@@ -310,6 +336,7 @@ class Request:
         yield from until(self.changed, lambda: not self.running)
         timeout = RESPONSE_TIMEOUT if self.has_started or self.spec.repeats else _CANCEL_TIMEOUT
         yield from until(self.changed, lambda: self._is_released, monotonic() + timeout)
+        yield from self.flush_warnings()
 
     def forget(self) -> None:
         """In a forked child: the locks stay with the parent. Green threads survive a fork, and see the loss."""

@@ -22,6 +22,15 @@ def has_green_threads() -> bool:
     return not isinstance(_thread.start_new_thread, BuiltinFunctionType)
 
 
+def is_green_hub() -> bool:
+    """Whether the caller is a callback of the event loop of gevent or eventlet, which must not wait."""
+    if not has_green_threads() or "greenlet" not in sys.modules:
+        return False
+    current = sys.modules["greenlet"].getcurrent()
+    gevent, eventlet = sys.modules.get("gevent.hub"), sys.modules.get("eventlet.hubs")
+    return bool((gevent and isinstance(current, gevent.Hub)) or (eventlet and current is eventlet.get_hub().greenlet))
+
+
 def spawn(name: str, target: Callable[[], object]) -> None:
     """Starts a daemon thread."""
     if has_green_threads():

@@ -21,6 +21,7 @@ from ._polling import PollingChannel
 from ._reactor import Timer, mutex, reactor
 from ._request import OLD_VERSION, UNREACHABLE_JOB_TIMEOUT, Channel, Denial, Request
 from ._runtime import monotonic, spawn
+from ._sockets import receive_now, send_now
 
 Message = dict[str, Any]
 
@@ -126,7 +127,7 @@ class Session:
         if not self.is_open or not self.channels:
             return
         now = monotonic()
-        if now - self._awaits_renewal_since > RESPONSE_TIMEOUT and now > reactor.pause_grace():
+        if now - self._awaits_renewal_since > RESPONSE_TIMEOUT and not reactor.was_just_paused():
             self.endpoint.record_failure(TimeoutError("timed out"))
         self._send_renew()
         self.renew_by(now + _MAX_RENEW_INTERVAL)
@@ -204,7 +205,7 @@ class Session:
             if not self._output:
                 reactor.watch(sock, self._on_ready, for_writing=False)
         try:
-            received = sock.recv(256 * 1024)
+            received = receive_now(sock, 64 * 1024)
             if not received:
                 raise ConnectionError("the connection was closed")
         except BlockingIOError:
@@ -215,7 +216,7 @@ class Session:
 
     def _flush(self, sock: socket.socket) -> None:
         try:
-            del self._output[: sock.send(self._output)]
+            del self._output[: send_now(sock, self._output)]
         except BlockingIOError:
             pass
         except OSError:

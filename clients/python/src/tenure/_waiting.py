@@ -15,7 +15,7 @@ from typing import NamedTuple, TypeVar, cast
 
 from ._fork import notice_fork
 from ._reactor import Timer, mutex, reactor
-from ._runtime import monotonic
+from ._runtime import is_green_hub, monotonic
 
 T = TypeVar("T")
 Condition = Callable[[], object]
@@ -109,6 +109,11 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
 def running_task() -> object:
     """Returns the caller's asyncio task, or None outside of one."""
     return asyncio.current_task() if asyncio._get_running_loop() else None
+
+
+def can_block() -> bool:
+    """False if waiting would stop the background thread, as in a signal handler that has interrupted this package."""
+    return not mutex._is_owned() and not is_green_hub()  # type: ignore[attr-defined]
 
 
 def block(operation: Operation[T]) -> T:

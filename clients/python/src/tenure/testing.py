@@ -25,6 +25,8 @@ __all__ = ["FakeSidecar"]
 
 _LEASE = 60.0
 _RENEW_INTERVAL = 1.0
+#: How long a lock stays valid after its maximum hold time, in seconds, like the last deadline from a real sidecar.
+_LAST_DEADLINE = 1.0
 #: How long a job with a due time waits for a lock that is held, in seconds, as with a real sidecar.
 _JOB_WAIT = 7.0
 #: How many due times the record of a job lists, as in a real sidecar.
@@ -258,7 +260,11 @@ class _FakeChannel(Channel):
         reactor.call_soon(self._fake._renew)
 
     def abandon(self, hold: Hold) -> None:
-        self._fake._expire([hold])
+        def expire() -> None:
+            if self._fake._holds.get(hold.name) is hold:
+                self._fake._expire([hold])
+
+        reactor.call_at(monotonic() + _LAST_DEADLINE, expire)
 
     def give_back(self, hold: Hold) -> None:
         self._fake._free(hold)

@@ -1,0 +1,83 @@
+"""Checks follow the clock even if the background thread has not run. test/clients/pauses uses real sidecars."""
+
+import ctypes
+import sys
+import threading
+import time
+import unittest
+from unittest.mock import patch
+
+import tenure
+from tenure._reactor import mutex
+from tenure.testing import FakeSidecar
+
+usleep = ctypes.PyDLL(None).usleep
+
+
+def pause(seconds: float) -> None:
+    usleep(int(seconds * 1e6))
+
+
+class CheckTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.sidecar = self.enterContext(FakeSidecar())
+        # Other threads now run only while this one waits.
+        self.addCleanup(sys.setswitchinterval, sys.getswitchinterval())
+        sys.setswitchinterval(60)
+
+    def shorten_lease(self) -> None:
+        self.enterContext(patch.multiple("tenure.testing", _LEASE=0.4, _RENEW_INTERVAL=0.05))
+
+    def test_every_check_follows_the_maximum_hold_time(self) -> None:
+        checks = [
+            lambda hold, _: self.assertTrue(hold.lost),
+            lambda hold, _: self.assertTrue(hold.wait(0)),
+            lambda hold, _: self.assertRaises(tenure.LockLostError, hold.step().__enter__),
+            lambda _, saved_step: self.assertRaises(tenure.LockLostError, saved_step.__enter__),
+        ]
+        for index, check in enumerate(checks):
+            with self.subTest(index), tenure.lock("a", max_hold=0.02) as hold:
+                step = hold.step()
+                pause(0.03)
+                check(hold, step)
+
+    def test_is_leader_follows_the_maximum_hold_time(self) -> None:
+        elected = threading.Event()
+        with tenure.elect(lambda _: elected.set(), max_hold=0.05) as election:
+            elected.wait(20)
+            pause(0.06)
+            self.assertFalse(election.is_leader)
+
+    def test_a_check_that_cannot_wait_fails_closed_and_keeps_the_lock(self) -> None:
+        self.shorten_lease()
+        with tenure.lock("a") as hold:
+            with mutex:  # A signal handler can interrupt the client at such a point.
+                pause(0.5)
+                self.assertTrue(hold.lost)
+            self.assertFalse(hold.lost)
+
+    def test_work_that_stops_at_a_late_loss_is_no_overrun(self) -> None:
+        def work(hold: tenure.Hold) -> None:
+            with patch.object(hold, "_extend"):
+                pause(0.5)
+                self.assertTrue(hold.lost)
+
+        self.shorten_lease()
+        overrun = threading.Event()
+        with self.assertLogs("tenure") as logs, patch("tenure._hold._RETURN_TIME", 20):
+            tenure.try_run("a", work, on_overrun=overrun.set)
+        self.assertFalse(overrun.wait(0.05))
+        self.assertRegex(str(logs.output), "was lost after this process was paused.*TENURE_APPLICATION_TIMEOUT")
+
+    def test_a_loss_among_many_threads_names_the_interpreter_lock(self) -> None:
+        def work(hold: tenure.Hold) -> None:
+            with patch.object(hold, "_extend"):
+                for _ in range(2):
+                    pause(0.25)
+                    time.sleep(0.05)
+                hold.wait()
+
+        self.shorten_lease()
+        with self.assertLogs("tenure") as logs, patch("threading.active_count", return_value=99):
+            tenure.try_run("a", work)
+        self.assertIn("99 threads compete for the interpreter lock", str(logs.output))

@@ -1,0 +1,102 @@
+"""A job is recorded as succeeded only if its work ran to completion."""
+
+import asyncio
+import re
+import sys
+import threading
+import unittest
+from collections.abc import AsyncIterator, Callable
+from concurrent.futures import Future
+from contextlib import suppress
+from datetime import UTC, datetime
+from unittest.mock import Mock, patch
+
+import tenure
+from tenure.testing import FakeSidecar
+
+DUE = datetime(2030, 1, 1, tzinfo=UTC)
+
+
+def future(finish: Callable[[Future[object]], object]) -> Future[object]:
+    finish(result := Future[object]())
+    return result
+
+
+class OutcomeTest(unittest.IsolatedAsyncioTestCase):
+    def setUp(self) -> None:
+        self.enterContext(FakeSidecar())
+        self.enterContext(patch("logging.lastResort", Mock(level=100)))
+
+    def outcome(self, name: str) -> str:
+        with self.assertLogs("tenure", "INFO") as logs:
+            self.assertFalse(tenure.try_run(name, id, due=DUE))
+        return re.findall("succeeded|failed|interrupted", logs.output[0])[0]
+
+    async def test_results(self) -> None:
+        async def items() -> AsyncIterator[int]:
+            yield 1
+
+        coroutine, thread = asyncio.sleep(0), threading.Timer(60, id)
+        self.addCleanup(coroutine.close)
+        self.addCleanup(thread.cancel)
+        thread.start()
+        list(exhausted := (letter for letter in "a"))
+        results = [
+            ("succeeded", None),
+            ("succeeded", [1]),
+            ("succeeded", exhausted),
+            ("succeeded", future(lambda it: it.set_result(1))),
+            ("failed", coroutine),
+            ("failed", (letter for letter in "a")),
+            ("failed", items()),
+            ("failed", map(print, "a")),
+            ("failed", future(lambda it: it.set_exception(KeyError()))),
+            ("failed", future(lambda it: it.set_result(coroutine))),
+            ("interrupted", Future()),
+            ("interrupted", future(Future.cancel)),
+            ("interrupted", asyncio.create_task(asyncio.sleep(60))),
+            ("interrupted", thread),
+        ]
+
+        async def return_async(_: object, result: object) -> object:
+            return result
+
+        for index, (expected, result) in enumerate(results):
+            with self.subTest(repr(result)):
+                self.assertTrue(tenure.try_run(f"sync/{index}", due=DUE)(lambda _, value: value)(result))
+                self.assertTrue(await tenure.try_run(f"async/{index}", due=DUE)(return_async)(result))
+                self.assertEqual([self.outcome(f"sync/{index}"), self.outcome(f"async/{index}")], [expected] * 2)
+
+    def test_exits(self) -> None:
+        endings = [
+            ("failed", Mock(side_effect=KeyError)),
+            ("failed", lambda _: sys.exit(3)),
+            ("interrupted", lambda _: sys.exit(0)),
+            ("interrupted", Mock(side_effect=KeyboardInterrupt)),
+            ("interrupted", lambda _: tenure.stop()),
+        ]
+        for index, (expected, work) in enumerate(endings):
+            with self.subTest(index):
+                with suppress(KeyError, SystemExit, KeyboardInterrupt):
+                    tenure.try_run(str(index), work, due=DUE)
+                self.assertEqual(self.outcome(str(index)), expected)
+
+    async def test_a_cancellation_interrupts_even_if_it_is_caught(self) -> None:
+        async def work(_: object, *caught: type[BaseException]) -> None:
+            task.cancel()
+            with suppress(*caught):
+                await asyncio.sleep(60)
+
+        for name, caught in {"raised": (), "caught": (asyncio.CancelledError,)}.items():
+            task = asyncio.create_task(tenure.try_run(name, due=DUE)(work)(*caught))
+            await asyncio.wait([task])
+            self.assertEqual(self.outcome(name), "interrupted")
+
+    async def test_a_handled_timeout_is_not_a_cancellation(self) -> None:
+        async def work(_: object) -> None:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(0):
+                    await asyncio.sleep(60)
+
+        await tenure.try_run("a", work, due=DUE)
+        self.assertEqual(self.outcome("a"), "succeeded")
