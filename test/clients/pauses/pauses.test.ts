@@ -27,6 +27,15 @@ const PROBE_INTERVAL_MS = 100;
 const directory = await createTemporaryDirectory();
 afterAll(() => directory.remove());
 
+let lastStart: Promise<unknown> = Promise.resolve();
+
+/** Starting all sidecars at once would stall the machine. */
+function startGroupInTurn(): Promise<LocalGroup> {
+  const start = lastStart.then(() => LocalGroup.start({ size: 1, defaultTiming: true, env: ENV }));
+  lastStart = start.catch(() => null);
+  return start;
+}
+
 /** A job does not wait for a sidecar that has only just started or resumed. */
 async function untilGranting(sidecar: Sidecar): Promise<void> {
   await waitFor(async () => {
@@ -54,7 +63,7 @@ describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
     const missing = missingProgram(library.needs);
     context.skip(missing !== null, `needs ${missing}`);
     const command = (program ??= library.command(directory.path));
-    const group = await LocalGroup.start({ size: 1, defaultTiming: true, env: ENV });
+    const group = await startGroupInTurn();
     context.onTestFinished(() => group.stop());
     const sidecar = group.member("app-0");
     const startWorker = (): Subject => {

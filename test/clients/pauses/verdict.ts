@@ -3,8 +3,8 @@ import { type History, type Trial, valueOf } from "./trial.ts";
 
 function describe({ plan: { loops, phaseMs, end, threat } }: Trial, { call, check }: History): string {
   const [from, offsetMs] = end;
-  const pause = `a pause in ${loops[0].call}/${loops[0].check} from ${phaseMs} ms until ${offsetMs} ms after the ${from}`;
-  return `${call}/${check}, with ${pause}${threat === undefined ? "" : ` and ${threat}`}`;
+  const pause = `${loops[0].call}/${loops[0].check} from ${phaseMs} ms until ${offsetMs} ms after the ${from}`;
+  return `${call}/${check}, with a pause in ${pause}${threat === undefined ? "" : ` and ${threat}`}`;
 }
 
 function judge(trial: Trial, find: (history: History) => Iterable<string>): readonly string[] {
