@@ -14,6 +14,9 @@ info:
     In this document, the *leader* is the pod that holds the default lock, which `/leader` reports. The *Raft leader* is
     the member that coordinates the group, and is usually the same pod.
 
+    An operation also accepts its query parameters in the body, and its body fields in the query. Different values for
+    one parameter in the two places return 400 `query_invalid`.
+
     Every response has `Cache-Control: no-store` and no CORS headers. An unknown path returns 404 `not_found`, and an
     unsupported method returns 405 `method_not_allowed` with an `Allow` header. Cross-origin requests, and requests
     whose Host header is not a loopback name, return 403. The Unix socket accepts any Host header.
@@ -1041,7 +1044,9 @@ components:
             index: 59742123042
             client: null
     HolderName:
-      description: The name of the leader, or an empty string if this pod knows of none.
+      description: |
+        The name of the leader. It is empty if this pod knows of none, or would name itself although it may not act,
+        as during a drain.
       headers:
         Cache-Control: { $ref: "#/components/headers/NoStore" }
       content:

@@ -35,6 +35,23 @@ const Priority = v.strictObject({
   priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))),
 });
 
+/** The schema of each field, by the kind of body. */
+export const BODY_FIELDS = {
+  resignation: Resignation.entries,
+  lockResignation: LockResignation.entries,
+  share: ShareRequest.entries,
+  extension: Extension.entries,
+  transfer: Transfer.entries,
+  revocation: Revocation.entries,
+  jobName: JobName.entries,
+  eligibility: Eligibility.entries,
+  priority: Priority.entries,
+} as const;
+
+export function isJsonObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
 /** A null `to` means any pod, and a null `token` means the current tenure. Throws `body_invalid`. */
 export function parseResignation(body: unknown): { readonly to: string | null; readonly token: FencingToken | null } {
   return parse(Resignation, body, 'an object with the optional fields "token" (positive integer) and "to" (pod name)');

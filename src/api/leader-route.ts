@@ -1,14 +1,16 @@
 /**
  * `GET /leader`. Applications send it constantly, and express has a fifth of the throughput of node:http, so this route
- * bypasses express.
+ * bypasses express, and responds synchronously to a request without a body.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application } from "../ports/application.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLeaderPoll } from "./long-poll.ts";
+import { readParameters } from "./parameters.ts";
 import { sendFailure, sendLeader, sendMethodNotAllowed } from "./reply.ts";
 import { type ClientTracker, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
+import { hasBody } from "./unexpected-body.ts";
 import type { Waiters } from "./waiters.ts";
 
 export const LEADER_PATH = "/leader";
@@ -19,16 +21,21 @@ export function createLeaderRoute(
   waiters: Waiters,
   onFault: OnFault,
 ): (req: IncomingMessage, res: ServerResponse) => void {
+  const respond = (req: IncomingMessage, res: ServerResponse, query: URLSearchParams): void => {
+    const poll = parseLongPoll(query);
+    const terms = parsePollTerms(query);
+    const client = callers.clientIdOf(req, query);
+    if (poll === null) sendLeader(res, application.leader(client, terms));
+    else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
+  };
   return (req, res) => {
     try {
       rejectCrossOrigin(req);
       if (req.method !== "GET" && req.method !== "HEAD") return sendMethodNotAllowed(res, "GET, HEAD");
-      const query = queryOf(req);
-      const poll = parseLongPoll(query);
-      const terms = parsePollTerms(query);
-      const client = callers.clientIdOf(req, query);
-      if (poll === null) sendLeader(res, application.leader(client, terms));
-      else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
+      if (!hasBody(req)) return respond(req, res, queryOf(req));
+      readParameters(req, LEADER_PATH)
+        .then(({ query }) => respond(req, res, query))
+        .catch((error: unknown) => sendFailure(error, LEADER_PATH, res, onFault));
     } catch (error) {
       sendFailure(error, LEADER_PATH, res, onFault);
     }

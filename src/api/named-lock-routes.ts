@@ -3,21 +3,15 @@
  * these routes bypass Express, as `/leader` does.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { assert } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 import { isLockName, isSetName } from "../lock-protocol/name.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { NamedLocks } from "../ports/named-locks.ts";
-import { parseExtension, parseLockResignation, parseShare, readJson } from "./body.ts";
-import {
-  createClientTracker,
-  hasDisconnected,
-  parseFlag,
-  parseLockQuery,
-  parseLongPoll,
-  pathOf,
-  queryOf,
-} from "./request.ts";
+import { parseExtension, parseLockResignation, parseShare } from "./body.ts";
+import { readParameters } from "./parameters.ts";
+import { createClientTracker, hasDisconnected, parseFlag, parseLockQuery, parseLongPoll, pathOf } from "./request.ts";
 import { sendFailure, sendJson, sendMethodNotAllowed } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
@@ -56,16 +50,19 @@ export function createLockRoutes(
     const methods = ALLOWED_METHODS[action] ?? [];
     if (!methods.includes(req.method ?? "")) return sendMethodNotAllowed(res, methods.join(", "));
     if (action === "") return sendJson(res, 200, locks.list());
-    const query = queryOf(req);
     if (action === "shares") {
+      const { query, body } = await readParameters(req, "/shares/{set}");
       const [client, poll] = [callers.clientIdOf(req, query), parseLongPoll(query)];
-      const { of: size, more } = parseShare(await readJson(req));
+      const { of: size, more } = parseShare(body);
       // The client may have disconnected while its body was read, and the response would never emit "close" again.
       if (req.socket.destroyed) return;
       const set = parseName(encodedName, (name) => isSetName(name, size));
       return handleShareRequest(res, { wants: "share", set, size, more, client }, poll, locks, waiters);
     }
-    const [name, client] = [parseName(encodedName, isLockName), callers.clientIdOf(req, query)];
+    assert(action === "leader" || action === "extend" || action === "resign", "LOCK_PATH has no other action");
+    const name = parseName(encodedName, isLockName);
+    const { query, body } = await readParameters(req, `/locks/{lock}/${action}`);
+    const client = callers.clientIdOf(req, query);
     if (action === "leader") {
       const wants = req.method === "PUT" ? "lock" : "watch";
       const lockQuery = parseLockQuery(query);
@@ -73,8 +70,8 @@ export function createLockRoutes(
       const isFifo = parseFlag(query, "fifo");
       return handleLockRequest(res, { name, client, wants, isTry, isFifo }, lockQuery, locks, waiters);
     }
-    if (action === "extend") return sendJson(res, 200, locks.extend(name, parseExtension(await readJson(req))));
-    const { token, keepMs } = parseLockResignation(await readJson(req));
+    if (action === "extend") return sendJson(res, 200, locks.extend(name, parseExtension(body)));
+    const { token, keepMs } = parseLockResignation(body);
     if (await hasDisconnected(req)) return;
     locks.resign(name, client, token, keepMs);
     sendJson(res, 200, { released: true });

@@ -101,12 +101,19 @@ export function parseLockQuery(query: URLSearchParams): LockQuery {
   return { tryMs: text === null ? null : parseWait("try", text), poll };
 }
 
-/** A parameter without a value is true. Throws `query_invalid`. */
+/** Throws `query_invalid`. */
 export function parseFlag(query: URLSearchParams, name: string): boolean {
-  const text = singleValue(query, name)?.toLowerCase() ?? "false";
-  if (text === "true" || text === "1" || text === "") return true;
-  if (text === "false" || text === "0") return false;
-  throw invalidParameter(name, text, "true or false");
+  const text = singleValue(query, name) ?? "false";
+  const flag = flagOf(text);
+  if (flag === null) throw invalidParameter(name, text, "true or false");
+  return flag;
+}
+
+/** A parameter without a value is true. Returns null if the text is not a boolean. */
+export function flagOf(text: string): boolean | null {
+  const word = text.toLowerCase();
+  if (word === "true" || word === "1" || word === "") return true;
+  return word === "false" || word === "0" ? false : null;
 }
 
 function parseIndex(text: string): number {
@@ -126,13 +133,14 @@ function parseWait(name: "wait" | "try", text: string): number {
   return waitMs;
 }
 
-function singleValue(parameters: URLSearchParams, name: string): string | null {
+/** Throws `query_invalid` if the parameter is repeated. */
+export function singleValue(parameters: URLSearchParams, name: string): string | null {
   const all = parameters.getAll(name);
   if (all.length > 1) throw invalidParameter(name, all.join(", "), "one value");
   return all[0] ?? null;
 }
 
-function invalidParameter(name: string, text: string, expected: string): TenureError {
+export function invalidParameter(name: string, text: string, expected: string): TenureError {
   return new TenureError("query_invalid", `invalid ${name} ${JSON.stringify(text.slice(0, 64))}: expected ${expected}`);
 }
 

@@ -16,9 +16,9 @@ import {
   parseResignation,
   parseRevocation,
   parseTarget,
-  readJson,
 } from "./body.ts";
-import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll, queryOf } from "./request.ts";
+import { readParameters } from "./parameters.ts";
+import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll } from "./request.ts";
 import { sendFailure, sendJson, sendMethodNotAllowed, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleHolderRequest } from "./long-poll.ts";
@@ -49,34 +49,36 @@ export function createRoutes(context: RouteContext): Express {
 
   // Matched first, because the next leader is waiting for this request.
   route(app, "/resign", "POST").post(async (req, res) => {
-    const { to, token } = parseResignation(await readJson(req));
-    const isExpiring = parseFlag(queryOf(req), "expiring");
+    const { query, body } = await readParameters(req, "/resign");
+    const { to, token } = parseResignation(body);
+    const isExpiring = parseFlag(query, "expiring");
     if (await hasDisconnected(req)) return;
     await application.resign(to, token, isExpiring);
     sendJson(res, 200, { released: true });
   });
   route(app, "/extend", "POST").post(async (req, res) => {
-    const token = parseExtension(await readJson(req));
-    sendJson(res, 200, application.extend(token, parseFlag(queryOf(req), "stretch")));
+    const { query, body } = await readParameters(req, "/extend");
+    const token = parseExtension(body);
+    sendJson(res, 200, application.extend(token, parseFlag(query, "stretch")));
   });
   route(app, "/", "GET, HEAD").get((req, res) =>
-    // Browsers get the status page. Other clients get the response format of the Kubernetes leader-elector sidecar.
-    req.headers.accept?.includes("text/html") === true
-      ? sendStatusPage(res)
-      : sendJson(res, 200, { name: application.leader().name ?? "" }),
+    wantsStatusPage(req.headers.accept) ? sendStatusPage(res) : sendJson(res, 200, { name: electedName(application) }),
   );
-  route(app, "/holder", "GET, HEAD").get((req, res) =>
-    handleHolderRequest(res, parseLongPoll(queryOf(req)), application, waiters),
-  );
-  route(app, "/watch", "GET").get((req, res) =>
-    watch(res, callers.clientIdOf(req, queryOf(req)), application, waiters, limits),
-  );
+  route(app, "/holder", "GET, HEAD").get(async (req, res) => {
+    const { query } = await readParameters(req, "/holder");
+    handleHolderRequest(res, parseLongPoll(query), application, waiters);
+  });
+  route(app, "/watch", "GET").get(async (req, res) => {
+    const { query } = await readParameters(req, "/watch");
+    watch(res, callers.clientIdOf(req, query), application, waiters, limits);
+  });
   route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
   addOperatorRoutes(app, operator);
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
   route(app, "/jobs", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.jobs()));
   route(app, "/transfer", "POST").post(async (req, res) => {
-    await application.transfer(parseTarget(await readJson(req)));
+    const { body } = await readParameters(req, "/transfer");
+    await application.transfer(parseTarget(body));
     sendJson(res, 200, { released: true });
   });
   addCandidacyRoutes(app, application);
@@ -99,41 +101,61 @@ export function createRoutes(context: RouteContext): Express {
   return app;
 }
 
+/**
+ * Whether the request is from a browser, or accepts nothing but HTML. Listing `text/html` is not enough, because Java's
+ * URLConnection does so by default.
+ */
+function wantsStatusPage(accept = ""): boolean {
+  return accept === "text/html" || (accept.includes("text/html") && accept.includes("application/xhtml+xml"));
+}
+
+/** An application written for the Kubernetes leader-elector sidecar acts whenever it receives its own pod's name. */
+function electedName(application: Application): string {
+  const { isLeader, name, self } = application.leader();
+  return name === null || (name === self && !isLeader) ? "" : name;
+}
+
 function addCandidacyRoutes(app: Express, application: Application): void {
   route(app, "/eligibility", "GET, HEAD, PUT")
     .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
     .put(async (req, res) => {
-      const eligible = parseEligibility(await readJson(req));
+      const { body } = await readParameters(req, "/eligibility");
+      const eligible = parseEligibility(body);
       await application.setEligible(eligible);
       sendJson(res, 200, { eligible });
     });
   route(app, "/priority", "GET, HEAD, PUT")
     .get((_req, res) => sendJson(res, 200, { priority: application.priority() }))
     .put(async (req, res) => {
-      application.setPriority(parsePriority(await readJson(req)));
+      const { body } = await readParameters(req, "/priority");
+      application.setPriority(parsePriority(body));
       sendJson(res, 200, { priority: application.priority() });
     });
 }
 
 function addOperatorRoutes(app: Express, operator: Operator): void {
   route(app, "/cluster/locks", "GET, HEAD").get(async (req, res) => {
-    const prefix = queryOf(req).get("prefix") ?? "";
+    const { query } = await readParameters(req, "/cluster/locks");
+    const prefix = query.get("prefix") ?? "";
     if (Buffer.byteLength(prefix) > MAX_LOCK_NAME_BYTES) {
       throw new TenureError("query_invalid", `invalid prefix: expected at most ${MAX_LOCK_NAME_BYTES} bytes`);
     }
     sendJson(res, 200, await operator.locks(prefix));
   });
   route(app, "/cluster/revoke", "POST").post(async (req, res) => {
-    const { name, token } = parseRevocation(await readJson(req));
+    const { body } = await readParameters(req, "/cluster/revoke");
+    const { name, token } = parseRevocation(body);
     sendJson(res, 200, await operator.revoke(name, token));
   });
   route(app, "/jobs/forget", "POST").post(async (req, res) => {
-    const name = parseJobName(await readJson(req));
+    const { body } = await readParameters(req, "/jobs/forget");
+    const name = parseJobName(body);
     await operator.forgetJob(name);
     sendJson(res, 200, { forgotten: true, name });
   });
   route(app, "/cluster/transfer", "POST").post(async (req, res) => {
-    sendJson(res, 200, await operator.transfer(parseTarget(await readJson(req))));
+    const { body } = await readParameters(req, "/cluster/transfer");
+    sendJson(res, 200, await operator.transfer(parseTarget(body)));
   });
 }
 

@@ -128,6 +128,23 @@ describe("GET /", () => {
     expect(response.text).toBe('{"name":"app-1"}');
     expect(response.status).toBe(200);
   });
+
+  it.each(["draining", "waiting", "no-quorum"] as const)(
+    "does not name its own pod with the reason %s",
+    async (reason) => {
+      const { application, request: send } = await startApiFixture();
+      application.follow("app-1", reason);
+      expect((await send("/")).text).toBe('{"name":""}');
+    },
+  );
+
+  it.each(["text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2", "application/json, text/html", "*/*"])(
+    "returns JSON for Accept: %s",
+    async (accept) => {
+      const { request: send } = await startApiFixture();
+      expect((await send({ path: "/", headers: { accept } })).text).toBe('{"name":""}');
+    },
+  );
 });
 
 describe("GET /cluster and /history", () => {
