@@ -84,7 +84,8 @@ function settingFacts(page: string): readonly Fact[] {
 
 /** Derives sample values from a description of allowed values: its bounds, choices and examples. */
 export function samplesOf(allowed: string): readonly string[] {
-  const [, min, max] = /from (\w+) to (\w+)/u.exec(allowed) ?? [];
+  // Bounds that follow "each" apply to the elements of a list, and are not values of the setting.
+  const [, min, max] = /(?<!\beach .*)from (\w+) to (\w+)/u.exec(allowed) ?? [];
   const [, above, below] = /above ([\d.]+) and below ([\d.]+)/u.exec(allowed) ?? [];
   const [, example] = /such as (\S+?)(?:,|$| for )/u.exec(allowed) ?? [];
   const [, others, last] = /^((?:[a-z]+, )*[a-z]+) or ([a-z]+)(?:;|$)/u.exec(allowed) ?? [];

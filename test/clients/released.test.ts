@@ -36,15 +36,28 @@ async function expectEvent(driver: Driver, seen: string): Promise<DriverEvent> {
   return event;
 }
 
+/** The sidecars of these releases report no address, and have no priority. */
+const WITHOUT_PRIORITY: ReadonlySet<string> = new Set(["0.5.0", "0.6.0"]);
+
+/** The drivers of the current libraries are built once, for all sidecars. */
+const currentPrograms = new Map<string, readonly string[]>();
+let currentBuild: TemporaryDirectory;
+beforeAll(async () => {
+  currentBuild = await createTemporaryDirectory();
+});
+afterAll(() => currentBuild.remove());
+
 describe.each([
   { clients: "current", sidecar: "0.5.0" },
   { clients: "current", sidecar: "0.6.0" },
+  { clients: "current", sidecar: "0.7.0" },
   { clients: "0.5.0", sidecar: "current" },
   { clients: "0.6.0", sidecar: "current" },
+  { clients: "0.7.0", sidecar: "current" },
 ] as const)("$clients clients with $sidecar sidecars", ({ clients, sidecar }) => {
   const hasMutex = clients !== WITHOUT_SESSIONS;
   /** The command line of the driver for each language whose tools are installed. */
-  const programs = new Map<string, readonly string[]>();
+  const programs = clients === "current" ? currentPrograms : new Map<string, readonly string[]>();
   let directory: TemporaryDirectory;
   let group: LocalGroup;
   // The tests share one group, because a new group grants named locks only after a grace period.
@@ -59,7 +72,8 @@ describe.each([
       throw new Error(`the ${sidecar} sidecar returned ${status}`);
     }
     for (const { name, needs, command } of LANGUAGES) {
-      if (missingProgram(needs) === null) programs.set(name, command(directory.path, root));
+      if (programs.has(name) || missingProgram(needs) !== null) continue;
+      programs.set(name, command(root ?? currentBuild.path, root));
     }
   }, BUILD_TIMEOUT_MS);
   afterAll(async () => {
@@ -176,7 +190,7 @@ describe.each([
       expectWithin("acquiring the free slot", performance.now() - timedOutMs, 1_500);
     });
 
-    if (clients !== "current") return;
+    if (!WITHOUT_PRIORITY.has(sidecar)) return;
 
     it("watch the leader without its address, and cannot set the priority", async () => {
       const [watcher, other] = startDrivers();

@@ -57,6 +57,12 @@ describe("the released interface", () => {
     expect(broken.filter((fact) => !CORRECTIONS.some(({ facts }) => facts.test(fact)))).toEqual([]);
   });
 
+  it("would be recorded without a fact that the current version rejects", async () => {
+    const rejected: string[] = [];
+    for (const [subject, value] of now) if ((await isAccepted(subject, value)) === false) rejected.push(subject);
+    expect(rejected).toEqual([]);
+  });
+
   it("has no unused entry in the list of corrections", async () => {
     const broken = (await Promise.all(VERSIONS.map((version) => brokenOf(version, now)))).flat();
     expect(CORRECTIONS.filter(({ facts }) => !broken.some((fact) => facts.test(fact)))).toEqual([]);

@@ -11,6 +11,10 @@ export const CORRECTIONS: readonly { readonly facts: RegExp; readonly reason: st
     reason: "These are flags of `dev`, which the record of 0.6.0 attributes to `status` by mistake.",
   },
   {
+    facts: /^setting TENURE_PRIORITY_MAP takes (?:0|100): /u,
+    reason: "The record of 0.7.0 mistakes the bounds of each priority for whole values, which 0.7.0 rejects too.",
+  },
+  {
     facts: /^(?:POST \/(?:init|rescue) (?!409 )|command (?:init|rescue) ends with 0)/u,
     reason:
       "Groups bootstrap and recover automatically, so these commands have nothing to do, and respond accordingly.",
