@@ -1,7 +1,7 @@
 /**
  * Records a release for the compatibility tests of later versions. Once a version is final, run
- * `node scripts/release/record.ts --write` to write test/compat/released/<version> and regenerate
- * docs/playground.html.
+ * `node scripts/release/record.ts --write` to write test/compat/released/<version> and the archives in
+ * test/clients/released, and to regenerate docs/playground.html.
  *
  * A recorded release must never change, so each directory has a checksum in test/compat/released/checksums.json.
  */
@@ -14,8 +14,10 @@ import { fileURLToPath } from "node:url";
 import { brotliCompressSync } from "node:zlib";
 import { PLAYGROUND, writePlayground } from "../../playground/build.ts";
 import { LocalGroup } from "../../test/support/local-group.ts";
+import { clientArchivePath } from "../../test/support/released.ts";
 import { readTree } from "../../test/tidy/support/tree.ts";
 import { buildDist } from "../build.ts";
+import { archiveLibraries, archiveTests } from "./client-archives.ts";
 import { surfaceOf } from "./surface.ts";
 
 const ROOT = dirname(fileURLToPath(new URL("../../package.json", import.meta.url)));
@@ -92,8 +94,10 @@ if (import.meta.main) {
     process.once("exit", () => rmSync(unfinished, { recursive: true, force: true }));
     await writePlayground(PLAYGROUND);
     await writeRelease(unfinished);
+    archiveLibraries(ROOT, clientArchivePath(version, "libraries"));
+    archiveTests(ROOT, clientArchivePath(version, "tests"));
     renameSync(unfinished, folder);
     writeFileSync(CHECKSUMS, `${JSON.stringify({ ...checksums(), [version]: checksumOf(folder) }, null, 2)}\n`);
-    console.log(`wrote ${folder} and ${PLAYGROUND}`);
+    console.log(`wrote ${folder}, the client archives and ${PLAYGROUND}`);
   }
 }

@@ -25,11 +25,12 @@ export async function copyDirectory(version: Released, to: string): Promise<void
   await cp(releasedPath(version, "directory"), to, { recursive: true });
 }
 
-/**
- * Unpacks the release's client libraries and their scenario drivers into `directory`, in the layout of the repository.
- * The archive was made from the release's commit with
- * `git archive COMMIT clients/{go,java/client,python/src,typescript/src} test/clients/drivers`.
- */
-export function unpackClients(version: "0.5.0" | "0.6.0" | "0.7.0", directory: string): void {
-  execFileSync("tar", ["-xzf", join(import.meta.dirname, "../clients/released", `${version}.tar.gz`), "-C", directory]);
+/** The path of an archive that scripts/release/client-archives.ts has written. */
+export function clientArchivePath(version: string, part: "libraries" | "tests"): string {
+  return join(import.meta.dirname, "../clients/released", `${version}${part === "tests" ? "-tests" : ""}.tar.gz`);
+}
+
+/** Unpacks the release's client libraries and their drivers into `directory`, in the layout of the repository. */
+export function unpackClients(version: Released, directory: string): void {
+  execFileSync("tar", ["-xzf", clientArchivePath(version, "libraries"), "-C", directory]);
 }

@@ -1,0 +1,38 @@
+/** The tests of released clients that the current libraries need not pass. */
+
+export interface Exclusion {
+  readonly versions: readonly string[];
+  /** The path of a file, which is not run, or the name of a test, which is expected to fail. */
+  readonly name: string;
+  readonly reason: `${"Uses internals" | "Corrected result"}: ${string}`;
+}
+
+export const EXCLUDED_FILES: readonly Exclusion[] = [
+  {
+    versions: ["0.6.0", "0.7.0"],
+    name: "clients/go/hold_test.go",
+    reason: "Uses internals: builds a hold on an internal backend.",
+  },
+  {
+    versions: ["0.6.0", "0.7.0"],
+    name: "clients/go/gocron/scheduler_test.go",
+    reason: "Uses internals: schedulerLocker and lockName.",
+  },
+];
+
+/** Keyed by the name of the runner. */
+export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
+  Python: [
+    {
+      versions: ["0.6.0"],
+      name: "test_client.ThreadTest.test_a_denied_lock_times_out_until_it_is_granted",
+      reason:
+        "Corrected result: the fake names the holder `other-pod`, as the tests of 0.7.0 expect, not `another-pod`.",
+    },
+    {
+      versions: ["0.6.0"],
+      name: "test_schedulers.APSchedulerTest.test_intervals_with_different_phases_agree",
+      reason: "Corrected result: a run that is out of step with its scheduler's interval is manual, not an occurrence.",
+    },
+  ],
+};

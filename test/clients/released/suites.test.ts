@@ -1,0 +1,91 @@
+/** Runs the tests of each released client library, unmodified, against the current library. */
+import { execFileSync } from "node:child_process";
+import { cpSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { beforeAll, describe, expect, it } from "vitest";
+import { archiveLibraries, archiveTests } from "../../../scripts/release/client-archives.ts";
+import { VERSIONS } from "../../compat/released/support/versions.ts";
+import { missingProgram } from "../../support/example-worker.ts";
+import { LocalGroup } from "../../support/local-group.ts";
+import { clientArchivePath } from "../../support/released.ts";
+import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
+import { EXCLUDED_FILES, EXCLUDED_TESTS, type Exclusion } from "./exclusions.ts";
+import { RUNNERS } from "./runners.ts";
+
+const ROOT = join(import.meta.dirname, "../../..");
+const WITH_TESTS = VERSIONS.filter((version) => version.localeCompare("0.6.0", "en", { numeric: true }) >= 0);
+const CURRENT_TESTS = /_test\.go$|^clients\/python\/tests/u;
+/** Allows for the first download of the dependencies. */
+const TIMEOUT_MS = 400_000;
+
+let shared = "";
+beforeAll(async () => {
+  const directory = await createTemporaryDirectory();
+  shared = directory.path;
+  return () => directory.remove();
+});
+
+const namesFor = (version: string, exclusions: readonly Exclusion[] = []): readonly string[] =>
+  exclusions.filter(({ versions }) => versions.includes(version)).map(({ name }) => name);
+
+/** Combines the current libraries with the archived tests. Fails if the archive would replace a file of a library. */
+function assemble(root: string, archive: string): void {
+  cpSync(join(ROOT, "clients"), join(root, "clients"), {
+    recursive: true,
+    filter: (path) => !CURRENT_TESTS.test(relative(ROOT, path)),
+  });
+  execFileSync("tar", ["--keep-old-files", "-xzf", archive, "-C", root]);
+  symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
+  cpSync(join(ROOT, "tsconfig.json"), join(root, "tsconfig.json"));
+  writeFileSync(join(root, "package.json"), '{"type":"module"}');
+}
+
+describe.each(WITH_TESTS)("the current libraries pass the tests of %s", (version) => {
+  let env: NodeJS.ProcessEnv;
+  beforeAll(async () => {
+    assemble(join(shared, version), clientArchivePath(version, "tests"));
+    for (const path of namesFor(version, EXCLUDED_FILES)) rmSync(join(shared, version, path));
+    const group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+    const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
+    // Each JVM runs for only a few seconds, so these options minimize the startup time.
+    const jvmOptions = `${process.env["JAVA_TOOL_OPTIONS"] ?? ""} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`;
+    env = { ...process.env, TENURE_URL: url, TENURE_TEST_URL: url, JAVA_TOOL_OPTIONS: jvmOptions };
+    return () => group.stop();
+  });
+
+  for (const runner of RUNNERS) {
+    // Vitest already runs several files at once.
+    it(`in ${runner.name}`, { timeout: TIMEOUT_MS, concurrent: runner.name !== "Vitest" }, async (context) => {
+      const missing = missingProgram(runner.needs);
+      context.skip(missing !== null, `needs ${missing}`);
+      const root = join(shared, version);
+      const { isSuccess, output, results } = await runner.run({ root, shared, env, signal: context.signal });
+
+      const excluded = namesFor(version, EXCLUDED_TESTS[runner.name]);
+      const failed = results.filter(({ hasPassed }) => !hasPassed).map(({ name }) => name);
+      expect(
+        failed.filter((name) => !excluded.includes(name)),
+        output,
+      ).toEqual([]);
+      expect(failed, "every exclusion is still needed").toEqual(expect.arrayContaining([...excluded]));
+      expect(isSuccess, output).toBe(failed.length === 0);
+
+      const declared = globSync(join(root, runner.files)).flatMap(
+        (path) => readFileSync(path, "utf8").match(runner.declaration) ?? [],
+      );
+      expect(declared.length).toBeGreaterThan(excluded.length);
+      expect(results.length, `every test has run:\n${output}`).toBeGreaterThanOrEqual(declared.length);
+    });
+  }
+});
+
+it("the next release would record every library, and tests for every runner", () => {
+  const [root, archive] = [join(shared, "next"), join(shared, "next.tar.gz")];
+  mkdirSync(root);
+  archiveTests(ROOT, archive);
+  assemble(root, archive);
+  expect(RUNNERS.filter(({ files }) => globSync(join(root, files)).length === 0)).toEqual([]);
+  archiveLibraries(ROOT, archive);
+  const listing = execFileSync("tar", ["-tzf", archive], { encoding: "utf8" });
+  expect(new Set(listing.match(/(?<=^clients\/)\w+/gmu))).toEqual(new Set(["go", "java", "python", "typescript"]));
+});
