@@ -11,6 +11,7 @@
  */
 import { type MonotonicMs, monotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { TimeoutSetting } from "../ports/observer.ts";
 
 /** The time of a caller's last request and the number of its pending requests. Creation counts as a request. */
 class RequestTracker {
@@ -51,6 +52,8 @@ interface Session {
   readonly requests: RequestTracker;
   /** How long the client may stay connected without a request. */
   timeoutMs: number;
+  /** Whether `timeoutMs` is the renewal timeout. */
+  isContinuous: boolean;
 }
 
 /** One session for each client ID. */
@@ -89,11 +92,22 @@ export class ClientSessions {
     const session = this.#getOrCreate(client);
     session.requests.touch(this.#clock.monotonic());
     session.timeoutMs = this.#timeoutMs;
+    session.isContinuous = false;
   }
 
   /** Replaces the timeout until the client's next request. */
   expectRequestWithin(client: string, timeoutMs: number): void {
-    this.#getOrCreate(client).timeoutMs = timeoutMs;
+    const session = this.#getOrCreate(client);
+    session.timeoutMs = timeoutMs;
+    session.isContinuous = true;
+  }
+
+  /** The setting whose timeout a connected client has exceeded, if any. */
+  exceededTimeout(client: string, now: MonotonicMs): TimeoutSetting | null {
+    const session = this.#sessions.get(client);
+    if (session === undefined || session.connections === 0) return null;
+    if (now < (session.requests.idleSince ?? Infinity) + session.timeoutMs) return null;
+    return session.isContinuous ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
   }
 
   /** Counts a request as pending until the returned function is called, which must happen exactly once. */
@@ -138,7 +152,7 @@ export class ClientSessions {
       this.#sweepAtSize = 2 * this.#sessions.size;
     }
     const requests = new RequestTracker(this.#clock, now);
-    const session: Session = { connections: 0, requests, timeoutMs: this.#timeoutMs };
+    const session: Session = { connections: 0, requests, timeoutMs: this.#timeoutMs, isContinuous: false };
     this.#sessions.set(client, session);
     this.#hasSeenClient = true;
     return session;
@@ -189,6 +203,13 @@ export class ApplicationActivity {
   /** Whether no request of any kind has arrived within the timeout. */
   hasTimedOut(now: MonotonicMs): boolean {
     return this.idleMs(now) >= this.#timeoutMs;
+  }
+
+  /** The setting whose timeout the client, or the application without an ID, has exceeded, if any. */
+  exceededTimeout(client: string | null, now: MonotonicMs): TimeoutSetting | null {
+    if (client !== null) return this.sessions.exceededTimeout(client, now);
+    const isSilent = !this.sessions.hasSeenClient && this.hasSeenRequest && this.hasTimedOut(now);
+    return isSilent ? "TENURE_APPLICATION_TIMEOUT" : null;
   }
 
   /** Whether no process in this pod needs the lock. */

@@ -45,6 +45,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   transferFailed: { level: "warn", text: "handover failed; stepping down" },
   draining: { level: "info", text: "draining: holding the lease until the application has stopped" },
   drained: { level: "info", text: "drain complete: the application has stopped" },
+  clientTimedOut: { level: "warn", text: "taking a lock from a client that is frozen or has stopped renewing it" },
   leadershipRefused: { level: "warn", text: "this pod cannot become the leader because TENURE_LOCKS_ONLY is true" },
   eligibilityChanged: { level: "info", text: "eligibility changed by the application" },
   priorityChanged: { level: "info", text: "priority changed by the application" },
@@ -66,6 +67,8 @@ export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): L
   const { level, text } = LINES[event.kind];
   if (event.kind === "fault" || event.kind === "fatal") return { level, text: event.message };
   if (event.kind === "leaderChanged" && event.leader === null) return { level, text: "no Raft leader is known" };
+  if (event.kind === "clientTimedOut")
+    return { level, text: `${text}; to tolerate longer pauses, raise ${event.setting}` };
   if (event.kind === "drained" && !event.confirmed) {
     return { level: "warn", text: "drain timed out: the application did not confirm that it has stopped" };
   }

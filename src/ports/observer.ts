@@ -69,6 +69,13 @@ export type NodeEvent =
       readonly timeoutMs: number;
     }
   | { readonly kind: "drained"; readonly confirmed: boolean }
+  /** A silent client loses `lock`, or leadership if that is null. `client` is null for an application without an ID. */
+  | {
+      readonly kind: "clientTimedOut";
+      readonly client: string | null;
+      readonly lock: string | null;
+      readonly setting: TimeoutSetting;
+    }
   /** The first request for leadership with a client ID in a locks-only pod. */
   | { readonly kind: "leadershipRefused"; readonly client: string }
   | { readonly kind: "eligibilityChanged"; readonly eligible: boolean }
@@ -147,3 +154,6 @@ export interface NodeSample {
   /** The number of jobs by the outcome of their last run. */
   readonly jobs: Readonly<Record<ListedOutcome, number>>;
 }
+
+/** The settings that limit how long a holder may stay silent. */
+export type TimeoutSetting = "TENURE_APPLICATION_TIMEOUT" | "TENURE_RENEWAL_TIMEOUT";

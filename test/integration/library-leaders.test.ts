@@ -6,6 +6,7 @@ import { present } from "../../src/base/assert.ts";
 import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
+import { logLineFor } from "../../src/ops/log-lines.ts";
 import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
@@ -40,6 +41,9 @@ describe("a frozen leader", () => {
     };
     await world.until("another pod works", isReplaced, 60_000);
     expect(world.clock.nowMs - frozenAtMs).toSatisfy((ms: number) => ms >= timeoutMs && ms < timeoutMs + 500);
+    const timeouts = world.events.map(({ event }) => event).filter(({ kind }) => kind === "clientTimedOut");
+    const setting = isContinuous ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
+    expect(timeouts.map((event) => logLineFor(event, undefined).text)).toEqual([expect.stringContaining(setting)]);
   });
 
   it("keeps the lock if the timeout is disabled", async () => {

@@ -169,12 +169,14 @@ describe("a holder that stops renewing", () => {
   });
 
   it("loses it after the application timeout, and learns that before its next renewal", async () => {
-    const { a, b, now } = await contended();
+    const { a, b, now, world } = await contended();
     a.isFrozen = true;
     const from = now();
     await b.until("granted", 1);
     expect(now() - from).toBeGreaterThan(TIMEOUT_MS - D);
     expect(now() - from).toBeLessThan(TIMEOUT_MS + D);
+    const timeouts = world.events.map(({ event }) => event).filter(({ kind }) => kind === "clientTimedOut");
+    expect(timeouts).toMatchObject([{ setting: "TENURE_APPLICATION_TIMEOUT" }]);
     a.send({ op: "renew" });
     expect(a.events.slice(-2)).toMatchObject([{ event: "lost" }, { event: "renewed", ttlMs: 0 }]);
   });

@@ -175,17 +175,27 @@ export class Drainer {
     this.wake();
   }
 
+  /** Reports nothing for a client that has disconnected, because no setting would have let it keep the lock. */
+  #reportTimeout(token: FencingToken, now: Now): void {
+    const { pod, issued, observe } = this.#options;
+    const client = issued.owner?.token === token ? issued.owner.name : null;
+    const setting = pod.activity.exceededTimeout(client, now.monotonicMs);
+    if (setting !== null) observe({ kind: "clientTimedOut", client, lock: null, setting });
+  }
+
   async #run(drain: Drain): Promise<void> {
     const { clock, pod, issued, release, onReleased, observe, changed } = this.#options;
     const { cause, timeoutMs, token } = drain;
     if (cause !== "resign") observe({ kind: "draining", cause, timeoutMs });
     let now = clock.now();
+    if (cause === "silence") this.#reportTimeout(token, now);
     while (!this.#stopped && !drain.isComplete(now) && !issued.isOwnerGone(token, now)) {
       const ownerGoneInMs = (issued.ownerGoneAt(token) ?? Infinity) - now.monotonicMs;
       await this.#sleeper.sleep(Math.min(drain.remainingMs(now), ownerGoneInMs));
       now = clock.now();
     }
     if (this.#stopped) return;
+    if (cause !== "silence" && !drain.isComplete(now)) this.#reportTimeout(token, now);
     if (cause !== "resign" && drain.hadOutstandingDeadline) observe({ kind: "drained", confirmed: drain.confirmed });
     issued.clear();
     // During a shutdown, shutdown.ts hands over once a successor is available.

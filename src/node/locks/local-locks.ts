@@ -63,11 +63,15 @@ export class LocalLocks {
   #unknownReason: LockReason = "starting";
 
   constructor(options: LocalLocksOptions) {
-    const { clock, timing, applicationTimeoutMs: timeoutMs, limits } = options;
+    const { clock, timing, applicationTimeoutMs: timeoutMs, limits, observe } = options;
     this.#options = options;
     this.#clients = new ClientSessions(clock, timeoutMs, timing.leaseDurationMs);
     const { maxReleasesPerTurn } = limits;
-    this.#requests = new PendingRequests({ clock, timeoutMs, maxReleasesPerTurn }, this.#clients, this.#notifications);
+    this.#requests = new PendingRequests(
+      { clock, timeoutMs, maxReleasesPerTurn, observe },
+      this.#clients,
+      this.#notifications,
+    );
     this.#keepTimes = new KeepTimes(options, this.#requests);
     this.#jobClaims = new JobClaims(options, this.#requests);
   }

@@ -18,6 +18,7 @@ import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../.
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { type Interest, isAcquiring, keyOf, type Topic, topicOf } from "../../lock-protocol/interest.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
 import type { ClientSessions } from "../client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../timers.ts";
 import type { NamedLockDriver } from "./driver.ts";
@@ -43,6 +44,7 @@ export interface PendingRequestsOptions {
   /** A connected holder loses a lock that it has not polled for this long. 0 disables the timeout. */
   readonly timeoutMs: number;
   readonly maxReleasesPerTurn: number;
+  readonly observe: (event: NodeEvent) => void;
 }
 
 export class PendingRequests {
@@ -63,6 +65,9 @@ export class PendingRequests {
   /** Continues with the due reviews and expiries that did not fit into one turn. */
   readonly #nextTurn: Debouncer;
   readonly #maxReleasesPerTurn: number;
+  readonly #observe: (event: NodeEvent) => void;
+  /** The timeout that was last reported. A client may lose thousands of locks to one pause. */
+  #lastTimeout: { readonly client: string; readonly at: MonotonicMs } | null = null;
   #releasesInTurn = 0;
   #driver: NamedLockDriver | null = null;
   #hasSeenRequest = false;
@@ -75,6 +80,7 @@ export class PendingRequests {
     this.#clock = clock;
     this.#maxReleasesPerTurn = maxReleasesPerTurn;
     this.#nextTurn = new Debouncer(clock, MIN_REVIEW_INTERVAL_MS, () => this.#reviewDue());
+    this.#observe = options.observe;
     this.#clients = clients;
     this.#subscribers = subscribers;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
@@ -278,11 +284,21 @@ export class PendingRequests {
       if (releaseAt <= at) due.push(hold);
       else [next, isHolding] = [Math.min(next, releaseAt), true];
     }
+    for (const hold of due) this.#reportTimeout(hold, request, at);
     this.batchEach(due, (hold) => this.release(hold, 0));
     const expiresAt = this.#subscribers.has(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
     if (expiresAt > at) next = Math.min(next, expiresAt);
     else if (!isHolding || (interest.kind === "share" && interest.more)) this.cancel(interest);
     if (this.has(interest)) this.#schedule(request, next, now);
+  }
+
+  #reportTimeout({ name, client, issuedDeadline }: LocalHold, request: PendingRequest, at: MonotonicMs): void {
+    if (issuedDeadline === null || this.#subscribers.has(request.interest) || !this.#clients.isConnected(client))
+      return;
+    if (at < request.lastPollAt + this.#timeoutMs && this.#clients.exceededTimeout(client, at) === null) return;
+    if (this.#lastTimeout?.client === client && at < this.#lastTimeout.at + this.#timeoutMs) return;
+    this.#lastTimeout = { client, at };
+    this.#observe({ kind: "clientTimedOut", client, lock: name, setting: "TENURE_APPLICATION_TIMEOUT" });
   }
 
   /** When the hold is to be released, unless its client polls before then. */
