@@ -34,6 +34,14 @@ export interface JobFinish {
   readonly durationMs: number | null;
 }
 
+/** Revision 5. Resets the record at an operator's request. */
+export interface JobForget {
+  readonly kind: "forget";
+  readonly name: string;
+  /** Revision 6. The job's last run at the time of the request. Without it, the operation is not safe to repeat. */
+  readonly last?: Pick<JobRecord, "run" | "startedAt">;
+}
+
 export type JobOperation =
   | JobClaim
   | JobFinish
@@ -43,8 +51,7 @@ export type JobOperation =
   | { readonly kind: "keep"; readonly name: string; readonly keepMs: number }
   /** Merges a record that the member has brought from an earlier group. */
   | { readonly kind: "restore"; readonly record: JobRecord }
-  /** Revision 5. Resets the record at an operator's request. */
-  | { readonly kind: "forget"; readonly name: string };
+  | JobForget;
 
 /**
  * - `lastRun`: the job's last run is the same occurrence, or both calls name none and were made close together.

@@ -3,7 +3,7 @@ import { unreachable } from "../base/assert.ts";
 import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS } from "../base/limits.ts";
 import { afterClaim, denialOf } from "./claim.ts";
 import { type History, historyOf, type ListedRun, NO_HISTORY, trimmed, withHistory } from "./history.ts";
-import type { JobOperation, JobResult, LeaderClocks } from "./operation.ts";
+import type { JobForget, JobOperation, JobResult, LeaderClocks } from "./operation.ts";
 import { afterAmendment, afterFinish } from "./outcome.ts";
 import { isRunning, type JobRecord, type RunState } from "./table.ts";
 
@@ -16,8 +16,15 @@ export function isKeptAt(record: JobRecord, wallMs: number): boolean {
 export function refusalOf(record: JobRecord, operation: JobOperation, clocks: LeaderClocks): JobResult | null {
   const duplicate = { kind: "duplicate", pod: record.pod } as const;
   if (operation.kind === "keep") return isKeptAt(record, clocks.wallMs + operation.keepMs) ? duplicate : null;
+  if (operation.kind === "forget") return hasRunSince(record, operation) ? duplicate : null;
   const denial = operation.kind === "claim" ? denialOf(record, operation, clocks.groupMs) : null;
   return denial && { ...duplicate, denial };
+}
+
+/** A request to forget a job must not erase a run that has started since the request was made (J14). */
+export function hasRunSince(record: JobRecord, { last }: JobForget): boolean {
+  if (last === undefined || isForgotten(record)) return false;
+  return record.run !== last.run || record.startedAt !== last.startedAt;
 }
 
 /** Whether the record may be evicted from a full table (J7). */

@@ -59,12 +59,14 @@ export const MIN_REVISION_PERMITS = 5;
 export const MIN_REVISION_LARGE_TABLES = 5;
 /** An older member would pass a stretched TTL on to its clients, which derive their stop time from it (L9). */
 export const MIN_REVISION_STRETCH = 5;
+/** The first protocol revision whose leaders forget a job only if its last run is the one that the request names. */
+export const MIN_REVISION_NAMED_FORGET = 6;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore
  * unknown fields and kinds.
  */
-export const REVISION = 5;
+export const REVISION = 6;
 
 export interface TransportHandlers {
   /**

@@ -12,6 +12,7 @@ import {
   MIN_REVISION_JOB_OUTCOMES,
   MIN_REVISION_JOBS,
   MIN_REVISION_LOCKS,
+  MIN_REVISION_NAMED_FORGET,
   MIN_REVISION_SHARES,
   MIN_REVISION_TICKETS,
   type LocalPeer,
@@ -82,12 +83,21 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
   if (revision < MIN_REVISION_OPERATOR && isOperatorMessage(message)) return null;
-  const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(message) : message;
+  const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
+  const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
   if (known === null) return null;
   const supported = revision < MIN_REVISION_JOBS ? withoutJobs(known) : known;
   const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
   for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
   return downgraded;
+}
+
+function withoutLastRuns(message: PeerMessage): PeerMessage {
+  if (message.kind !== "jobRequest") return message;
+  const operations = message.operations.map((each) =>
+    each.kind === "forget" ? { kind: each.kind, name: each.name } : each,
+  );
+  return { ...message, operations };
 }
 
 function withoutJobs(message: PeerMessage): PeerMessage {

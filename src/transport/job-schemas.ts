@@ -29,7 +29,11 @@ const operation: Schema<JobOperation> = v.variant("kind", [
     outcome: v.picklist(RUN_OUTCOMES),
     durationMs: v.nullable(count),
   }),
-  v.object({ kind: v.literal("forget"), name: jobName }),
+  v.object({
+    kind: v.literal("forget"),
+    name: jobName,
+    last: v.exactOptional(v.object({ run: v.nullable(count), startedAt: jobTime })),
+  }),
   v.object({ kind: v.literal("amend"), name: jobName, run: count, keepUntil: jobTime }),
   v.object({ kind: v.literal("keep"), name: jobName, keepMs: wholeMsUpTo(MAX_LOCK_KEEP_MS) }),
   v.object({ kind: v.literal("restore"), record: jobRecord }),

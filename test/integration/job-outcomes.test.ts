@@ -1,8 +1,10 @@
 /** The outcomes of jobs and the reasons for skips, in simulated groups: J6 and J10 to J13 of docs/internals/jobs.md. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { forgetJob } from "../../src/node/jobs/forget.ts";
 import { countJobs, listJobs } from "../../src/node/jobs/listing.ts";
 import type { SessionEvent } from "../../src/ports/session.ts";
+import { REVISION } from "../../src/ports/transport.ts";
+import { downgradeMessage } from "../../src/transport/handshake.ts";
 import { D } from "../support/timing.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
 
@@ -296,10 +298,14 @@ it("a job runs under a longer period that has already begun", async () => {
 });
 
 describe("forgetting a job", () => {
-  async function forget({ world }: JobPods, pod: number, name: string): Promise<unknown> {
+  function request({ world }: JobPods, pod: number, name: string): Promise<unknown> {
     const { pod: state, options } = world.node(pod);
-    const result = forgetJob(state.jobs, options.clock, name).catch((error: unknown) => error);
-    await world.run(D);
+    return forgetJob(state.jobs, options.clock, name).catch((error: unknown) => error);
+  }
+
+  async function forget(pods: JobPods, pod: number, name: string): Promise<unknown> {
+    const result = request(pods, pod, name);
+    await pods.world.run(D);
     return result;
   }
 
@@ -312,6 +318,66 @@ describe("forgetting a job", () => {
     expect(listed(pods, other)).toEqual([]);
     expect(await forget(pods, follower, "report")).toMatchObject({ code: "job_not_found" });
     expect(await pods.run(other, job)).toBe("started");
+  });
+
+  it.each([5, 6])("spares a later run if the reply is lost and the next leader has revision %i", async (revision) => {
+    const pods = await JobPods.start(3);
+    const { world } = pods;
+    const [leader = 0, sender = 1, next = 2] = pods.byRole;
+    const job = { dueAt: pods.now() };
+    await pods.run(leader, job);
+    pods.pretendRevision(next, revision);
+    const { jobs } = world.node(sender).pod;
+    const { transport } = world.node(sender).options;
+    const send = transport.send.bind(transport);
+    vi.spyOn(transport, "send").mockImplementation((to, message) => {
+      const known = downgradeMessage(to.name === `app-${next}` ? revision : REVISION, message);
+      return send(to, known?.kind === "jobRequest" ? known : message);
+    });
+    const lostReplies = vi.spyOn(jobs, "onReply").mockReturnValue();
+    const result = request(pods, sender, "report");
+    await world.run(D);
+    expect(await pods.run(next, job)).toBe("started");
+    await world.moveTo(next);
+    lostReplies.mockRestore();
+    await world.until("the sender has no pending operation", () => jobs.isIdle);
+    expect(await pods.run(sender, job)).toBe("already-ran");
+    expect(await result).toBeUndefined();
+  });
+
+  it("outlasts a failover", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, follower = 1] = pods.byRole;
+    await pods.run(leader, { dueAt: pods.now() });
+    await pods.world.kill(leader, "lost");
+    const result = request(pods, follower, "report");
+    await pods.world.run(3 * D);
+    expect(await result).toBeUndefined();
+    expect(listed(pods)).toEqual([]);
+  });
+
+  it("fails if another run starts before the request arrives", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, follower = 1] = pods.byRole;
+    await pods.run(leader, { dueAt: pods.now() });
+    pods.world.cutOneWay(follower, leader);
+    const result = request(pods, follower, "report");
+    await pods.run(leader, { dueAt: pods.now() });
+    pods.world.heal();
+    await pods.world.run(2 * D);
+    expect(String(await result)).toContain("has run again");
+    expect(listed(pods)).toHaveLength(1);
+  });
+
+  it("works under a 0.7.0 leader", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, follower = 1] = pods.byRole;
+    await pods.run(leader, { dueAt: pods.now() });
+    pods.pretendRevision(leader, 5);
+    pods.world.syncMs = () => D / 3;
+    const result = request(pods, follower, "report");
+    await pods.world.run(2 * D);
+    expect(await result).toBeUndefined();
   });
 
   it("is refused under a 0.6.0 leader", async () => {

@@ -5,6 +5,8 @@
  * At most once holds within a group under any faults. A later group may lack the record, so the integration tests
  * cover the failovers that must preserve it. Exactly once, retries and outcomes are checked when the faults have ended.
  */
+import { TenureError } from "../../src/base/errors.ts";
+import { forgetJob } from "../../src/node/jobs/forget.ts";
 import { unixMs } from "../../src/node/jobs/wall-clock.ts";
 import { REPORTED_OUTCOMES } from "../../src/ports/session.ts";
 import { type JobCall, JobClient } from "./job-client.ts";
@@ -28,6 +30,8 @@ interface Attempt {
 }
 
 const PERIOD_PACES = 2;
+/** An operator forgets the job "due" once in this many occurrences. */
+const FORGET_EVERY = 8;
 const ROUNDS = [
   ["failed", false],
   ["succeeded", true],
@@ -39,9 +43,10 @@ export class JobSchedule {
   readonly #clients: readonly JobClient[];
   readonly #periodMs: number;
   /** The last run of each occurrence, by group, job and occurrence. */
-  readonly #starts = new Map<string, { readonly pod: string; readonly outcome: Outcome }>();
+  readonly #starts = new Map<string, { readonly pod: string; readonly outcome: Outcome; readonly forgets: number }>();
   readonly #lastOutcomes = new Map<string, Outcome>();
   #occurrence = 0;
+  #forgets = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -56,6 +61,7 @@ export class JobSchedule {
     if (!env.isFaultPhase) return;
     const occurrence = (this.#occurrence += 1);
     const periodMs = this.#periodMs;
+    if (occurrence % FORGET_EVERY === 0) this.#forget();
     for (const client of this.#clients) {
       const job = prng.pick(JOBS);
       const lateMs = prng.happens(0.6) ? 0 : prng.between(0, (job === "keep" ? 0.4 : 12) * periodMs);
@@ -112,11 +118,22 @@ export class JobSchedule {
     }
   }
 
+  #forget(): void {
+    const { env, machines } = this.#world;
+    const { sidecar, paused } = env.prng.pick(machines);
+    if (sidecar === null || paused) return;
+    this.#forgets += 1;
+    forgetJob(sidecar.node.pod.jobs, sidecar.clock, "due").catch((error: unknown) => {
+      if (!(error instanceof TenureError)) env.fail(error);
+    });
+  }
+
   #call(client: JobClient, job: JobName, occurrence: number, attempt: Attempt): JobCall {
     const { lateMs, timeoutMs, retryFailed, outcome } = attempt;
     const { prng, counters } = this.#world.env;
     // The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong.
     const dueAt = unixMs({ wallSeconds: () => 0 }) + occurrence * this.#periodMs;
+    const forgets = this.#forgets;
     const onStart = (groupId: string | null): void => {
       const key = `${groupId} ${job} ${occurrence}`;
       const [earlier, pod] = [this.#starts.get(key), client.machine.name];
@@ -125,8 +142,10 @@ export class JobSchedule {
       // Runs without an occurrence are retried if the last one has failed, to whichever call that belonged.
       const lastOutcome = this.#lastOutcomes.get(`${groupId} ${job}`);
       const isRetry = job === "keep" ? retryFailed && lastOutcome === "failed" : earlier?.outcome === "failed";
-      check(earlier === undefined || isRetry, "job once", detail);
-      this.#starts.set(key, { pod, outcome });
+      // Only a request that was made after the call can erase its run, however often that request is decided (J14).
+      const mayBeForgotten = job === "due" && earlier?.forgets !== this.#forgets;
+      check(earlier === undefined || isRetry || mayBeForgotten, "job once", detail);
+      this.#starts.set(key, { pod, outcome, forgets });
       this.#lastOutcomes.set(`${groupId} ${job}`, outcome);
       counters.jobStarted += 1;
     };

@@ -2,7 +2,7 @@
 import type { Member, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
-import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS } from "../../ports/transport.ts";
+import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS, MIN_REVISION_NAMED_FORGET } from "../../ports/transport.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Effects, Input } from "../../raft/effect.ts";
 import type { JobRecord } from "../../job-records/table.ts";
@@ -61,6 +61,10 @@ export class JobDriver implements JobReplica {
     return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOB_OUTCOMES, member);
   }
 
+  supportsNamedForget(member: Member): boolean {
+    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_NAMED_FORGET, member);
+  }
+
   leadership(): LeadershipView {
     return this.#options.core.leadershipView();
   }
@@ -99,7 +103,7 @@ export class JobDriver implements JobReplica {
       for (const entry of apply) {
         if (entry.kind !== "noop" || entry.job === undefined) continue;
         this.#abandoned.watch(entry.job.record);
-        operations.onRecordChanged(entry.job.record.name);
+        operations.onRecordChanged(entry.job.record);
       }
     }
     this.#abandoned.checkIfDue(now);

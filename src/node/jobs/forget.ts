@@ -3,7 +3,7 @@ import { TenureError } from "../../base/errors.ts";
 import { isForgotten } from "../../job-records/rules.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { Sleeper } from "../timers.ts";
-import type { JobOperations } from "./operations.ts";
+import type { JobOperations, JobOutcome } from "./operations.ts";
 
 /** Outlasts a failover. */
 export const FORGET_TIMEOUT_MS = 15_000;
@@ -23,15 +23,26 @@ export async function forgetJob(jobs: JobOperations, clock: Clock, name: string)
     throw new TenureError("job_not_found", `no job is named ${JSON.stringify(name)}; see \`jobs\``);
   }
   const sleeper = new Sleeper(clock);
-  const request = { isRecorded: false };
+  const results = new Set<JobOutcome["kind"]>();
+  const settle = (result: JobOutcome["kind"]): void => {
+    results.add(result);
+    sleeper.wake();
+  };
+  // If the reply is lost, only the log shows that the request has taken effect.
+  const unwatch = jobs.watch(name, (changed) => {
+    if (isForgotten(changed)) settle("recorded");
+  });
+  const last = { run: record.run, startedAt: record.startedAt };
   jobs.submit(
-    () => ({ kind: "forget", name }),
-    ({ kind }) => {
-      request.isRecorded = kind === "recorded";
-      sleeper.wake();
-    },
+    () => ({ kind: "forget", name, last }),
+    ({ kind }) => settle(kind),
   );
   await sleeper.sleep(FORGET_TIMEOUT_MS);
-  if (request.isRecorded) return;
+  unwatch();
+  if (results.has("recorded")) return;
+  if (results.has("duplicate")) {
+    const problem = "the job has run again since the request was made, and that run was not forgotten";
+    throw new TenureError("pod_unavailable", `${problem}; see \`jobs\` before you repeat the command`);
+  }
   throw new TenureError("pod_unavailable", "the Raft leader has not confirmed the request; it may still take effect");
 }

@@ -8,7 +8,7 @@ import type { Member, MonotonicMs, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { JobReply, JobRequest } from "../../ports/job-messages.ts";
 import { type JobOperation, type JobResult, needsOutcomes } from "../../job-records/operation.ts";
-import { mergeRecords, unexpired } from "../../job-records/rules.ts";
+import { hasRunSince, mergeRecords, unexpired } from "../../job-records/rules.ts";
 import type { JobRecord, RunOutcome } from "../../job-records/table.ts";
 import type { LeadershipView } from "../../raft/leadership-view.ts";
 import { unixMs } from "./wall-clock.ts";
@@ -26,6 +26,7 @@ export interface JobReplica {
   readonly isMixed: boolean;
   supportsJobs(member: Member): boolean;
   supportsOutcomes(member: Member): boolean;
+  supportsNamedForget(member: Member): boolean;
   leadership(): LeadershipView;
   committed(name: string): JobRecord | undefined;
   /** Includes uncommitted entries, because a follower learns of a commit only with the next heartbeat. */
@@ -37,6 +38,7 @@ interface Submission {
   /** Evaluated at every transmission, so that a duration can reflect the time that has passed. */
   readonly operation: () => JobOperation;
   readonly done: ((outcome: JobOutcome) => void) | undefined;
+  wasSent: boolean;
 }
 
 interface Transmission {
@@ -60,7 +62,7 @@ export class JobOperations {
   #sent: Transmission | null = null;
   /** The number of unanswered amendments, by job name. */
   readonly #amendments = new Map<string, number>();
-  readonly #watchers = new Map<string, Set<() => void>>();
+  readonly #watchers = new Map<string, Set<(record: JobRecord) => void>>();
 
   constructor(clock: Clock, retransmitMs: number, maxBatchSize: number) {
     this.#clock = clock;
@@ -85,7 +87,7 @@ export class JobOperations {
 
   /** `done` is never called before this method has returned. */
   submit(operation: () => JobOperation, done?: (outcome: JobOutcome) => void): void {
-    this.#queue.push({ operation, done });
+    this.#queue.push({ operation, done, wasSent: false });
     if (this.#queue.length === 1 && this.#batch.length === 0) queueMicrotask(() => this.flush());
   }
 
@@ -125,7 +127,7 @@ export class JobOperations {
   }
 
   /** Calls `listener` whenever a change of the job's record is committed, until the returned function is called. */
-  watch(name: string, listener: () => void): () => void {
+  watch(name: string, listener: (record: JobRecord) => void): () => void {
     const listeners = this.#watchers.get(name) ?? new Set();
     this.#watchers.set(name, listeners.add(listener));
     return () => {
@@ -133,8 +135,8 @@ export class JobOperations {
     };
   }
 
-  onRecordChanged(name: string): void {
-    for (const listener of this.#watchers.get(name) ?? []) listener();
+  onRecordChanged(record: JobRecord): void {
+    for (const listener of this.#watchers.get(record.name) ?? []) listener(record);
   }
 
   /** Sends the current batch if it is new, the leader has changed, or the reply is overdue. */
@@ -148,9 +150,27 @@ export class JobOperations {
     if (this.#batch.length === 0) return;
     const [sent, now] = [this.#sent, this.#clock.monotonic()];
     if (sent?.leader.id === leader.id && sent.term === term && now - sent.at < this.#retransmitMs) return;
+    if (!driver.supportsNamedForget(leader) && this.#dropStaleForgets(driver)) return this.flush();
+    for (const each of this.#batch) each.wasSent = true;
     this.#sent = { leader, term, at: now };
     const [operations, wallMs] = [this.#batch.map(({ operation }) => operation()), unixMs(this.#clock)];
     driver.send(leader, { kind: "jobRequest", term, round, bootId, seq: this.#seq, wallMs, operations });
+  }
+
+  /**
+   * A 0.7.0 leader forgets whatever the record contains, so it receives no request that was sent before or that a run
+   * has overtaken (J14). Such a request stays unanswered. Returns whether the batch has changed.
+   */
+  #dropStaleForgets(driver: JobReplica): boolean {
+    const batch = this.#batch.filter((each) => {
+      const operation = each.operation();
+      if (operation.kind !== "forget") return true;
+      const record = driver.latest(operation.name);
+      return !each.wasSent && record !== undefined && !hasRunSince(record, operation);
+    });
+    if (batch.length === this.#batch.length) return false;
+    this.#replaceBatch(batch);
+    return true;
   }
 
   #submitAmendment(operation: JobOperation & { readonly name: string }, done?: () => void): void {
@@ -178,6 +198,10 @@ export class JobOperations {
       this.#postponed.push(...batch.filter((each) => !isSupported(each)));
       batch = batch.filter(isSupported);
     } while (batch.length === 0 && this.#queue.length > 0);
+    this.#replaceBatch(batch);
+  }
+
+  #replaceBatch(batch: readonly Submission[]): void {
     this.#batch = batch;
     if (batch.length > 0) this.#seq += 1;
     this.#sent = null;

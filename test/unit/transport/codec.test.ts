@@ -112,6 +112,7 @@ describe("frame validation", () => {
     "permits",
     "isPartial",
     "renewsAll",
+    "last",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
