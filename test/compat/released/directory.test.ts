@@ -41,13 +41,16 @@ it("loads a dfe0d0e directory as a member with its group and log", async () => {
   expect(hardState.largestPromiseMs).toBe(2_000);
 });
 
-it.each(["0.5.0", "0.6.0"] as const)("loads a %s directory as a member with its group and log", async (version) => {
-  const { identity, snapshot, entries, hardState } = await open(version);
-  expect(identity?.name).toBe("app-0");
-  expect(snapshot?.tokenBase).toBeGreaterThan(LEGACY_GROUP.tokenBase);
-  expect(entries.map(({ kind }) => kind)).toContain("claim");
-  expect(hardState.largestPromiseMs).toBe(1_000);
-});
+it.each(["0.5.0", "0.6.0", "0.7.0"] as const)(
+  "loads a %s directory as a member with its group and log",
+  async (version) => {
+    const { identity, snapshot, entries, hardState } = await open(version);
+    expect(identity?.name).toBe("app-0");
+    expect(snapshot?.tokenBase).toBeGreaterThan(LEGACY_GROUP.tokenBase);
+    expect(entries.map(({ kind }) => kind)).toContain("claim");
+    expect(hardState.largestPromiseMs).toBe(1_000);
+  },
+);
 
 describe("a cf04f66 directory", () => {
   const load = (files: Files): Promise<StoredState> =>

@@ -99,6 +99,7 @@ describe.each([
   { version: "0.4.0", revision: 3, what: "named locks and shares" },
   { version: "0.5.0", revision: 3, what: "named locks and shares" },
   { version: "0.6.0", revision: 4, what: "named locks and shares" },
+  { version: "0.7.0", revision: 5, what: "named locks, shares and permits" },
 ] as const)("$version", ({ version, revision, what }) => {
   const theirs = framesOf(version);
 
@@ -129,9 +130,12 @@ describe("0.5.0", () => {
   });
 });
 
-it("0.6.0 is sent every field that it knows, and no other", () => {
-  const sent = goldenFrames().map((frame) => sentTo(4, messageOf(frame)));
-  expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf("0.6.0").map(({ value }) => value))));
+it.each([
+  ["0.6.0", 4],
+  ["0.7.0", 5],
+] as const)("%s is sent every field that it knows, and no other", (version, revision) => {
+  const sent = goldenFrames().map((frame) => sentTo(revision, messageOf(frame)));
+  expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf(version).map(({ value }) => value))));
 });
 
 describe("cf04f66", () => {

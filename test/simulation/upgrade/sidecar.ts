@@ -12,7 +12,7 @@ import { HEADER_BYTES } from "../../../src/transport/frame.ts";
 import { SimulatedTransport, type TransportOwner } from "../ports/transport-port.ts";
 import { Violation } from "../violation.ts";
 import type { Pod } from "./pod.ts";
-import { CURRENT, type Release, type Services } from "./releases.ts";
+import { CURRENT, RELEASES, type Release, type Services } from "./releases.ts";
 import type { UpgradeWorld } from "./world.ts";
 
 /** Prevents an endless loop in which rounding wakes a node slightly too early. */
@@ -79,8 +79,7 @@ export class Sidecar implements TransportOwner {
   onSend(_to: Member, message: PeerMessage, revision: number): PeerMessage | null {
     const downgraded = this.release.downgradeMessage(revision, message);
     if (downgraded === null) return null;
-    const { previous } = this.#world;
-    const receiver = revision === previous.revision ? previous : CURRENT;
+    const receiver = RELEASES.find((release) => release.revision === revision) ?? CURRENT;
     const frame = receiver.decodeDiallerFrame(this.release.encode(downgraded).subarray(HEADER_BYTES));
     return frame.kind === "unknown" || frame.kind === "ping" || frame.kind === "refusal" ? null : frame;
   }
