@@ -6,6 +6,8 @@
  * assertion, by observing a renewal or survivors that could have a leader. The released record keeps the token ceiling,
  * so tokens rise even if the assertion is wrong (G8).
  */
+import { namedLockTtlMs } from "../lease/timing.ts";
+import { releaseOf } from "../node/group-lease/release.ts";
 import type { ClusterResponse, Survivor } from "../ports/application.ts";
 import type { GroupLeaseStore, GroupRecord } from "../ports/group-lease.ts";
 import { formatElapsed } from "./format.ts";
@@ -59,7 +61,9 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   const watched = await watchGroup(options, record, object.version, knownSurvivors(view));
   if ("objection" in watched) return refusal(watched.objection);
   const longestLeaseMs = longestLeaseOf(view, watched.survivors);
-  const released = { ...record, isReleased: true, longestLeaseMs, leader: null, holder: null };
+  const { leaseDurationMs } = view;
+  const overhangMs = namedLockTtlMs(longestLeaseMs - leaseDurationMs);
+  const released = releaseOf(record, { inheritance: { longestLeaseMs }, leaseDurationMs, overhangMs });
   if ((await store.write(released, object.version)) === null) return refusal(RENEWED);
   return { kind: "released", message: `released the lost group; ${await awaitNewGroup(options, record.groupId)}` };
 }

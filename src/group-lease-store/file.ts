@@ -29,7 +29,12 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { MAX_FILE_JOBS_BYTES, MAX_GROUP_FILE_BYTES, MAX_LEASE_DURATION_MS, MAX_TOKEN_BASE } from "../base/limits.ts";
-import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../ports/group-lease.ts";
+import {
+  type GroupLeaseStore,
+  type VersionedGroupRecord,
+  type GroupRecord,
+  GUARD_GROUP_ID,
+} from "../ports/group-lease.ts";
 import { decodeJobs, encodeJobs } from "./job-records.ts";
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -98,6 +103,7 @@ export class FileGroupLease implements GroupLeaseStore {
       const text = buffer.toString("utf8", 0, readSync(file, buffer)).trim();
       if (text === "") return { version: `${number} ${ctime}`, record: null };
       const { version, jobs, ...record } = parse(text, path);
+      record.isReleased ||= record.groupId === GUARD_GROUP_ID;
       return { version: `${number} ${ctime} ${version}`, record: { ...record, ...decodeJobs(jobs) } };
     } finally {
       closeSync(file);
@@ -114,7 +120,8 @@ export class FileGroupLease implements GroupLeaseStore {
     let isWritten = false;
     try {
       const jobs = encodeJobs(record, MAX_FILE_JOBS_BYTES);
-      writeFileSync(file, `${JSON.stringify({ version: random, ...record, jobs }, null, 2)}\n`);
+      const isReleased = record.isReleased && record.groupId !== GUARD_GROUP_ID;
+      writeFileSync(file, `${JSON.stringify({ version: random, ...record, isReleased, jobs }, null, 2)}\n`);
       const isLatest = (this.#read()?.version ?? null) === version;
       isWritten = isLatest && tryLink(stagingPath, join(this.#path, `${number}.json`));
       if (!isWritten) return null;

@@ -7,7 +7,13 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_LEASE_DURATION_MS, MAX_LEASE_JOBS_BYTES, MAX_TOKEN_BASE } from "../base/limits.ts";
 import { connectToKubernetes, type KubernetesApi } from "../kubernetes/api.ts";
 import { ceilingOf } from "../lease/token.ts";
-import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord, Pair } from "../ports/group-lease.ts";
+import {
+  type GroupLeaseStore,
+  type VersionedGroupRecord,
+  type GroupRecord,
+  GUARD_GROUP_ID,
+  type Pair,
+} from "../ports/group-lease.ts";
 import { decodeJobs, encodeJobs } from "./job-records.ts";
 
 export interface KubernetesGroupLeaseOptions {
@@ -122,7 +128,7 @@ export class KubernetesGroupLease implements GroupLeaseStore {
     }
     const { success, output } = v.safeParse(Annotations, annotations);
     if (!success || spec.leaseDurationSeconds <= 0) return null;
-    const isReleased = output["tenure/released"] === "true";
+    const isReleased = output["tenure/released"] === "true" || output["tenure/group"] === GUARD_GROUP_ID;
     const longestLeaseMs = this.#integer(annotations, "tenure/longest-lease-ms", MAX_LEASE_DURATION_MS);
     return {
       groupId: output["tenure/group"],
@@ -203,7 +209,7 @@ function annotationsOf(record: GroupRecord, renewTime: string, isPatch: boolean)
     "tenure/token-base": String(record.tokenBase),
     "tenure/token-ceiling": record.tokenCeiling?.toString() ?? absent,
     "tenure/token-ceiling-time": renewTime,
-    "tenure/released": String(record.isReleased),
+    "tenure/released": String(record.isReleased && record.groupId !== GUARD_GROUP_ID),
     "tenure/longest-lease-ms": record.longestLeaseMs?.toString() ?? absent,
     "tenure/jobs": encodeJobs(record, MAX_LEASE_JOBS_BYTES) ?? absent,
     "tenure/leader": record.leader ?? "",

@@ -15,7 +15,7 @@ import {
   type Now,
 } from "../base/types.ts";
 import type { Extension } from "../lease/issued-deadline.ts";
-import type { LeaseTiming } from "../lease/timing.ts";
+import { type LeaseTiming, namedLockTtlMs } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import type { LeadershipView } from "../raft/leadership-view.ts";
 import {
@@ -142,6 +142,14 @@ export class LockStateMachine {
 
   permitStatus(interest: PermitInterest): PermitStatus {
     return this.#member.permitStatus(interest);
+  }
+
+  /** By how much a grant may outlast one configured TTL from now, which is all that 0.5.0 is sure to wait for (N13). */
+  overhangMs(now: Now): number {
+    const { leading, largestPromiseMs } = this.#options.core.leadershipView();
+    const leader = leading === null ? null : this.#leader;
+    const end = leader?.grantsEnd(now) ?? now.monotonicMs + namedLockTtlMs(largestPromiseMs);
+    return Math.max(0, end - (now.monotonicMs + this.#timing.ttlMs));
   }
 
   /** The current limit on the locks of the group. */

@@ -238,8 +238,9 @@ export class TenureNode {
     if (departure !== "withoutRelease") await this.#release(replica, departure === "withTicket");
   }
 
-  async #release({ core, groupId }: Replica, withTicket: boolean): Promise<void> {
-    const { clock } = this.options;
+  async #release(replica: Replica, withTicket: boolean): Promise<void> {
+    const { clock, timing } = this.options;
+    const { core, namedLocks } = replica;
     // Before the release, stop admitting pods and reporting the group lease as valid, even across a restart.
     await this.replicas.retire();
     // Until the replica had stopped, an append could extend the pledge or discard the ticket.
@@ -247,7 +248,9 @@ export class TenureNode {
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
     const jobs = unexpired(core.latestJobRecords(), unixMs(clock));
     const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
-    await this.#leaseManager.release(groupId, inheritance, withTicket ? ticket : null);
+    const overhangMs = namedLocks.state.overhangMs(clock.now());
+    const release = { inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
+    await this.#leaseManager.release(replica, release, withTicket ? ticket : null);
   }
 
   async close(): Promise<void> {

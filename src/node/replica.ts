@@ -253,7 +253,7 @@ export class Replica {
   updateTicketPolicy(isStoreUnavailable: boolean, isTicketInUse: boolean): void {
     const previous = this.#ticketPolicy;
     if (previous === undefined) return;
-    const { hasLegacyJoiner } = this.joinRequests;
+    const hasLegacyJoiner = this.joinRequests.hasLegacyJoiner(this.#clock.monotonic());
     const isSame =
       previous.isStoreUnavailable === isStoreUnavailable &&
       previous.isTicketInUse === isTicketInUse &&
@@ -406,6 +406,11 @@ export class Replica {
       if (!this.#isStopped) this.reconcileMembership(node.clock.now());
     });
     return new JoinRequests({
+      // The core must have stopped stretching grants, and no queued policy may let it resume before the admission.
+      mayAdmitLegacy: () =>
+        this.#ticketPolicy?.hasLegacyJoiner !== false &&
+        core.expectsLegacyMember &&
+        this.namedLocks.state.overhangMs(node.clock.now()) === 0,
       reconcileLater: () => later.trigger(),
       core,
       self,

@@ -13,6 +13,12 @@ export interface Pair {
   readonly only: string | null;
 }
 
+/**
+ * The `groupId` of a guarded release (N13). A store writes such a record as not released, so versions before 0.8.0 take
+ * it for a group that has stopped renewing, and wait for its duration. The digits spell "released" in ASCII.
+ */
+export const GUARD_GROUP_ID = "72656c65617365640000000000000000";
+
 export interface GroupRecord {
   /** The group that owns the lease: 32 hexadecimal digits. */
   readonly groupId: string;

@@ -34,7 +34,14 @@ import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
 import { observeOwnStall } from "./stalls.ts";
 import { type CoreOptions, CoreState } from "./state.ts";
-import { expectsRevocation, isChangeBlocked, onPlanWritten, partnerDeadline, ticketPlanOf } from "./ticket-list.ts";
+import {
+  expectsLegacyMember,
+  expectsRevocation,
+  isChangeBlocked,
+  onPlanWritten,
+  partnerDeadline,
+  ticketPlanOf,
+} from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
 import {
@@ -225,6 +232,11 @@ export class Core {
   /** Whether the change has to wait for a write of the Lease or for a waiver of tickets (see ticket-list.ts). */
   isChangeBlocked(change: MemberChange): boolean {
     return isChangeBlocked(this.#state, change);
+  }
+
+  /** While this is true, the leader does not stretch the TTL of named locks (N13). */
+  get expectsLegacyMember(): boolean {
+    return expectsLegacyMember(this.#state);
   }
 
   /** The expiry of this node's promise to any leader, including itself, and the longest promised lease duration. */

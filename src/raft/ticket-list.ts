@@ -203,6 +203,13 @@ function ticketsToList(state: CoreState, leadership: Leadership, now: Now): read
   });
 }
 
+/** Whether a version before 0.6.0 is waiting to join, may be a member, or could resume a member from its disk. */
+export function expectsLegacyMember(state: CoreState): boolean {
+  const { tickets, log } = state;
+  if (tickets.policy === null || tickets.policy.hasLegacyJoiner) return true;
+  return log.configuration.tickets === undefined && log.members.some(({ id }) => !supportsTickets(state, id));
+}
+
 /** An incarnation that supports tickets always will, because an older version cannot resume from its disk. */
 function supportsTickets({ self, log, leadership }: CoreState, id: MemberId): boolean {
   const hasReportedTicket = (leadership?.progress.get(id)?.ticket ?? null) !== null;

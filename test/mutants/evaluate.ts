@@ -19,11 +19,12 @@ const FOR_TESTS = ["test", "docs", "charts", "tsconfig.json", "vitest.config.ts"
 const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/lease/": CORE_TESTS,
-  "src/job-records/": ["test/unit/job-records", "test/integration/jobs"],
+  "src/job-records/": ["test/unit/job-records", "test/integration/jobs", "test/integration/job-outcomes"],
   "src/raft/": [
     ...CORE_TESTS,
     "test/integration/jobs",
     "test/integration/stretching-lease",
+    "test/integration/stretched-rollback",
     "test/integration/succession",
     "test/integration/takeover",
   ],

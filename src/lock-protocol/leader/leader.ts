@@ -196,6 +196,12 @@ export class LockLeader {
     this.#due.clear();
   }
 
+  /** By this time, every grant of this leader and of earlier ones has expired, unless it is renewed (N4, N5). */
+  grantsEnd(now: Now): number {
+    const holders = [...this.#sessions.values()].filter(({ holds }) => holds.size > 0);
+    return Math.max(this.#graceEnd(now) ?? this.#priorGrantsExpireAt, ...holders.map((each) => each.leaseExpiresAt));
+  }
+
   get footprint(): number {
     let entries = this.#table.footprint + this.#permits.footprint + this.#grantable.size + this.#bufferedReports.length;
     for (const { holds, interests, backlog } of this.#sessions.values()) {

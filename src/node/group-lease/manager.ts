@@ -11,7 +11,12 @@ import { present } from "../../base/assert.ts";
 import { type ErrorCode, TenureError } from "../../base/errors.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { GroupLeaseStore, VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.ts";
+import {
+  type GroupLeaseStore,
+  type VersionedGroupRecord,
+  type GroupRecord,
+  GUARD_GROUP_ID,
+} from "../../ports/group-lease.ts";
 import type { TicketPlan } from "../../raft/ticket-state.ts";
 import { Debouncer, Sleeper } from "../timers.ts";
 import {
@@ -24,10 +29,13 @@ import {
   type LocalState,
   type LocalGroup,
 } from "./policy.ts";
+import { type Release, releaseOf } from "./release.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
 
 /** The delay of `wakeDebounced`, which lets a takeover finish before the Lease is written. */
 const WAKE_DELAY_MS = 10;
+/** How often a pod that waits to lift its guard checks whether a new group has made that unnecessary. */
+const GUARD_READ_INTERVAL_MS = 1_000;
 /**
  * The range of the backoff after a failed request. The cap is absolute, so a long group lease does not delay retries.
  */
@@ -89,8 +97,6 @@ interface BootstrapAttempt {
   readonly expectedVersion: string | null;
   readonly ticket: string | null;
 }
-
-type Inheritance = Pick<GroupRecord, "longestLeaseMs" | "jobs">;
 
 export class GroupLeaseManager {
   readonly #options: GroupLeaseManagerOptions;
@@ -206,15 +212,34 @@ export class GroupLeaseManager {
    * Marks the group as released, so that the next one need not wait (G7). The caller guarantees that the group will
    * never have a holder again. Retries until the Lease no longer names the group as active, or until the timeout.
    *
-   * @param inheritance What the next group takes over.
    * @param ticket If given, the guarantee holds only while the Lease has this recovery ticket (R6).
    */
-  async release(groupId: string, inheritance: Inheritance, ticket: string | null = null): Promise<void> {
+  async release(
+    { groupId, tokenBase }: Pick<GroupRecord, "groupId" | "tokenBase">,
+    release: Release,
+    ticket: string | null = null,
+  ): Promise<void> {
     await this.stop();
-    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, inheritance, ticket));
+    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, release, ticket));
+    if (release.overhangMs <= 0 || release.inheritance.jobs === undefined) return;
+    const lifted = this.#liftGuard(groupId, tokenBase + 1, release.overhangMs);
+    await this.#requests.withTimeout(release.overhangMs + RELEASE_TIMEOUT_MS, lifted);
   }
 
-  async #release(groupId: string, inheritance: Inheritance, ticket: string | null): Promise<void> {
+  /** Versions 0.6.0 and 0.7.0 read job records only from a plain release, which is safe after the overhang (N13). */
+  async #liftGuard(groupId: string, guardBase: number, overhangMs: number): Promise<void> {
+    const { clock } = this.#options;
+    const liftAt = clock.monotonic() + overhangMs;
+    while (clock.monotonic() < liftAt + RELEASE_TIMEOUT_MS) {
+      const record = this.observed?.object?.record;
+      if (record?.groupId !== GUARD_GROUP_ID || record.tokenBase !== guardBase) return;
+      if (clock.monotonic() >= liftAt) return void (await this.#write({ ...record, groupId }));
+      await this.#sleeper.sleep(GUARD_READ_INTERVAL_MS);
+      await this.#read();
+    }
+  }
+
+  async #release(groupId: string, release: Release, ticket: string | null): Promise<void> {
     const untilMs = this.#options.clock.monotonic() + RELEASE_TIMEOUT_MS;
     // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
     let hasFreshRead = false;
@@ -222,7 +247,7 @@ export class GroupLeaseManager {
       const record = this.observed?.object?.record ?? null;
       const isAllowed = ticket === null || hasPublishedTicket({ groupId, ticket }, record);
       const needsRelease = isAllowed && record?.groupId === groupId && !record.isReleased;
-      if (needsRelease) await this.#write(releaseOf(record, inheritance));
+      if (needsRelease) await this.#write(releaseOf(record, release));
       else if (hasFreshRead) return;
       if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
       await this.#read();
@@ -376,11 +401,6 @@ export class GroupLeaseManager {
     const capMs = Math.max(MIN_RETRY_MS, (this.observed?.object?.record?.durationMs ?? Infinity) / 20);
     this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS, capMs);
   }
-}
-
-function releaseOf(record: GroupRecord, inheritance: Inheritance): GroupRecord {
-  const { tickets: _, ...withoutTickets } = record;
-  return { ...withoutTickets, ...inheritance, isReleased: true, leader: null, holder: null };
 }
 
 /** Times each request, and lets a stopping pod abandon a slow one, which continues and may still take effect. */

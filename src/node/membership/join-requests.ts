@@ -30,6 +30,8 @@ export interface JoinRequestsOptions {
   readonly timing: LeaseTiming;
   readonly groupId: string;
   readonly seats: Pick<SeatRequests, "isAwaited" | "update">;
+  /** Whether every named lock ends within the time that a version before 0.6.0 would wait for it (N13). */
+  readonly mayAdmitLegacy: () => boolean;
   /** Returns null if the acceptance is too large for one message, and is being sent in parts. */
   readonly acceptanceOf: (snapshot: CoreSnapshot, to: Member) => MembershipMessage | null;
   readonly sendTo: (name: string, message: MembershipMessage) => void;
@@ -60,6 +62,8 @@ export class JoinRequests {
    * that state, only a timeout can require a change.
    */
   #settledUntilMs = 0;
+  /** A stall of the leader lets requests expire. Stretching one more grant then would restart the joiner's wait. */
+  #awaitsLegacyUntilMs = 0;
   #lastProposal: { readonly change: MemberChange; readonly lastIndex: number; readonly atMs: number } | null = null;
 
   constructor(options: JoinRequestsOptions) {
@@ -102,6 +106,7 @@ export class JoinRequests {
     if (!core.mayChange(now)) return null;
     const members = core.members;
     const joiners = [...this.#pending.values()]
+      .filter((request) => request.supportsTickets || this.#options.mayAdmitLegacy())
       .map(({ member }) => member)
       .filter(({ id }) => !core.isRemoved(id) && members.every((known) => known.id !== id));
     const view = core.view(now);
@@ -126,9 +131,9 @@ export class JoinRequests {
   }
 
   /** Whether a pod without support for recovery tickets is waiting. The leader must withdraw all tickets first. */
-  get hasLegacyJoiner(): boolean {
+  hasLegacyJoiner(now: MonotonicMs): boolean {
     for (const { supportsTickets } of this.#pending.values()) if (!supportsTickets) return true;
-    return false;
+    return now < this.#awaitsLegacyUntilMs;
   }
 
   /** When the number of voters last changed. A new leader counts from its election. */
@@ -184,8 +189,10 @@ export class JoinRequests {
   }
 
   #expireRequests(now: Now): void {
-    for (const [name, { atMs }] of this.#pending) {
-      if (now.monotonicMs - atMs > JOIN_REQUEST_TTL_MS) this.#pending.delete(name);
+    for (const [name, { atMs, supportsTickets }] of this.#pending) {
+      if (now.monotonicMs - atMs <= JOIN_REQUEST_TTL_MS) continue;
+      this.#pending.delete(name);
+      if (!supportsTickets) this.#awaitsLegacyUntilMs = now.monotonicMs + JOIN_REQUEST_TTL_MS;
     }
   }
 }

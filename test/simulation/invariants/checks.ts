@@ -131,6 +131,7 @@ export class InvariantChecker {
 
   onGroupLease(record: GroupRecord | null): void {
     this.groups.onGroupLease(record);
+    this.namedLocks.onGroupLease(record);
     this.#tickets.onGroupLease(record);
   }
 

@@ -51,7 +51,8 @@ export class GroupChecks {
     this.#last = record;
     this.#count(before, record);
     this.#checkWait(record);
-    if (record.groupId === before?.groupId) return;
+    // A guarded release has another group ID, but starts no group (N13).
+    if (record.groupId === before?.groupId || record.isReleased) return;
     if (before !== null) this.#tokenTimeMs = Math.max(this.#tokenTimeMs, this.#context.scheduler.nowMs) + HEADROOM_MS;
     check(
       before === null || record.tokenBase > before.tokenBase,
@@ -96,9 +97,10 @@ export class GroupChecks {
     if (before === null) {
       // A group that exists from the start has its record before the first event.
       if (scheduler.events > 1) counters.bootstrapOnInstall += 1;
-    } else if (before.groupId === record.groupId) {
+    } else if (before.groupId === record.groupId || record.isReleased) {
       const isDefault = swarm.templates.length > 0 && swarm.templates.every((each) => each.groupLeaseMs === null);
-      if (isDefault && record.durationMs !== before.durationMs) counters.defaultGroupLeaseResized += 1;
+      if (isDefault && !record.isReleased && record.durationMs !== before.durationMs)
+        counters.defaultGroupLeaseResized += 1;
       if (record.isReleased && !before.isReleased) counters.groupReleased += 1;
     } else if (before.isReleased) counters.bootstrapAfterRelease += 1;
     else if (ageMs < before.durationMs / (1 + driftBound)) this.#recoveredGroup = record.groupId;

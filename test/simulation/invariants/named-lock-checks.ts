@@ -3,7 +3,10 @@
  * tokens rise, and a set is in use with only one partition count at a time. Liveness is checked in lock-liveness.ts.
  */
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
+import { namedLockTtlMs } from "../../../src/lease/timing.ts";
+import { ceilingOf } from "../../../src/lease/token.ts";
 import type { LockUpdate } from "../../../src/lock-protocol/message.ts";
+import { type GroupRecord, GUARD_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";
 import type { NodeProcess } from "../node-process.ts";
@@ -35,6 +38,10 @@ export class NamedLockChecks {
   readonly #locks = new Map<string, LockState>();
   /** The latest hold of each lock that was part of a share. */
   readonly #partitions = new Map<string, Hold>();
+  /** The latest release, and the true time at which a 0.5.0 pod that had read it could grant any lock (N13). */
+  #release: { readonly record: GroupRecord; readonly grantsAtMs: number } | null = null;
+  /** The longest configured lease that any pod has had. */
+  #longestLeaseMs = 0;
   /** Keep times are enforced from this instant on. They are not guaranteed across sidecar failures. */
   keepsFromMs = Infinity;
   /** False while the only leader changes are graceful handovers on a healthy network. */
@@ -46,9 +53,33 @@ export class NamedLockChecks {
     this.#context = context;
   }
 
+  /** Called after each event with the current record of the Lease. */
+  onGroupLease(record: GroupRecord | null): void {
+    const { scheduler, machines, driftBound } = this.#context;
+    for (const { sidecar } of machines) {
+      this.#longestLeaseMs = Math.max(this.#longestLeaseMs, sidecar?.node.options.timing.leaseDurationMs ?? 0);
+    }
+    if (record?.isReleased !== true || record === this.#release?.record) return;
+    const waitMs = record.groupId === GUARD_GROUP_ID ? record.durationMs : namedLockTtlMs(this.#longestLeaseMs);
+    this.#release = { record, grantsAtMs: scheduler.nowMs + waitMs / (1 + driftBound) };
+  }
+
+  #checkRelease(grant: Hold): void {
+    const { scheduler, clocksInBound, driftBound } = this.#context;
+    if (!clocksInBound || this.#release === null || grant.token > ceilingOf(this.#release.record)) return;
+    const endMs = scheduler.nowMs + (grant.deadline - grant.machine.holderNow()) / (1 + driftBound);
+    const overlapMs = endMs - this.#release.grantsAtMs;
+    check(
+      overlapMs <= ROUNDING_MS,
+      "named exclusion",
+      () => `${describe(grant)} outlasts the wait of 0.5.0 after the release by ${overlapMs} ms`,
+    );
+  }
+
   /** Records a grant or a renewal before the client acts on it, and returns the hold that it belongs to. */
   onGrant(grant: Hold): Hold {
     const { lock, token, client, deadline } = grant;
+    this.#checkRelease(grant);
     const state = this.#locks.get(lock);
     if (state?.hold.token === token && state.hold.client === client) {
       if (deadline > state.hold.deadline) state.hold.deadline = deadline;
@@ -101,6 +132,7 @@ export class NamedLockChecks {
 
   /** Every client process is gone, as after an uninstall. The tokens are remembered, as a fenced store would. */
   stopAll(): void {
+    this.#release = null;
     for (const { hold } of this.#locks.values()) this.onStop(hold.lock, hold.token);
   }
 

@@ -30,6 +30,8 @@ export class Pod {
   sidecar: Sidecar | null = null;
   /** The number of active faults that disconnect the pod from the API server. */
   apiCuts = 0;
+  /** False if a test sends the requests itself. */
+  hasApplication = true;
   #pauses = 0;
   /** As in src/main.ts, a shutdown begins only once the startup has completed. */
   #started = Promise.resolve();
@@ -139,7 +141,7 @@ export class Pod {
   }
 
   #request(lock: string): LeaderResponse | LockResponse | null {
-    if (this.sidecar === null || this.paused) return null;
+    if (this.sidecar === null || this.paused || !this.hasApplication) return null;
     const { scheduler, holds } = this.#world;
     const { application, requestLock } = this.sidecar.services;
     const client = this.#client;

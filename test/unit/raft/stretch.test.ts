@@ -1,13 +1,14 @@
 /** How a leader puts a longer lease into effect (L9). */
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../support/cluster.ts";
-import { CoreFixture } from "../../support/core-fixture.ts";
+import { CoreFixture, type CoreFixtureOptions } from "../../support/core-fixture.ts";
+import { baseOf, votersOf } from "../../support/entries.ts";
 import { appendReply, type AppendReplyFields } from "../../support/messages.ts";
 import { D, H, U } from "../../support/timing.ts";
 
 /** A holder whose heartbeat has just been late by 0.6 D, so that it requests 4 D. */
-function stalled(voters = 3): CoreFixture {
-  const node = new CoreFixture({ voters, timing: { maxLeaseStretch: 4 } }).hold();
+function stalled(voters = 3, options: CoreFixtureOptions = {}): CoreFixture {
+  const node = new CoreFixture({ voters, timing: { maxLeaseStretch: 4 }, ...options }).hold();
   node.ackAll();
   node.after(H + 0.6 * D).tick();
   return node;
@@ -56,8 +57,22 @@ describe("a stretched lease", () => {
 });
 
 describe("the TTL of named locks", () => {
+  const ticketPolicy = { pledgeMs: null, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
+  const base = baseOf({ ...votersOf(3), tickets: [] });
+
+  it.each([
+    ["may be a silent member", { ticketPolicy }],
+    ["is waiting to join", { base, ticketPolicy: { ...ticketPolicy, hasLegacyJoiner: true } }],
+    ["could resume the leader", { base }],
+  ])("does not stretch if 0.5.0 %s (N13)", (_, options) => {
+    const node = stalled(3, options);
+    node.persisted();
+    ack(node, 1);
+    expect(ttlStretchOf(node, 0)).toBe(1);
+  });
+
   it("stretches only once the no-op is committed (N10)", () => {
-    const node = stalled();
+    const node = stalled(3, { base, ticketPolicy });
     node.persisted();
     ack(node, 1, { matchIndex: node.view.lastIndex - 1 });
     expect(ttlStretchOf(node, 0)).toBe(1);
@@ -66,7 +81,7 @@ describe("the TTL of named locks", () => {
   });
 
   it("stretches neither for a member of unknown version nor in a group with an older one", () => {
-    const node = stalled();
+    const node = stalled(3, { base, ticketPolicy });
     node.persisted();
     ack(node, 1);
     expect([ttlStretchOf(node, 1), ttlStretchOf(node, 2)]).toEqual([4, 1]);

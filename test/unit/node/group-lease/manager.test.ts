@@ -73,6 +73,10 @@ it("does not count a write that leaves the version unchanged as a renewal (G2)",
 
 it("releases its group even if it has not read the Lease yet", async () => {
   const store = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
-  await managerFor(store).release(GROUP.groupId, { longestLeaseMs: 2_000 });
+  await managerFor(store).release(GROUP, {
+    inheritance: { longestLeaseMs: 2_000 },
+    leaseDurationMs: 2_000,
+    overhangMs: 0,
+  });
   expect(store.object?.record?.isReleased).toBe(true);
 });

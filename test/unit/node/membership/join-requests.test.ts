@@ -30,6 +30,7 @@ function fixtureOf(node: CoreFixture): Fixture {
     self: memberAt(node.self),
     timing: TIMING,
     groupId: GROUP_ID,
+    mayAdmitLegacy: () => true,
     reconcileLater: () => undefined,
     seats: { isAwaited: false, update: () => ({ requested: null, recentDemandOf: () => 0 }) },
     acceptanceOf: (snapshot) => ({ kind: "joinAccepted", snapshot: { ...snapshot, groupId: GROUP_ID, tokenBase: 7 } }),
