@@ -9,9 +9,11 @@ export type Model =
   | "async-writes"
   | "bootstrap-wait"
   | "drain"
+  | "job-forget"
   | "job-retries"
   | "jobs"
   | "long-grants"
+  | "rollback"
   | "stretch"
   | "token-ceiling"
   | "tombstones";
@@ -73,9 +75,11 @@ export const tickets = casesOf("recovery-tickets", "tickets");
 export const asyncWrites = casesOf("async-writes", "async writes");
 export const bootstrapWait = casesOf("bootstrap-wait", "bootstrap wait");
 export const drain = casesOf("drain", "drain");
+export const jobForget = casesOf("job-forget", "job forget");
 export const jobRetries = casesOf("job-retries", "job retries");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
+export const rollback = casesOf("rollback", "rollback");
 export const stretch = casesOf("stretch", "stretch");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");
 export const tombstones = casesOf("tombstones", "tombstones");
