@@ -1,6 +1,7 @@
 /** Runs controller-runtime managers beside real sidecars, without an API server. Only one may reconcile at a time. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
@@ -64,6 +65,28 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
       await fixture.breakSidecars();
     },
   );
+
+  it("keeps a manager running through pauses in quick succession", { timeout: TIMEOUT_MS }, async () => {
+    const group = await startGroup({ size: 1, defaultTiming: true, env: { TENURE_MAX_LEASE_STRETCH: "1" } });
+    const journal = join(group.directory, "journal");
+    const env = { JOURNAL: journal, API_SERVER: `http://127.0.0.1:${await reserveDeadPort()}` };
+    const manager = new Singleton([program], `http://127.0.0.1:${group.member("app-0").ports.api}`, env);
+    onTestFinished(() => manager.stop());
+    await group.until("the manager to lead", () => workIntervalsOf(journal).at(0) ?? null);
+    const pause = async (pausedMs: number, runningMs: number): Promise<void> => {
+      manager.kill("SIGSTOP");
+      await delay(pausedMs);
+      manager.kill("SIGCONT");
+      await delay(runningMs);
+    };
+    // The first pause leaves less time than the manager needs, and the second outlasts client-go's renew deadline.
+    for (const firstMs of [600, 700, 800]) {
+      await pause(firstMs, 120);
+      await pause(500, 600);
+    }
+    manager.kill("SIGTERM");
+    expect(await manager.exited, manager.output).toBe(0);
+  });
 
   it("runs each controller in one pod, and spreads the controllers across pods", { timeout: TIMEOUT_MS }, async () => {
     const group = await startGroup({ size: 3, leaseDuration: "2s" });

@@ -11,6 +11,9 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
+// renewalCheckInterval is how often a leader that is short of time looks for a renewal.
+const renewalCheckInterval = 10 * time.Millisecond
+
 var (
 	errNotHeld = errors.New("this process does not hold the lock for long enough")
 	errAtWork  = errors.New("the lock was lost, and reconcilers may still be running: this process must exit")
@@ -94,8 +97,17 @@ func (l *lock) Update(_ context.Context, record resourcelock.LeaderElectionRecor
 }
 
 // covers compares the clock with the deadline, each time.
+//
+// A leader that is short of time waits here for a renewal or the loss, because a pause would use up the time in which
+// client-go retries. Without a pause, the loss comes before client-go would give up.
 func (l *lock) covers() bool {
-	return l.hold != nil && l.hold.Err() == nil && time.Until(l.hold.Deadline()) > l.needed
+	for l.hold != nil && l.hold.Err() == nil {
+		if isCovered := time.Until(l.hold.Deadline()) > l.needed; isCovered || !l.leads {
+			return isCovered
+		}
+		time.Sleep(renewalCheckInterval)
+	}
+	return false
 }
 
 // keep holds the lock as long as the manager leads, also after a loss: then only the end of the process helps, and the
