@@ -30,6 +30,8 @@ interface Waiter {
 const LEASE_MS = 4_000;
 /** How long a sidecar with the default lease lets an occurrence wait for its lock. */
 const JOB_WAIT_MS = 7_000;
+/** How long a lock stays valid after its maximum hold time, like the last deadline from a sidecar. */
+const LAST_DEADLINE_MS = 1_000;
 
 /** Captured before a test replaces them, so that the fake keeps working while the test's clock is frozen. */
 const { clearTimeout, setImmediate, setTimeout } = timers;
@@ -70,6 +72,7 @@ export class FakeTransport implements Transport {
   readonly #queues = new Map<LockName, Set<Waiter>>();
   readonly #jobs = new FakeJobs();
   readonly #runs = new WeakMap<Grant, FakeRun>();
+  readonly #cancelExpiry = new WeakMap<Grant, () => void>();
   #lastToken = 0;
 
   open(spec: RequestSpec, listener: RequestListener): LockRequest {
@@ -80,7 +83,7 @@ export class FakeTransport implements Transport {
     const owner: GrantOwner = {
       endpoint: null,
       renew: () => {},
-      abandon: (grant) => this.#expire(grant),
+      abandon: (grant) => this.#abandon(grant),
       release: async (grant) => {
         this.#free(grant);
         // A function that returns immediately would otherwise be called again without ever yielding to the test.
@@ -194,6 +197,17 @@ export class FakeTransport implements Transport {
     return true;
   }
 
+  /** The last deadline passes either in real time or when the test advances its timers. */
+  #abandon(grant: Grant): void {
+    const expire = (): void => this.#expire(grant);
+    const [real, mocked] = [setTimeout(expire, LAST_DEADLINE_MS), globalThis.setTimeout(expire, LAST_DEADLINE_MS)];
+    this.#cancelExpiry.set(grant, () => {
+      clearTimeout(real);
+      globalThis.clearTimeout(mocked);
+    });
+    grant.lose();
+  }
+
   #expire(grant: Grant): void {
     grant.deadlineMs = -Infinity;
     grant.outcome = "interrupted";
@@ -204,6 +218,7 @@ export class FakeTransport implements Transport {
   #free(grant: Grant): void {
     if (this.holders.get(grant.name) !== grant) return;
     this.holders.delete(grant.name);
+    this.#cancelExpiry.get(grant)?.();
     const run = this.#runs.get(grant);
     if (run !== undefined) run.outcome = grant.wasUsed ? (grant.outcome ?? "unknown") : "withdrawn";
     this.#grantNext(grant.name);
