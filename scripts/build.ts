@@ -139,18 +139,21 @@ function isOlder(root: string, built: string, directory: string, extraInputs: re
   return builtMs === 0 || paths.some((path) => modifiedMs(path) > builtMs);
 }
 
-/** Builds dist/tenure-run and dist/tenure as the Dockerfile does. Returns an error message, or null on success. */
-function buildTenureRun(): string | null {
+/** Builds dist/tenure-run and dist/tenure as the Dockerfile does. Returns false if no suitable Go is installed. */
+export function buildTenureRun(root = ROOT): boolean {
+  const cwd = join(root, "clients", "go");
   const { status, stderr, error } = spawnSync(
     "go",
-    ["build", "-trimpath", "-ldflags=-s -w", "-o", `${join(ROOT, "dist")}/`, "./cmd/..."],
+    ["build", "-trimpath", "-ldflags=-s -w", "-o", `${join(root, "dist")}/`, "./cmd/..."],
     {
-      cwd: join(ROOT, "clients", "go"),
+      cwd,
       env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false" },
       encoding: "utf8",
     },
   );
-  return status === 0 ? null : (error?.message ?? stderr.trim());
+  if (status === 0) return true;
+  if (error !== undefined || /requires go |toolchain not available|invalid go version/iu.test(stderr)) return false;
+  throw new Error(`cannot build tenure-run:\n${stderr.trim()}`);
 }
 
 /** Builds dist/ from src/main.ts, with the version of package.json. */
@@ -170,8 +173,8 @@ async function run(args: readonly string[]): Promise<void> {
   }
   const startedMs = performance.now();
   await buildDist();
-  const failure = buildTenureRun();
-  if (failure !== null) console.log(`skipped dist/tenure-run, which the sidecar does not need: ${failure}`);
+  if (!buildTenureRun())
+    console.log("skipped dist/tenure-run, which the sidecar does not need: Go is missing or too old");
   for (const name of readdirSync(join(ROOT, "dist"))) {
     console.log(`dist/${name}  ${Math.ceil(statSync(join(ROOT, "dist", name)).size / 1024)} KiB`);
   }

@@ -12,8 +12,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { bundle, isStale } from "../../scripts/build.ts";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { buildTenureRun, bundle, isStale } from "../../scripts/build.ts";
 
 const ENTRY = `
 import express from "express";
@@ -136,4 +136,14 @@ describe("the bundle", () => {
       age(path, 99);
     }
   });
+});
+
+it("a Go compile error fails the build", (context) => {
+  context.skip(spawnSync("go", ["version"]).status !== 0, "needs go");
+  const root = mkdtempSync(join(tmpdir(), "tenure-build-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  mkdirSync(join(root, "clients/go/cmd/broken"), { recursive: true });
+  writeFileSync(join(root, "clients/go/go.mod"), "module example.com/broken\n");
+  writeFileSync(join(root, "clients/go/cmd/broken/main.go"), "package main\n\nfunc main() { missing() }\n");
+  expect(() => buildTenureRun(root)).toThrow("undefined: missing");
 });
