@@ -6,7 +6,7 @@
 import { existsSync, globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { COMPUTING, LONGEST } from "./test/short-run.ts";
+import { COMPUTING, EXTENDED, LONGEST } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
@@ -53,10 +53,13 @@ export default defineConfig({
         test: {
           name: "fast",
           include: ["test/**/*.test.ts", ...contracts],
-          exclude: [...PROCESS_TESTS, CLUSTER_TESTS, ...COMPUTING],
+          exclude: [...PROCESS_TESTS, CLUSTER_TESTS, ...EXTENDED, ...COMPUTING],
           setupFiles: ["test/support/property-seed.ts"],
           ...SETTINGS,
         },
+      },
+      {
+        test: { name: "extended", include: [...EXTENDED], setupFiles: ["test/support/property-seed.ts"], ...SETTINGS },
       },
       {
         // Vite's module runner turns every use of an import into a property lookup, which slows the simulator down.

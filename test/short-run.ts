@@ -19,8 +19,19 @@ export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
   ["examples", "in python"],
 ];
 
+/** The suites that need Helm or an API server, and the campaigns over many seeds. */
+export const EXTENDED: readonly string[] = [
+  "test/chart/**/*.test.ts",
+  "test/integration/rolling-update.test.ts",
+  "test/simulation/recovery-times.test.ts",
+];
+
 /** CPU-bound tests that run for minutes. */
-export const COMPUTING: readonly string[] = ["test/model/model.test.ts", "test/simulation/sample.test.ts"];
+export const COMPUTING: readonly string[] = [
+  "test/model/model.test.ts",
+  "test/simulation/sample.test.ts",
+  "test/simulation/simulation.test.ts",
+];
 
 /** The slowest files. They start first, so that none of them runs alone at the end. */
 export const LONGEST: readonly string[] = [
@@ -29,6 +40,8 @@ export const LONGEST: readonly string[] = [
   "test/clients/real-sidecars.test.ts",
   "test/clients/scenarios.test.ts",
   "test/clients/released.test.ts",
+  "test/clients/released/suites.test.ts",
+  "test/clients/pauses/pauses.test.ts",
   "test/cluster/upgrade.test.ts",
   "test/chaos/sample.test.ts",
   "test/process/released.test.ts",

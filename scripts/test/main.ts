@@ -127,7 +127,7 @@ function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
   const fast: Tests = { name: "tests", args: ["--project=fast"] };
   if (options.includes("--all")) {
     return [
-      [fast],
+      [{ name: "tests", args: [...fast.args, "--project=extended"] }],
       [{ name: "process", args: ["--project=process"] }],
       [
         { name: "compute", args: ["--project=computing"] },

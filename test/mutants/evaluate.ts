@@ -173,6 +173,7 @@ async function directedIn(root: string, { patches }: Mutant): Promise<readonly s
     "node_modules/vitest/vitest.mjs",
     "run",
     "--project=fast",
+    "--project=extended",
     "--reporter=json",
     `--outputFile=${report}`,
     `--bail=${BAIL}`,
