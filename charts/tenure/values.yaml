@@ -111,7 +111,7 @@ lease:
   # polling. From 0 (disabled) to 10h. Defaults to ten lease durations.
   # @schema {type: [string, integer]}
   applicationTimeout: ""
-  # The same for a leader that renews continuously, as the client libraries do. From 0 (disabled) to 10h. Defaults to
+  # The same for a leader that renews continuously, as in Go and Java. From 0 (disabled) to 10h. Defaults to
   # applicationTimeout if that is set, and otherwise to 4s, or to two lease durations if that is longer.
   # @schema {type: [string, integer]}
   renewalTimeout: ""

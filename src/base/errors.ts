@@ -55,7 +55,7 @@ export const ERRORS = {
   not_found: { status: 404, meaning: "The path does not exist." },
   method_not_allowed: { status: 405, meaning: "The path does not support this method. The Allow header lists the supported methods." },
   host_forbidden: { status: 403, meaning: "The Host header is not a loopback name, or the request is cross-origin. This check prevents web pages from calling the API." },
-  query_invalid: { status: 400, meaning: "A query parameter is invalid. The message states the allowed values." },
+  query_invalid: { status: 400, meaning: "A query parameter is invalid, or conflicts with the body. The message states the allowed values." },
   body_not_json: { status: 400, meaning: "The body is not JSON in UTF-8, or has an unsupported Content-Type or Content-Encoding." },
   body_invalid: { status: 400, meaning: "The body has an unknown or missing field, or an invalid value. The message states what is allowed." },
   lock_invalid: { status: 400, meaning: "The lock name is empty, too long or incorrectly encoded, or contains control characters." },

@@ -287,9 +287,9 @@ export const VARIABLES = {
           : leaseDurationMs && Math.min(Math.max(limits.RENEWAL_TIMEOUT_MS, 2 * leaseDurationMs), applicationTimeoutMs),
     ),
     description:
-      "Replaces the application timeout for a leader that has announced that it renews continuously, as the client " +
-      "libraries do. Such a leader counts as frozen after this long without a request. It does not apply to named " +
-      "locks. 0 disables the timeout.",
+      "Replaces the application timeout for a leader that has announced that it renews continuously, as the Go and " +
+      "Java libraries do. Such a leader counts as frozen after this long without a request. It does not apply to " +
+      "named locks. 0 disables the timeout.",
   }),
   sigterm: setting({
     name: "TENURE_SIGTERM",
