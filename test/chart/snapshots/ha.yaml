@@ -331,7 +331,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: app-certs-da7b438f
+  name: app-certs-77e8579f
   namespace: default
   labels:
     app.kubernetes.io/instance: app

@@ -330,7 +330,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: app-certs-8b20178b
+  name: app-certs-9b00e698
   namespace: default
   labels:
     app.kubernetes.io/instance: app
