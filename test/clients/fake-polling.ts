@@ -17,7 +17,8 @@ import {
 import { check, isIntegerIn, ProtocolViolation } from "./session-messages.ts";
 
 const MAX_KEEP_MS = 3_600_000;
-const ROUTE = /^(?:(?:GET|POST) \/|(?:PUT|POST) \/locks\/(?<lock>.+)\/)(?:leader|resign)$|^PUT \/shares\/(?<set>.+)$/u;
+const ROUTE =
+  /^(?:(?:GET|POST) \/|(?:GET|PUT|POST) \/locks\/(?<lock>.+)\/)(?:leader|resign)$|^PUT \/shares\/(?<set>.+)$/u;
 const DURATION = /^(?<count>\d+)(?<unit>ms|s|m)$/u;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
 
@@ -116,10 +117,11 @@ export class FakePolling {
     const encodedName = lock ?? set;
     const name = encodedName === undefined ? null : decodeURIComponent(encodedName);
     check(name === null || isLockName(name), "the name is invalid");
-    // This fails a scenario, but the request is valid and is served.
-    if (name !== null && this.#supportsSessions) this.#state.violations.push(`${path} must use the session`);
     const client = query.get("client") ?? "";
     check(!query.has("client") || CLIENT_ID.test(client), "the client ID is invalid");
+    if (name !== null && method === "GET") return this.#sendStatus(this.#state.lock(name), client, response);
+    // This fails a scenario, but the request is valid and is served.
+    if (name !== null && this.#supportsSessions) this.#state.violations.push(`${path} must use the session`);
     check(!query.has("try") || !query.has("index"), "try cannot be combined with index");
     check(!query.has("fifo"), "a sidecar without sessions does not support fifo");
     const exchange = { socket, query, client: this.ignoresClientIds ? "" : client, body, response };
@@ -170,6 +172,19 @@ export class FakePolling {
     check(lock.name !== null, "the default lock has no queue");
     this.#dequeue((waiter) => waiter.lock === lock && waiter.client === client);
     this.#send(response, 503, { isLeader: false, name: lock.holder, reason: "waiting", index: lock.index });
+  }
+
+  /** A GET renews a named lock for its holder, whichever way it was acquired, and never acquires it. */
+  #sendStatus(lock: FakeLock, client: string, response: ServerResponse): void {
+    const isLeader = lock.isHeldBy(client);
+    this.#send(response, isLeader ? 200 : 503, {
+      isLeader,
+      name: lock.holder,
+      token: isLeader ? lock.token : null,
+      ...this.#lease(isLeader ? [lock] : []),
+      reason: lock.reason === "holder" && !isLeader ? "other-process" : lock.reason,
+      index: lock.index,
+    });
   }
 
   async #pollLock(lock: FakeLock, exchange: Exchange): Promise<void> {

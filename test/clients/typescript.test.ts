@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
-import type { Version } from "./fake-state.ts";
+import { LEASE_MS, type Version } from "./fake-state.ts";
 
 const CLIENT = new URL("../../clients/typescript/src/index.ts", import.meta.url).href;
 
@@ -45,6 +45,17 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
        console.log(await tenure.withLock("a", sleepUnreferenced, { timeoutMs: 3e9, maxHoldMs: 3e9 }));`,
     );
     expect(stdout).toBe("done\n");
+  });
+
+  it("renews a lock when a check follows a blocked event loop", async () => {
+    const { stdout } = await execute(
+      transport,
+      `console.log(await tenure.withLock("a", (hold) => {
+         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${LEASE_MS});
+         return hold.lost.aborted;
+       }));`,
+    );
+    expect(stdout).toBe("false\n");
   });
 
   it("has sent the release when withLock resolves", async () => {
