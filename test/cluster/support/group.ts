@@ -82,14 +82,18 @@ export class Group {
     );
   }
 
-  /** Waits for a leader that runs in a current pod. A force-deleted pod can lead for a moment longer. */
+  /**
+   * Waits for a leader that runs in a current pod. A force-deleted pod can lead for a moment longer, and `kubectl exec`
+   * can still reach it under the name of its replacement, so only the IP address distinguishes the two.
+   */
   currentHolder(timeoutMs: number): Promise<Claim> {
     const request = 'fetch("http://127.0.0.1:4040/leader").then((response) => response.text()).then(console.log)';
     return waitFor(
       async () => {
         const claim = await this.nextHolder(null);
         const response = await this.namespace.kubectl("exec", claim.name, "-c", "tenure", "--", "node", "-e", request);
-        expect(JSON.parse(response)).toMatchObject({ isLeader: true, token: claim.token });
+        const address = await this.namespace.kubectl("get", "pod", claim.name, "-o", "jsonpath={.status.podIP}");
+        expect(JSON.parse(response)).toMatchObject({ isLeader: true, token: claim.token, address });
         return claim;
       },
       timeoutMs,
