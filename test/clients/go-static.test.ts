@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
+import { MODFILE_FLAG } from "./controller-runtime.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 /** Allows for the first compilation of client-go. */
@@ -51,7 +52,11 @@ describe("static checks", { timeout: TIMEOUT_MS }, () => {
     context.skip(missing !== null, `needs ${missing}`);
     // go vet analyzes whole packages. With -trimpath, it shares the build cache with the controller's tests.
     const packages = [...new Set(goFiles().map((file) => dirname(file)))];
-    expect(packages.map((directory) => findingsOf("go", ["vet", "-trimpath", "."], directory)).join("")).toBe("");
+    const vet = (directory: string): string => {
+      const flags = directory.startsWith("clients/go/controller") ? [MODFILE_FLAG] : [];
+      return findingsOf("go", ["vet", ...flags, "-trimpath", "."], directory);
+    };
+    expect(packages.map((directory) => vet(directory)).join("")).toBe("");
   });
 
   it("find nothing with ShellCheck", (context) => {

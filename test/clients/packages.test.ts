@@ -11,6 +11,7 @@ import { tagModules } from "../../scripts/release/go-tags.ts";
 import { buildPackages, rewriteLinks } from "../../scripts/release/packages.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { CONTROLLER_RUNTIME } from "./controller-runtime.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { readonly version: string };
@@ -134,6 +135,7 @@ func main() { fmt.Println(tenure.ErrLost, controller.Configure != nil, gocron.Lo
       "export GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY) GOMODCACHE=$PWD/modules",
       `export GIT_CONFIG_GLOBAL=$PWD/gitconfig GOPRIVATE=${MODULE} GOFLAGS="-modcacherw -trimpath" CGO_ENABLED=0`,
       "go mod init app 2>&1",
+      `go get ${CONTROLLER_RUNTIME} 2>&1`,
       `go get ${MODULE}/clients/go/controller@v${version} ${MODULE}/clients/go/gocron@v${version} 2>&1`,
       "go run .",
     );

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { MODFILE_FLAG } from "../clients/controller-runtime.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { startGroup } from "../support/process-test.ts";
@@ -26,7 +27,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     directory = await createTemporaryDirectory();
     program = join(directory.path, "manager");
     const env = { ...process.env, CGO_ENABLED: "0" };
-    execFileSync("go", ["build", "-trimpath", "-o", program, "./internal/driver"], { cwd: MODULE, env });
+    execFileSync("go", ["build", MODFILE_FLAG, "-trimpath", "-o", program, "./internal/driver"], { cwd: MODULE, env });
   }, COMPILE_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
