@@ -1,14 +1,18 @@
 """A job is recorded as succeeded only if its work ran to completion."""
 
 import asyncio
+import multiprocessing
 import re
+import subprocess
 import sys
 import threading
+import time
 import unittest
 from collections.abc import AsyncIterator, Callable
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime
+from itertools import count
 from unittest.mock import Mock, patch
 
 import tenure
@@ -20,6 +24,12 @@ DUE = datetime(2030, 1, 1, tzinfo=UTC)
 def future(finish: Callable[[Future[object]], object]) -> Future[object]:
     finish(result := Future[object]())
     return result
+
+
+class Record:
+    """The rows of some asynchronous ORMs are awaitable."""
+
+    __await__ = Mock()
 
 
 class OutcomeTest(unittest.IsolatedAsyncioTestCase):
@@ -40,6 +50,7 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(coroutine.close)
         self.addCleanup(thread.cancel)
         thread.start()
+        pool = self.enterContext(ThreadPoolExecutor())
         list(exhausted := (letter for letter in "a"))
         results = [
             ("succeeded", None),
@@ -56,6 +67,14 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
             ("interrupted", future(Future.cancel)),
             ("interrupted", asyncio.create_task(asyncio.sleep(60))),
             ("interrupted", thread),
+            ("succeeded", [future(lambda it: it.set_result(1))]),
+            ("interrupted", [1, Future()]),
+            ("failed", (coroutine,)),
+            ("interrupted", [coroutine, Future()]),
+            ("succeeded", [Record()]),
+            ("interrupted", Record()),
+            ("interrupted", pool.map(str, "a")),
+            ("interrupted", {thread}),
         ]
 
         async def return_async(_: object, result: object) -> object:
@@ -66,6 +85,25 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
                 self.assertTrue(tenure.try_run(f"sync/{index}", due=DUE)(lambda _, value: value)(result))
                 self.assertTrue(await tenure.try_run(f"async/{index}", due=DUE)(return_async)(result))
                 self.assertEqual([self.outcome(f"sync/{index}"), self.outcome(f"async/{index}")], [expected] * 2)
+
+    def test_a_child_process_must_have_exited_with_status_0(self) -> None:
+        def check(expected: str, child: object) -> None:
+            name = str(next(numbers))
+            tenure.try_run(name, lambda _: child, due=DUE)
+            self.assertEqual(self.outcome(name), expected)
+
+        numbers = count()
+        for status, expected in enumerate(["succeeded", "failed"]):
+            with subprocess.Popen(["sh", "-c", f"read line; exit {status}"], stdin=subprocess.PIPE) as child:
+                check("interrupted", child)
+            check(expected, child)
+        process = multiprocessing.get_context("spawn").Process(target=time.sleep, args=(0,))
+        check("interrupted", process)
+        process.start()
+        process.join()
+        check("succeeded", process)
+        process.close()
+        check("succeeded", process)
 
     def test_exits(self) -> None:
         endings = [

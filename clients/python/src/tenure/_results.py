@@ -5,6 +5,8 @@ import concurrent.futures
 import inspect
 import sys
 import threading
+from contextlib import suppress
+from subprocess import Popen
 
 from ._request import Outcome
 
@@ -12,20 +14,46 @@ from ._request import Outcome
 def is_lazy(result: object) -> bool:
     """Whether the result has code left that runs only if it is awaited or iterated."""
     if inspect.isgenerator(result):
-        return inspect.getgeneratorstate(result) != inspect.GEN_CLOSED
+        return inspect.getgeneratorstate(result) != inspect.GEN_CLOSED and not _is_executor_map(result)
     return inspect.iscoroutine(result) or inspect.isasyncgen(result) or isinstance(result, map | filter)
 
 
 def outcome_of(result: object) -> Outcome:
     """Work that may still be running counts as interrupted, because a retry could duplicate it."""
+    if isinstance(result, list | tuple | set):
+        # Other awaitables are ignored here, because the rows of some ORMs are awaitable.
+        outcomes = {_outcome_of_work(item) for item in tuple(result)}  # Other threads may change the original.
+        return "interrupted" if "interrupted" in outcomes else "failed" if "failed" in outcomes else "succeeded"
+    return _outcome_of_work(result) or ("interrupted" if inspect.isawaitable(result) else "succeeded")
+
+
+def _is_executor_map(result: object) -> bool:
+    """`Executor.map` returns a generator of results, whose work runs whether or not it is iterated."""
+    frame = result.gi_frame if inspect.isgenerator(result) else None
+    return frame is not None and frame.f_globals.get("__package__") == "concurrent.futures"
+
+
+def _outcome_of_exit(status: int | None) -> Outcome:
+    return "interrupted" if status is None else "failed" if status else "succeeded"
+
+
+def _outcome_of_work(result: object) -> Outcome | None:
+    """Returns None unless the result is a known kind of deferred or concurrent work."""
     if is_lazy(result):
         return "failed"
+    if _is_executor_map(result):
+        return "interrupted"
     if isinstance(result, asyncio.Future | concurrent.futures.Future):
         if not result.done() or result.cancelled():
             return "interrupted"
         return outcome_of(result.result()) if result.exception() is None else "failed"
     if isinstance(result, threading.Thread):
         return "succeeded" if result.ident and not result.is_alive() else "interrupted"
+    if isinstance(result, Popen):
+        return _outcome_of_exit(result.poll())
+    if (module := sys.modules.get("multiprocessing.process")) and isinstance(result, module.BaseProcess):
+        with suppress(ValueError):  # The function has closed the process, which had therefore exited.
+            return _outcome_of_exit(result.exitcode)
     if (module := sys.modules.get("greenlet")) and isinstance(result, module.greenlet):
         # gevent has `get` and eventlet has `wait`. A plain greenlet does not keep its result.
         get = getattr(result, "get", None) or getattr(result, "wait", None)
@@ -36,4 +64,4 @@ def outcome_of(result: object) -> Outcome:
         except BaseException as error:
             return "failed" if isinstance(error, Exception) else "interrupted"
         return "interrupted" if isinstance(value, module.GreenletExit) else outcome_of(value)
-    return "interrupted" if inspect.isawaitable(result) else "succeeded"
+    return None
