@@ -1,6 +1,8 @@
 """Checks follow the clock even if the background thread has not run. test/clients/pauses uses real sidecars."""
 
 import ctypes
+import socket
+import struct
 import sys
 import threading
 import time
@@ -9,6 +11,7 @@ from unittest.mock import patch
 
 import tenure
 from tenure._reactor import mutex
+from tenure._sockets import receive_now
 from tenure.testing import FakeSidecar
 
 usleep = ctypes.PyDLL(None).usleep
@@ -81,3 +84,13 @@ class CheckTest(unittest.TestCase):
         with self.assertLogs("tenure") as logs, patch("threading.active_count", return_value=99):
             tenure.try_run("a", work)
         self.assertIn("99 threads compete for the interpreter lock", str(logs.output))
+
+
+class SocketTest(unittest.TestCase):
+    def test_a_read_that_keeps_the_interpreter_lock_never_waits(self) -> None:
+        """Another thread can close a connection during a check, and a blocking socket can reuse its descriptor."""
+        reader, _ = map(self.enterContext, socket.socketpair())
+        reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 10, 0))
+        started_at = time.monotonic()
+        self.assertRaises(BlockingIOError, receive_now, reader, 1, socket.MSG_PEEK)
+        self.assertLess(time.monotonic() - started_at, 5)

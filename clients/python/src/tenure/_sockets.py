@@ -35,7 +35,8 @@ def receive_now(sock: socket.socket, size: int, flags: int = 0) -> bytes:
     if not _has_libc:
         return sock.recv(size, flags)
     buffer = ctypes.create_string_buffer(size)
-    return ctypes.string_at(buffer, _check(_libc.recv(sock.fileno(), buffer, size, flags)))
+    # If another thread has just closed the socket, a blocking one may have its descriptor and stall the whole process.
+    return ctypes.string_at(buffer, _check(_libc.recv(sock.fileno(), buffer, size, flags | socket.MSG_DONTWAIT)))
 
 
 def _check(result: int) -> int:
