@@ -1,6 +1,8 @@
 /** Rollbacks to the released programs while a pod that is cut off holds a stretched named lock (N13). */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { TenureError } from "../../src/base/errors.ts";
+import { GUARD_GROUP_ID } from "../../src/ports/group-lease.ts";
 import type { TenureNode } from "../../src/node/node.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import type { Pod } from "../simulation/upgrade/pod.ts";
@@ -207,3 +209,55 @@ it.each([
     if (next !== V05) expect(nodeOf(group.leader).replica?.core.jobs.get("report")).toBeDefined();
   }),
 );
+
+it("job records pass to 0.7.0 although the first attempt to lift the guard fails", () =>
+  outsideMicrotasks(() => {
+    const group = new StalledGroup(2);
+    const { world, leader } = group;
+    const { pod, options } = nodeOf(leader);
+    pod.jobs.submit(() => ({ kind: "keep", name: "report", keepMs: 600_000 }));
+    group.run(1_000);
+    group.cutOffHolder();
+    group.run(5_000);
+    let hasExited = false;
+    leader.terminate(() => (hasExited = true));
+    expect(runUntil(world, 20_000, () => world.lease.annotations["tenure/group"] === GUARD_GROUP_ID)).toBe(true);
+    vi.spyOn(options.groupLease, "write").mockRejectedValueOnce(new TenureError("group_lease_unavailable", "500"));
+    runUntil(world, 30_000, () => hasExited);
+    leader.kill("deleted");
+    group.start(leader, V07);
+    group.expectNewHolder();
+    expect(nodeOf(leader).replica?.core.jobs.get("report")).toBeDefined();
+  }));
+
+it("grants stretch after an upgrade from 0.5.0 in a group without recovery tickets", () =>
+  outsideMicrotasks(() => {
+    const settings = { rates: "exact", groupLeaseMs: 120_000, fastRecovery: false, drainTimeoutMs: 0 } as const;
+    const world = createWorld(1, V05, { replicas: 5, ...settings });
+    const run = (ms: number): boolean => runUntil(world, ms, () => false);
+    world.directory.faulty = false;
+    for (const pod of world.machines) pod.hasApplication = false;
+    for (const pod of world.pods) {
+      pod.image = V05;
+      pod.start();
+    }
+    run(25_000);
+    for (const pod of world.pods) {
+      let hasExited = false;
+      pod.terminate(() => (hasExited = true));
+      runUntil(world, 30_000, () => hasExited);
+      pod.kill("deleted");
+      pod.image = CURRENT;
+      pod.start();
+      run(10_000);
+    }
+    const leading = (pod: Pod) => nodeOf(pod).replica?.core.leadershipView().leading;
+    const leader = present(world.pods.find(leading), "there must be a leader");
+    for (const ms of [700, 1_500]) {
+      leader.pause();
+      run(ms);
+      leader.resume();
+      run(2_000);
+    }
+    expect(leading(leader)?.ttlStretchOf(present(nodeOf(leader).self, "the pod must be a member").id)).toBe(4);
+  }));

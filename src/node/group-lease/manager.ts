@@ -233,7 +233,7 @@ export class GroupLeaseManager {
     while (clock.monotonic() < liftAt + RELEASE_TIMEOUT_MS) {
       const record = this.observed?.object?.record;
       if (record?.groupId !== GUARD_GROUP_ID || record.tokenBase !== guardBase) return;
-      if (clock.monotonic() >= liftAt) return void (await this.#write({ ...record, groupId }));
+      if (clock.monotonic() >= liftAt && (await this.#write({ ...record, groupId }))) return;
       await this.#sleeper.sleep(GUARD_READ_INTERVAL_MS);
       await this.#read();
     }
