@@ -80,6 +80,8 @@ function moveToBody(name: string, schema: v.GenericSchema, query: URLSearchParam
   const text = singleValue(query, name);
   if (text === null) return;
   const [value, inBody] = [decode(name, text), fields.get(name)];
+  // An unset shell variable leaves an empty value. A request without a token could release another process's lock.
+  if (text === "" && (name !== "token" || !isUnset(name, inBody))) return;
   if (!isUnset(name, inBody) && inBody !== value) throw conflict(name, text, inBody);
   const [issue] = v.safeParse(schema, value).issues ?? [];
   if (issue !== undefined) {
