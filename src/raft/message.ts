@@ -101,7 +101,7 @@ export interface AppendRequest extends LeaseTerms {
   readonly isIdle?: true;
   /** The leader's group lease has expired, so it can grant no lock. Followers display this. Added in 0.7.0. */
   readonly isGroupLeaseExpired?: true;
-  /** Absent if the group uses no tickets. */
+  /** Absent if the group uses no tickets and the receiver is known to support them. */
   readonly pledge?: PledgeRequest;
 }
 

@@ -210,8 +210,9 @@ it.each([
   }),
 );
 
-it("job records pass to 0.7.0 although the first attempt to lift the guard fails", () =>
-  outsideMicrotasks(() => {
+describe("the last pod of a group with job records", () => {
+  /** Shuts the leader down, and returns once it has written the guard. */
+  function guard() {
     const group = new StalledGroup(2);
     const { world, leader } = group;
     const { pod, options } = nodeOf(leader);
@@ -220,15 +221,37 @@ it("job records pass to 0.7.0 although the first attempt to lift the guard fails
     group.cutOffHolder();
     group.run(5_000);
     let hasExited = false;
-    leader.terminate(() => (hasExited = true));
+    // `terminate` would also report an exit at the end of the grace period.
+    void nodeOf(leader)
+      .leave(0)
+      .then(() => (hasExited = true));
     expect(runUntil(world, 20_000, () => world.lease.annotations["tenure/group"] === GUARD_GROUP_ID)).toBe(true);
-    vi.spyOn(options.groupLease, "write").mockRejectedValueOnce(new TenureError("group_lease_unavailable", "500"));
-    runUntil(world, 30_000, () => hasExited);
-    leader.kill("deleted");
-    group.start(leader, V07);
-    group.expectNewHolder();
-    expect(nodeOf(leader).replica?.core.jobs.get("report")).toBeDefined();
-  }));
+    const expectExit = (): void => expect(runUntil(world, 30_000, () => hasExited)).toBe(true);
+    return { group, store: options.groupLease, expectExit };
+  }
+
+  it("passes them to 0.7.0 although its first attempt to lift the guard fails", () =>
+    outsideMicrotasks(() => {
+      const { group, store, expectExit } = guard();
+      vi.spyOn(store, "write").mockRejectedValueOnce(new TenureError("group_lease_unavailable", "500"));
+      expectExit();
+      group.leader.kill("deleted");
+      group.start(group.leader, V07);
+      group.expectNewHolder();
+      expect(nodeOf(group.leader).replica?.core.jobs.get("report")).toBeDefined();
+    }));
+
+  it("exits in time if the API server hangs while it lifts the guard", () =>
+    outsideMicrotasks(() => {
+      const { store, expectExit } = guard();
+      const { promise: never } = Promise.withResolvers<never>();
+      vi.spyOn(store, "write").mockImplementation(() => {
+        vi.spyOn(store, "read").mockReturnValue(never);
+        return never;
+      });
+      expectExit();
+    }));
+});
 
 it("grants stretch after an upgrade from 0.5.0 in a group without recovery tickets", () =>
   outsideMicrotasks(() => {

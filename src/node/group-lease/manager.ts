@@ -230,11 +230,13 @@ export class GroupLeaseManager {
   async #liftGuard(groupId: string, guardBase: number, overhangMs: number): Promise<void> {
     const { clock } = this.#options;
     const liftAt = clock.monotonic() + overhangMs;
-    while (clock.monotonic() < liftAt + RELEASE_TIMEOUT_MS) {
+    for (;;) {
       const record = this.observed?.object?.record;
       if (record?.groupId !== GUARD_GROUP_ID || record.tokenBase !== guardBase) return;
       if (clock.monotonic() >= liftAt && (await this.#write({ ...record, groupId }))) return;
       await this.#sleeper.sleep(GUARD_READ_INTERVAL_MS);
+      // The caller's timeout cancels only one request, so no other may start after it.
+      if (clock.monotonic() >= liftAt + RELEASE_TIMEOUT_MS) return;
       await this.#read();
     }
   }
