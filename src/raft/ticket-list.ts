@@ -146,7 +146,7 @@ export function pledgeAsLeader(state: CoreState, leadership: Leadership, now: No
 /** Requests a pledge, and relays the known ones, so that the next leader can hold the lock without the API server. */
 export function pledgeRequestFor(state: CoreState, progress: Progress, now: Now): { readonly pledge?: PledgeRequest } {
   const { leadership, tickets } = state;
-  // Only a reply shows that a member supports tickets, and grants do not stretch until then, even without tickets (N13).
+  // Grants stretch only once a reply has shown that each member supports tickets, even if none are used (N13).
   const isSupportUnknown = tickets.policy !== null && !supportsTickets(state, progress.member.id);
   if (leadership === null || !(usesTickets(state) || isSupportUnknown)) return {};
   const { member, origin, originReceivedAt } = progress;
