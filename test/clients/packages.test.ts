@@ -18,6 +18,8 @@ const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"))
 /** A placeholder. No request is ever sent to this repository. */
 const MODULE = "github.com/owner/tenure";
 const TIMEOUT_MS = 600_000;
+/** Allows for the first compilation of client-go. */
+const COMPILE_TIMEOUT_MS = 1_200_000;
 /** Works only if both entry points of the npm package share their module state. */
 const FAKE_PROGRAM = `import { withLock } from "tenure-client";
 import { FakeSidecar } from "tenure-client/testing";
@@ -109,7 +111,7 @@ describe.skipIf(missing !== null)(`the packages${missing === null ? "" : ` (need
     ]);
   });
 
-  it("work in Go, from the tags of a repository", { timeout: TIMEOUT_MS }, () => {
+  it("work in Go, from the tags of a repository", { timeout: COMPILE_TIMEOUT_MS }, () => {
     const clone = join(directory.path, "clone");
     const modules = ["clients/go", "clients/go/controller", "clients/go/gocron"];
     expect(tagModules(clone, MODULE)).toEqual(modules.map((module) => `${module}/v${version}`));
