@@ -142,7 +142,7 @@ func (o *options) warnings(now time.Time) []string {
 	warnIf(o.given["then"] && o.then == "wait" && o.isTry,
 		"--then wait has no effect with --try, which never restarts the program")
 	warnIf(!o.due.IsZero() && now.Sub(o.due).Abs() > maxPlausibleDueDistance,
-		"--due is read as "+o.due.UTC().Format(time.RFC3339)+", which is more than a year from now")
+		"--due is read as "+o.due.UTC().Format(time.RFC3339)+", which differs from the current time by more than a year")
 	for _, kind := range probeKinds {
 		if p := o.probes[kind]; p != nil {
 			warnIf(p.unknownField != "", "--"+kind+"-probe has the unknown field "+p.unknownField+", which is ignored")
