@@ -53,6 +53,23 @@ describe("a frozen leader", () => {
     expect(world.holders()).toEqual([pod]);
   });
 
+  it.each([
+    ["the drain timeout", false, 10_000],
+    ["its renewal timeout", true, 1_000],
+  ])("whose deadline has passed is given until %s to stop in a drain", async (_, isContinuous, waitMs) => {
+    const { world, api, leader, applications } = await start(OPTIONS, { ...LIBRARY_TERMS, isContinuous });
+    leader.isFrozen = true;
+    await world.run(3_000);
+    const startMs = world.clock.nowMs;
+    void api.transfer(null);
+    await world.until(
+      "another pod works",
+      () => applications.some((each) => each !== leader && each.isWorking),
+      60_000,
+    );
+    expect(world.clock.nowMs - startMs).toSatisfy((ms: number) => ms >= waitMs && ms < waitMs + 500);
+  });
+
   it("is not assumed if the client stops polling in a drain", async () => {
     const { world, api, leader } = await start();
     void api.transfer(null);

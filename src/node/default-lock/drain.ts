@@ -5,9 +5,9 @@
  * Invariants:
  * - From the start of a drain, no response reports leadership. The application may still extend a deadline that has not
  *   passed, but not beyond the lease or the drain timeout (L10).
- * - A drain that starts with an outstanding deadline ends when the application confirms that it has stopped. Failing
- *   that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the owner's session has
- *   expired. SIGTERM, a closed connection and inactivity are not confirmations.
+ * - A drain that starts with an outstanding deadline or a live owner ends when the application confirms that it has
+ *   stopped. Failing that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the
+ *   owner's session has expired. SIGTERM, a closed connection and inactivity are not confirmations.
  */
 import { type FencingToken, type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { type Extension, extensionOf } from "../../lease/issued-deadline.ts";
@@ -44,8 +44,10 @@ export class Drain {
   #target: string | null = null;
 
   /**
-   * @param issuedDeadline The last deadline issued to the application. If there is none or it has passed, the
-   *   application cannot be acting and the drain is complete immediately.
+   * @param issuedDeadline The last deadline issued to the application. If there is none or it has passed, the drain is
+   *   complete immediately, unless the owner is alive.
+   * @param isOwnerAlive The owner's session has not expired. The owner may be blocked in an item of work, which it
+   *   could finish under the lock if there were no drain.
    */
   constructor(
     cause: DrainCause,
@@ -53,16 +55,17 @@ export class Drain {
     startedAt: Now,
     timeoutMs: number,
     issuedDeadline: MonotonicMs | null,
+    isOwnerAlive = false,
   ) {
     this.cause = cause;
     this.token = token;
-    this.#issuedDeadline = issuedDeadline !== null && issuedDeadline > startedAt.monotonicMs ? issuedDeadline : null;
+    this.#issuedDeadline = isOwnerAlive || (issuedDeadline ?? 0) > startedAt.monotonicMs ? issuedDeadline : null;
     this.timeoutMs = timeoutMs;
     this.#timeoutAt = startedAt.monotonicMs + timeoutMs;
   }
 
-  /** Whether an issued deadline was still in the future when the drain started. */
-  get hadOutstandingDeadline(): boolean {
+  /** Whether the application could still have been working when the drain started. */
+  get mayHaveBeenWorking(): boolean {
     return this.#issuedDeadline !== null;
   }
 
@@ -144,7 +147,9 @@ export class Drainer {
 
   /** Returns the running drain, or a new one that has yet to be passed to `begin`. */
   currentOrNew(cause: DrainCause, token: FencingToken, timeoutMs: number, now: Now): Drain {
-    return this.#drain ?? new Drain(cause, token, now, timeoutMs, this.#options.issued.until);
+    const { issued } = this.#options;
+    const isOwnerAlive = issued.owner?.token === token && !issued.isOwnerGone(token, now);
+    return this.#drain ?? new Drain(cause, token, now, timeoutMs, issued.until, isOwnerAlive);
   }
 
   /** Starts the drain, or re-evaluates it if it is already running. Resolves once it has finished. */
@@ -196,7 +201,7 @@ export class Drainer {
     }
     if (this.#stopped) return;
     if (cause !== "silence" && !drain.isComplete(now)) this.#reportTimeout(token, now);
-    if (cause !== "resign" && drain.hadOutstandingDeadline) observe({ kind: "drained", confirmed: drain.confirmed });
+    if (cause !== "resign" && drain.mayHaveBeenWorking) observe({ kind: "drained", confirmed: drain.confirmed });
     issued.clear();
     // During a shutdown, shutdown.ts hands over once a successor is available.
     if (pod.stopping) return;
