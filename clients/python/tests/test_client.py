@@ -18,7 +18,7 @@ from unittest.mock import Mock, patch
 import tenure
 import time_machine
 from freezegun import freeze_time
-from tenure._reactor import reactor
+from tenure._reactor import Reactor, reactor
 from tenure.testing import FakeSidecar
 
 TIMEOUT = 20
@@ -306,6 +306,14 @@ class ThreadTest(unittest.TestCase):
                 with self.assertRaisesRegex(tenure.LockTimeoutError, "background thread has failed.*broken"):
                     tenure.lock("a", timeout=0.3, url=url).__enter__()
         self.assertEqual(len(logs.output), 1)
+
+    def test_the_background_thread_may_end_while_it_is_being_stopped(self) -> None:
+        stopping = Reactor()
+        stopping.start()
+        with patch("socket.socket.send", side_effect=BrokenPipeError) as send:
+            stopping.stop()
+        send.assert_called_once()
+        self.assertFalse(stopping.is_started)
 
     def test_invalid_arguments_raise_immediately(self) -> None:
         calls: list[Callable[[], object]] = [

@@ -117,7 +117,7 @@ class Reactor:
         """Ends the thread, and discards all sockets and timers."""
         waker, self._waker = self._waker, None
         if waker:
-            with suppress(BlockingIOError):
+            with suppress(OSError):  # The thread may have ended by now, which closes the other end.
                 waker.send(b"\0")
         self.reset()
 
