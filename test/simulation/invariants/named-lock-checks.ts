@@ -29,6 +29,8 @@ interface LockState {
   /** When the client stopped working, in true time; null if it works until its deadline. */
   stoppedAtMs: number | null;
   keepMs: number;
+  /** The true time until which a later leader may enforce the recorded keep time of an earlier hold (J3). */
+  readonly earlierKeepUntilMs: number;
   /** How often the lock has been granted. */
   readonly grants: number;
 }
@@ -87,7 +89,9 @@ export class NamedLockChecks {
     }
     if (state !== undefined) this.#checkSuccession(state, grant);
     if (grant.of !== null) this.#checkPartitionCount(grant);
-    this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0, grants: this.grantsOf(lock) + 1 });
+    const earlierKeepUntilMs = state === undefined ? 0 : this.#keptUntilMs(state);
+    const grants = this.grantsOf(lock) + 1;
+    this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0, earlierKeepUntilMs, grants });
     if (grant.of !== null) this.#partitions.set(lock, grant);
     this.moves += 1;
     const { scheduler, transcript } = this.#context;
@@ -155,14 +159,21 @@ export class NamedLockChecks {
 
   /** The true time until which the lock was, or will be, in use or kept, assuming the slowest clock. */
   busyUntilMs(lock: string): number {
-    const { scheduler, driftBound, swarm } = this.#context;
     const state = this.#locks.get(lock);
     if (state === undefined) return 0;
-    // A later leader derives the rest of a keep time from its own wall clock (J3).
-    const keepMs = state.keepMs === 0 ? 0 : state.keepMs + 2 * swarm.wallErrorMs;
-    if (state.stoppedAtMs !== null) return state.stoppedAtMs + keepMs / (1 - driftBound);
+    if (state.stoppedAtMs !== null) return Math.max(state.stoppedAtMs, this.#keptUntilMs(state));
     const { machine, deadline } = state.hold;
-    return scheduler.nowMs + (deadline - machine.holderNow()) / machine.clock.rate;
+    return this.#context.scheduler.nowMs + (deadline - machine.holderNow()) / machine.clock.rate;
+  }
+
+  /**
+   * A later leader derives the rest of a keep time from its own wall clock (J3). If that clock is behind, it does so
+   * even though its predecessor has granted the lock again.
+   */
+  #keptUntilMs({ stoppedAtMs, keepMs, earlierKeepUntilMs }: LockState): number {
+    const { driftBound, swarm } = this.#context;
+    if (stoppedAtMs === null || keepMs === 0) return earlierKeepUntilMs;
+    return Math.max(earlierKeepUntilMs, stoppedAtMs + (keepMs + 2 * swarm.wallErrorMs) / (1 - driftBound));
   }
 
   #checkSuccession({ hold: previous, stoppedAtMs, keepMs }: LockState, grant: Hold): void {
