@@ -75,11 +75,14 @@ function receiveForLock(lock: string | undefined, signal?: AbortSignal): Promise
 /** Reports `lost` while `body` runs. The client also aborts the signal after a function has returned. */
 async function reportingLoss(hold: Hold, fields: object, body: () => Promise<void>): Promise<void> {
   const reportLoss = (): void => report("lost", fields);
-  hold.lost.addEventListener("abort", reportLoss);
+  const { lost } = hold;
+  // A short maximum hold time can elapse before this line, and a signal that is already aborted emits no event.
+  if (lost.aborted) reportLoss();
+  else lost.addEventListener("abort", reportLoss);
   try {
     await body();
   } finally {
-    hold.lost.removeEventListener("abort", reportLoss);
+    lost.removeEventListener("abort", reportLoss);
   }
 }
 
