@@ -58,6 +58,24 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
     expect(stdout).toBe("false\n");
   });
 
+  it("renews a lock after a pause without waiting for a long poll", async () => {
+    // A poll that is sent only after the pause can outlast the grace period. Here, every long poll does.
+    const { stdout } = await execute(
+      transport,
+      `import http from "node:http";
+       import { syncBuiltinESMExports } from "node:module";
+       const { request } = http;
+       http.request = (url, options) => request(url, { ...options, path: options.path?.replace("&wait=", "&wait=60") });
+       syncBuiltinESMExports();
+       console.log(await tenure.withLock("a", async (hold) => {
+         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${LEASE_MS});
+         await new Promise((resolve) => setTimeout(resolve, 200));
+         return hold.wait(0);
+       }));`,
+    );
+    expect(stdout).toBe("false\n");
+  });
+
   it("has sent the release when withLock resolves", async () => {
     const { releases } = await execute(transport, `await tenure.withLock("a", () => {}); process.exit();`);
     await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(1);

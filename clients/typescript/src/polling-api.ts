@@ -1,6 +1,6 @@
 /** The HTTP API for one lock or share under one client ID. */
 import { SidecarError } from "./errors.ts";
-import { type Endpoint, ROUNDING_MS } from "./grant.ts";
+import { type Endpoint, type Grant, ROUNDING_MS } from "./grant.ts";
 import { newClientId, PersistentConnection, RESPONSE_TIMEOUT_MS, sendOnce } from "./http.ts";
 import type { RequestSpec, WaitStatus } from "./transport.ts";
 
@@ -73,6 +73,19 @@ export class PollingApi {
       timeoutMs: waitMs + RESPONSE_TIMEOUT_MS,
     });
     return this.#parse(body as ResponseBody, sentMs);
+  }
+
+  /** Renews a grant without disturbing the poll. Returns the new deadline, or null if there is none. */
+  async renew({ name, token }: Grant, timeoutMs: number): Promise<number | null> {
+    const path = statusPath(name, this.endpoint);
+    const sentMs = performance.now();
+    try {
+      const response = await sendOnce(this.endpoint.url, { method: "GET", path, timeoutMs });
+      const { locks, deadlineMs } = this.#parse(response as ResponseBody, sentMs);
+      return locks.some((lock) => lock.token === token) ? deadlineMs : null;
+    } catch {
+      return null;
+    }
   }
 
   /** Declines further partitions and lists the current ones. Returns null if the sidecar does not respond. */

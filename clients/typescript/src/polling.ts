@@ -5,6 +5,7 @@ import { SidecarError } from "./errors.ts";
 import { type Endpoint, Grant, type GrantOwner } from "./grant.ts";
 import { RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
 import { logOnce, Outage } from "./log.ts";
+import { graceEndMs } from "./pauses.ts";
 import { type HeldLock, PollingApi, type PollResult } from "./polling-api.ts";
 import {
   type LockRequest,
@@ -80,6 +81,8 @@ class PollingRequest implements LockRequest, GrantOwner {
   /** Polling is suspended until these grants are released, because a poll would renew or reacquire their locks. */
   readonly #suspendedBy = new Set<Grant>();
   readonly #changed = new Condition();
+  /** The renewals that are in progress beside the poll. A release waits for them, because they could reacquire. */
+  #renewals: Promise<void> | undefined;
   #pollNumber = 0;
   #isPolling = false;
   #hasFailed = false;
@@ -121,8 +124,15 @@ class PollingRequest implements LockRequest, GrantOwner {
     await firstAttempt;
   }
 
-  /** A holder polls continuously, and a long poll reports every change, so there is nothing to request. */
-  renew(): void {}
+  /**
+   * A holder polls continuously, which is sufficient except after a pause. The sidecar may then delay the current poll
+   * beyond the grace period, and cancelling that poll would give up the lock, so the renewal is a separate request.
+   */
+  renew(): void {
+    if (this.#renewals !== undefined) return;
+    const entries = [...this.#entries.values()].filter((entry) => this.#isInGrace(entry));
+    if (entries.length > 0) this.#renewals = this.#renewEach(entries).finally(() => (this.#renewals = undefined));
+  }
 
   declineMore(): void {
     this.#acceptsMore = false;
@@ -158,6 +168,7 @@ class PollingRequest implements LockRequest, GrantOwner {
   async close(): Promise<void> {
     // The connection is closed first. Otherwise a pending long poll could reacquire the lock.
     this.#end();
+    if (this.#renewals !== undefined) await this.#renewals;
     await (this.#spec.of === undefined ? this.#releaseLock() : this.#releaseShare());
     this.#api.retire();
   }
@@ -284,9 +295,26 @@ class PollingRequest implements LockRequest, GrantOwner {
   async #resign(entry: Entry): Promise<void> {
     entry.needsResign = false;
     entry.staleUntilPoll = Infinity;
+    if (this.#renewals !== undefined) await this.#renewals;
     const { name, token, hasLapsed } = entry.grant;
     await this.#api.resign(name, token, { hasLapsed });
     entry.staleUntilPoll = this.#pollNumber;
+  }
+
+  #isInGrace({ grant, isReleased }: Entry): boolean {
+    if (this.#hasEnded || this.#suspendedBy.size > 0 || isReleased || grant.isLost || !grant.wasUsed) return false;
+    const nowMs = performance.now();
+    return nowMs >= grant.stopAtMs && nowMs < graceEndMs(grant.deadlineMs);
+  }
+
+  /** Sends one request at a time, because a share can have many partitions. Only the poll reports a loss. */
+  async #renewEach(entries: readonly Entry[]): Promise<void> {
+    for (const entry of entries) {
+      if (!this.#isInGrace(entry)) continue;
+      const { grant } = entry;
+      const deadlineMs = await this.#api.renew(grant, graceEndMs(grant.deadlineMs) - performance.now());
+      if (deadlineMs !== null) grant.extend(deadlineMs);
+    }
   }
 
   #hasGrant(): boolean {
