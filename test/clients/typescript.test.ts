@@ -141,7 +141,8 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
 it("a job succeeds only if its work has run to completion", async () => {
   const { releases, stderr } = await execute(
     "session",
-    `const later = () => new Promise((resolve) => setTimeout(resolve, 20));
+    `import { spawn } from "node:child_process";
+     const later = () => new Promise((resolve) => setTimeout(resolve, 20));
      const jobs = [
        function* () {},
        async function* () {},
@@ -149,6 +150,8 @@ it("a job succeeds only if its work has run to completion", async () => {
        () => [1, 2].map(later),
        (hold) => void hold.step(later),
        (hold) => hold.step(() => Promise.reject(new Error())).catch(later),
+       () => [1, 2].values().map(later),
+       () => spawn("true"),
      ];
      for (const [index, job] of jobs.entries()) await tenure.tryRun("job" + index, job);`,
   );
@@ -159,7 +162,10 @@ it("a job succeeds only if its work has run to completion", async () => {
     null,
     "succeeded",
     "succeeded",
+    "failed",
+    null,
   ]);
+  expect(stderr).toContain('job "job7" returned a running child process');
   expect(stderr).toContain('job "job0" returned a generator');
   expect(stderr).toContain('job "job3" returned an array of promises');
 });

@@ -1,3 +1,4 @@
+import { ChildProcess } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { types } from "node:util";
 import { Acquisition } from "./acquisition.ts";
@@ -110,8 +111,8 @@ function jobOutcomeOf(name: string, outcome: Outcome<unknown>, options: JobOptio
   if (options.hidesResult === true) return undefined;
   if (result.status === "rejected" || hasFailedStep) return "failed";
   const job = `job ${JSON.stringify(name)}`;
-  if (types.isGeneratorObject(result.value)) {
-    log(`${job} returned a generator, whose code has not run. Iterate over it inside the function`);
+  if (isLazy(result.value)) {
+    log(`${job} returned a generator or lazy iterator, whose code has not run. Iterate over it inside the function`);
     return "failed";
   }
   if (Array.isArray(result.value) && result.value.some((item) => types.isPromise(item))) {
@@ -119,7 +120,15 @@ function jobOutcomeOf(name: string, outcome: Outcome<unknown>, options: JobOptio
     log(`${job} returned an array of promises, which may continue without the lock. Await them with Promise.all`);
     return undefined;
   }
+  if (result.value instanceof ChildProcess && (result.value.exitCode ?? result.value.signalCode) === null) {
+    log(`${job} returned a running child process, which may continue without the lock. Wait for it to exit`);
+    return undefined;
+  }
   return "succeeded";
+}
+
+function isLazy(value: unknown): boolean {
+  return types.isGeneratorObject(value) || Object.prototype.toString.call(value) === "[object Iterator Helper]";
 }
 
 function logInterruption(name: string, { wasAbandoned }: Outcome<unknown>, signal: AbortSignal | undefined): void {
