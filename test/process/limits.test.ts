@@ -172,9 +172,11 @@ describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
             return untilSettled(member, `/locks/${longest(`extra-${at}`)}/leader?client=late&${query}`);
           }),
         );
-      expect(new Set(await Promise.all(requests))).toEqual(new Set(["too_many_locks"]));
-      expect(await untilSettled(pod, "/shares/extra?client=late", { of: 1 })).toBe("too_many_locks");
-      expect(await tokensOf(pod)).toBe(tokens);
+      const locks = new Set(await Promise.all(requests));
+      const share = await untilSettled(pod, "/shares/extra?client=late", { of: 1 });
+      // This comes first, because a hold that was not renewed in time makes room in the table.
+      if ((await tokensOf(pod)) !== tokens) throw new Timeout(`${pod.name} did not keep all of its locks`);
+      expect({ locks, share }).toEqual({ locks: new Set(["too_many_locks"]), share: "too_many_locks" });
     }, fill);
   });
 
