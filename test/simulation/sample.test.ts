@@ -4,11 +4,18 @@ import { addOutcome, newTotals, type Totals } from "./campaign.ts";
 import { LIMIT_COUNTERS } from "./limits.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, PROFILES, type ProfileName, withNodes } from "./profiles.ts";
-import { simulate } from "./simulate.ts";
+import { type Outcome, simulate } from "./simulate.ts";
 import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 
-/** The sample needs about nine minutes of CPU time, and in CI it shares two cores with the cluster tests. */
-const TIMEOUT_MS = 1_800_000;
+/**
+ * The whole sample needs about 15 minutes of CPU time. Each seed has its own hook and timeout, so that a busy machine
+ * does not fail the sample.
+ */
+const SEED_TIMEOUT_MS = 600_000;
+
+/** Every profile runs this seed, except "years", which takes minutes when pods are unreachable for days. */
+const COMMON_SEED = 7;
+const { years: _, ...SHORT_PROFILES } = PROFILES;
 
 /** The number of seeds for each profile and group size. */
 const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: number | null])[] = [
@@ -33,26 +40,46 @@ describe("the simulation sample", () => {
   const totalsByProfile = new Map<ProfileName, Totals>();
   const lockMovesBySize = new Map<number, number>();
   const votersSeen = new Map<number, number>();
+  const commonFingerprints = new Set<string>();
 
-  beforeAll(async () => {
-    for (const [name, seeds, nodes] of SAMPLE) {
-      const totals = totalsByProfile.get(name) ?? newTotals();
-      totalsByProfile.set(name, totals);
-      const alter: Alter = (drawn) => PROFILES[name](nodes === null ? drawn : withNodes(drawn, nodes));
-      for (let seed = 1; seed <= seeds; seed += 1) {
-        const outcome = await outsideMicrotasks(() => simulate(seed, alter));
+  async function run(name: string, seed: number, alter: Alter): Promise<Outcome> {
+    const outcome = await outsideMicrotasks(() => simulate(seed, alter));
+    const { violation, transcript } = outcome;
+    if (violation !== null) failures.push(`${name} ${seed}: ${violation.message}\n${transcript}`);
+    return outcome;
+  }
+
+  for (const [name, seeds, nodes] of SAMPLE) {
+    const totals = totalsByProfile.get(name) ?? newTotals();
+    totalsByProfile.set(name, totals);
+    const alter: Alter = (drawn) => PROFILES[name](nodes === null ? drawn : withNodes(drawn, nodes));
+    for (let seed = 1; seed <= seeds; seed += 1) {
+      beforeAll(async () => {
+        const outcome = await run(name, seed, alter);
         addOutcome(totals, outcome);
-        const { violation, transcript, swarm, tenures } = outcome;
+        const { fingerprint, swarm, tenures } = outcome;
         votersSeen.set(swarm.voters, (votersSeen.get(swarm.voters) ?? 0) + tenures);
         const { replicas } = swarm;
         if (name === "swarm") lockMovesBySize.set(replicas, (lockMovesBySize.get(replicas) ?? 0) + outcome.lockMoves);
-        if (violation !== null) failures.push(`${name} ${seed}: ${violation.message}\n${transcript}`);
-      }
+        if (seed === COMMON_SEED && nodes === null) commonFingerprints.add(fingerprint);
+      }, SEED_TIMEOUT_MS);
     }
-  }, TIMEOUT_MS);
+  }
+
+  for (const [name, alter] of Object.entries(SHORT_PROFILES)) {
+    if (SAMPLE.some(([sampled, seeds, nodes]) => sampled === name && seeds >= COMMON_SEED && nodes === null)) continue;
+    beforeAll(async () => {
+      const { fingerprint } = await run(name, COMMON_SEED, alter);
+      commonFingerprints.add(fingerprint);
+    }, SEED_TIMEOUT_MS);
+  }
 
   it("violates no invariant", () => {
     expect(failures).toEqual([]);
+  });
+
+  it("runs the same seed differently with each profile", () => {
+    expect(commonFingerprints.size).toBe(Object.keys(SHORT_PROFILES).length);
   });
 
   it.each(FAULT_COUNTERS)("injects this fault: %s", (fault) => {

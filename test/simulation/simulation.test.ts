@@ -1,7 +1,7 @@
-/** Tests the simulator itself, with one seed for each profile. `sample.test.ts` runs hundreds. */
+/** Tests the simulator itself. `sample.test.ts` runs hundreds of seeds across the profiles. */
 import { describe, expect, it } from "vitest";
 import { outsideMicrotasks } from "./microtasks.ts";
-import { type Alter, PROFILES, withNodes } from "./profiles.ts";
+import { type Alter, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
@@ -13,18 +13,10 @@ function run(seed: number, alter?: Alter): Promise<Outcome> {
 }
 
 describe("the simulator", { timeout: TIMEOUT_MS }, () => {
-  it("passes and is deterministic with every profile", async () => {
-    const fingerprints = new Set<string>();
-    // The "years" profile takes minutes when pods are unreachable for days.
-    const { years: _, ...short } = PROFILES;
-    for (const [name, alter] of Object.entries(short)) {
-      const [first, second] = [await run(7, alter), await run(7, alter)];
-      expect(first.violation, name).toBeNull();
-      expect(second.fingerprint, name).toBe(first.fingerprint);
-      expect(second.events).toBe(first.events);
-      fingerprints.add(first.fingerprint);
-    }
-    expect(fingerprints.size).toBe(Object.keys(short).length);
+  it.each([1, 4])("is deterministic with seed %i", async (seed) => {
+    const [first, second] = [await run(seed), await run(seed)];
+    expect(first.violation).toBeNull();
+    expect(second).toEqual(first);
   });
 
   it("detects two holders when clocks exceed the drift bound, and shrinks the failure", async () => {
