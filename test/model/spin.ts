@@ -26,7 +26,9 @@ const PROBES: readonly (readonly [program: string, ...args: readonly string[]])[
 /** Checks only assertions. Partial-order reduction is off, because every variable is shared. */
 const SEARCH = ["-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=8000", "-DVECTORSZ=512"];
 /** The steps are large functions: `-O2` takes longer to compile than it saves. */
-const TO_THE_END = [...SEARCH, "-O1", "-DCOLLAPSE"];
+const TO_THE_END = [...SEARCH, "-O1"];
+/** Lossless state compression costs time, and the cases of the sample fit in memory without it. */
+const COMPRESSED = [...TO_THE_END, "-DCOLLAPSE"];
 const SHORTEST = [...SEARCH, "-O0", "-DBFS"];
 /** The initial hash table size as a power of 2, and the maximum search depth. */
 const LIMITS = ["-w22", "-m1000000"];
@@ -95,7 +97,8 @@ export async function check(one: Case): Promise<Finding> {
     await copyFile(join(import.meta.dirname, `${one.model}.pml`), join(directory, "model.pml"));
     const switches = one.switches.map((name) => `-D${name}`);
     await mustRun("spin", [...switches, "-a", "model.pml"], directory);
-    const options = one.expected === "holds" ? TO_THE_END : SHORTEST;
+    const exhaustive = one.sample === true ? TO_THE_END : COMPRESSED;
+    const options = one.expected === "holds" ? exhaustive : SHORTEST;
     await mustRun("gcc", [...options, "-o", "pan", "pan.c"], directory);
     const { output } = await run(join(directory, "pan"), ["-n", ...LIMITS], directory);
     const { verdict, states } = readReport(output);
