@@ -10,7 +10,7 @@ const HEARTBEAT_MS = 100;
 /** A heartbeat that is less late than this is scheduling noise. */
 const MIN_LATENESS_MS = 100;
 const MIN_GRACE_MS = 250;
-const MAX_GRACE_MS = 1_000;
+export const MAX_GRACE_MS = 1_000;
 
 let watchers = 0;
 let heartbeat: NodeJS.Timeout | undefined;

@@ -1,7 +1,7 @@
 /** The HTTP API for one lock or share under one client ID. */
 import { SidecarError } from "./errors.ts";
-import { type Endpoint, type Grant, ROUNDING_MS } from "./grant.ts";
-import { newClientId, PersistentConnection, RESPONSE_TIMEOUT_MS, sendOnce } from "./http.ts";
+import { type Endpoint, ROUNDING_MS } from "./grant.ts";
+import { type HttpRequest, newClientId, PersistentConnection, RESPONSE_TIMEOUT_MS, sendOnce } from "./http.ts";
 import type { RequestSpec, WaitStatus } from "./transport.ts";
 
 const RESIGN_TIMEOUT_MS = 5_000;
@@ -64,25 +64,17 @@ export class PollingApi {
 
   /** Acquires or renews. `query` may let the sidecar delay its response by up to `waitMs`. */
   async poll(query: string, waitMs: number, acceptsMore: boolean): Promise<PollResult> {
-    const { name, of } = this.#spec;
     const sentMs = performance.now();
-    const body = await this.connection.send({
-      method: name === undefined ? "GET" : "PUT",
-      path: this.#path + query,
-      body: of === undefined ? undefined : { of, more: acceptsMore },
-      timeoutMs: waitMs + RESPONSE_TIMEOUT_MS,
-    });
+    const body = await this.connection.send(this.#pollRequest(query, waitMs + RESPONSE_TIMEOUT_MS, acceptsMore));
     return this.#parse(body as ResponseBody, sentMs);
   }
 
-  /** Renews a grant without disturbing the poll. Returns the new deadline, or null if there is none. */
-  async renew({ name, token }: Grant, timeoutMs: number): Promise<number | null> {
-    const path = statusPath(name, this.endpoint);
+  /** Polls once more, without waiting and without disturbing the current poll. Returns null if the request fails. */
+  async renew(timeoutMs: number, acceptsMore: boolean): Promise<PollResult | null> {
     const sentMs = performance.now();
     try {
-      const response = await sendOnce(this.endpoint.url, { method: "GET", path, timeoutMs });
-      const { locks, deadlineMs } = this.#parse(response as ResponseBody, sentMs);
-      return locks.some((lock) => lock.token === token) ? deadlineMs : null;
+      const body = await sendOnce(this.endpoint.url, this.#pollRequest("", timeoutMs, acceptsMore));
+      return this.#parse(body as ResponseBody, sentMs);
     } catch {
       return null;
     }
@@ -129,6 +121,12 @@ export class PollingApi {
     } catch (error) {
       return error instanceof SidecarError && error.code === "not_holder" ? "not held" : "failed";
     }
+  }
+
+  #pollRequest(query: string, timeoutMs: number, acceptsMore: boolean): HttpRequest {
+    const { name, of } = this.#spec;
+    const body = of === undefined ? undefined : { of, more: acceptsMore };
+    return { method: name === undefined ? "GET" : "PUT", path: this.#path + query, body, timeoutMs };
   }
 
   #parse(body: ResponseBody, sentMs: number): PollResult {

@@ -5,7 +5,7 @@ import { SidecarError } from "./errors.ts";
 import { type Endpoint, Grant, type GrantOwner } from "./grant.ts";
 import { RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
 import { logOnce, Outage } from "./log.ts";
-import { graceEndMs } from "./pauses.ts";
+import { graceEndMs, MAX_GRACE_MS } from "./pauses.ts";
 import { type HeldLock, PollingApi, type PollResult } from "./polling-api.ts";
 import {
   type LockRequest,
@@ -81,8 +81,8 @@ class PollingRequest implements LockRequest, GrantOwner {
   /** Polling is suspended until these grants are released, because a poll would renew or reacquire their locks. */
   readonly #suspendedBy = new Set<Grant>();
   readonly #changed = new Condition();
-  /** The renewals that are in progress beside the poll. A release waits for them, because they could reacquire. */
-  #renewals: Promise<void> | undefined;
+  /** The renewal that is in progress beside the poll. A release waits for it, because it could reacquire the lock. */
+  #renewal: Promise<void> | undefined;
   #pollNumber = 0;
   #isPolling = false;
   #hasFailed = false;
@@ -129,9 +129,8 @@ class PollingRequest implements LockRequest, GrantOwner {
    * beyond the grace period, and cancelling that poll would give up the lock, so the renewal is a separate request.
    */
   renew(): void {
-    if (this.#renewals !== undefined) return;
-    const entries = [...this.#entries.values()].filter((entry) => this.#isInGrace(entry));
-    if (entries.length > 0) this.#renewals = this.#renewEach(entries).finally(() => (this.#renewals = undefined));
+    if (this.#renewal !== undefined || ![...this.#entries.values()].some((entry) => this.#isInGrace(entry))) return;
+    this.#renewal = this.#renewBesidePoll().finally(() => (this.#renewal = undefined));
   }
 
   declineMore(): void {
@@ -168,7 +167,7 @@ class PollingRequest implements LockRequest, GrantOwner {
   async close(): Promise<void> {
     // The connection is closed first. Otherwise a pending long poll could reacquire the lock.
     this.#end();
-    if (this.#renewals !== undefined) await this.#renewals;
+    if (this.#renewal !== undefined) await this.#renewal;
     await (this.#spec.of === undefined ? this.#releaseLock() : this.#releaseShare());
     this.#api.retire();
   }
@@ -295,7 +294,7 @@ class PollingRequest implements LockRequest, GrantOwner {
   async #resign(entry: Entry): Promise<void> {
     entry.needsResign = false;
     entry.staleUntilPoll = Infinity;
-    if (this.#renewals !== undefined) await this.#renewals;
+    if (this.#renewal !== undefined) await this.#renewal;
     const { name, token, hasLapsed } = entry.grant;
     await this.#api.resign(name, token, { hasLapsed });
     entry.staleUntilPoll = this.#pollNumber;
@@ -307,13 +306,13 @@ class PollingRequest implements LockRequest, GrantOwner {
     return nowMs >= grant.stopAtMs && nowMs < graceEndMs(grant.deadlineMs);
   }
 
-  /** Sends one request at a time, because a share can have many partitions. Only the poll reports a loss. */
-  async #renewEach(entries: readonly Entry[]): Promise<void> {
-    for (const entry of entries) {
-      if (!this.#isInGrace(entry)) continue;
-      const { grant } = entry;
-      const deadlineMs = await this.#api.renew(grant, graceEndMs(grant.deadlineMs) - performance.now());
-      if (deadlineMs !== null) grant.extend(deadlineMs);
+  /** Only extends deadlines. The poll reports new grants and losses, because its responses arrive in order. */
+  async #renewBesidePoll(): Promise<void> {
+    const result = await this.#api.renew(MAX_GRACE_MS, this.#acceptsMore);
+    if (result === null) return;
+    for (const { name, token } of result.locks) {
+      const grant = this.#entries.get(name)?.grant;
+      if (grant?.token === token) grant.extend(result.deadlineMs);
     }
   }
 
