@@ -103,6 +103,7 @@ func (p *poller) run(ctx context.Context) {
 	var (
 		index        int64
 		wait         time.Duration
+		polledAt     time.Time
 		otherProcess string
 		hasFailed    bool
 		tryErr       = fmt.Errorf("the sidecar at %s responded too late", p.client.address)
@@ -131,9 +132,11 @@ func (p *poller) run(ctx context.Context) {
 			tryUntil = p.request.TryUntil
 			wait = max(time.Millisecond, tryUntil.Sub(sentAt))
 			query = fmt.Sprintf("&try=%dms", wait.Milliseconds())
-		} else if wait > 0 {
+		} else if wait > 0 && p.client.LastPause().End.Before(polledAt) {
+			// After a pause, the previous response may be stale, and a long poll would delay the renewal.
 			query = fmt.Sprintf("&index=%d&wait=%dms", index, wait.Milliseconds())
 		}
+		polledAt = sentAt
 		status, err := p.poll(ctx, &connection.Client, query, wait, isDeclining)
 		if ctx.Err() != nil {
 			return
