@@ -64,9 +64,7 @@ type Hold struct {
 	maxHoldAt time.Time
 	// waitLimit ends the wait for a renewal of the current deadline despite further pauses. It is zero before that wait.
 	waitLimit time.Time
-	// longPause is the longest pause that ended after the current deadline.
-	longPause backend.Pause
-	// warned, if not nil, is closed once longPause has been logged. Checks wait for it, because their caller may exit.
+	// warned, if not nil, is closed once a pause has been logged. Checks wait for it, because their caller may exit.
 	warned    <-chan struct{}
 	onOverrun func()
 	// extending is done once the deadline must no longer be extended. It is nil unless an extension can still start.

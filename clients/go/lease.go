@@ -63,9 +63,6 @@ func (h *Hold) extend(event backend.Event) {
 			h.deadline, h.stepCtx, h.isFinal, h.waitLimit = deadline, nil, false, time.Time{}
 		}
 	}
-	if !h.longPause.End.After(h.deadline) {
-		h.longPause = backend.Pause{}
-	}
 	if h.timer != nil {
 		h.reschedule()
 	}

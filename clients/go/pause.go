@@ -25,7 +25,7 @@ func (h *Hold) postponeForPause(due time.Time) time.Time {
 	if h.pauses == nil || time.Now().Before(due) {
 		return due
 	}
-	pause, wait := h.observePause(), backend.MaxResponseWait
+	pause, wait := h.pauses.LastPause(), backend.MaxResponseWait
 	if left := h.deadline.Sub(pause.End); left > 0 {
 		wait = min(wait, max(minResponseWait, left/2))
 	}
@@ -42,20 +42,13 @@ func (h *Hold) postponeForPause(due time.Time) time.Time {
 	return end
 }
 
-func (h *Hold) observePause() backend.Pause {
-	pause := h.pauses.LastPause()
-	if pause.End.After(h.deadline) && pause.Length > h.longPause.Length {
-		h.longPause = pause
-	}
-	return pause
-}
-
 // warnOfPause explains a loss that follows a pause beyond the deadline.
 func (h *Hold) warnOfPause() {
 	if h.pauses == nil {
 		return
 	}
-	if h.observePause(); h.longPause.Length == 0 {
+	pause := h.pauses.LongestPauseSince(h.deadline)
+	if pause.Length == 0 {
 		return
 	}
 	setting := "TENURE_APPLICATION_TIMEOUT"
@@ -64,7 +57,7 @@ func (h *Hold) warnOfPause() {
 	}
 	const format = "tenure: %s was lost after this process was paused or blocked for %.1f s. " +
 		"To tolerate longer pauses, raise %s in the sidecar"
-	message := fmt.Sprintf(format, describeLock(h.grant.Name), h.longPause.Length.Seconds(), setting)
+	message := fmt.Sprintf(format, describeLock(h.grant.Name), pause.Length.Seconds(), setting)
 	logging, done := context.WithTimeout(context.Background(), warningTimeout)
 	h.warned = logging.Done()
 	go func() {

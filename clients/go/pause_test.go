@@ -35,8 +35,8 @@ type pausedBackend struct {
 	outcome backend.Outcome
 	logged  strings.Builder
 
-	mu   sync.Mutex
-	last backend.Pause
+	mu            sync.Mutex
+	last, longest backend.Pause
 }
 
 func (b *pausedBackend) StartHeartbeat() {}
@@ -49,6 +49,15 @@ func (b *pausedBackend) LastPause() backend.Pause {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.last
+}
+
+func (b *pausedBackend) LongestPauseSince(since time.Time) backend.Pause {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.longest.End.After(since) {
+		return b.longest
+	}
+	return backend.Pause{}
 }
 
 func (b *pausedBackend) Submit(request backend.Request) backend.Ticket {
@@ -71,6 +80,9 @@ func (b *pausedBackend) pause(hold *Hold, length time.Duration) {
 	time.Sleep(length)
 	b.mu.Lock()
 	b.last = backend.Pause{End: time.Now(), Length: length}
+	if length >= b.longest.Length {
+		b.longest = b.last
+	}
 	b.mu.Unlock()
 	hold.timer.Reset(0)
 }

@@ -138,6 +138,21 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
   });
 });
 
+it("a later stall does not conceal the pause that outlasted the deadline", async () => {
+  const { stderr } = await execute(
+    "session",
+    `import { logLossAfterPause, watchPauses } from ${JSON.stringify(new URL("pauses.ts", CLIENT).href)};
+     watchPauses();
+     const deadlineMs = performance.now() + 500;
+     for (const ms of [1_200, 250]) {
+       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+       await new Promise((resolve) => setTimeout(resolve, 150));
+     }
+     logLossAfterPause({ name: "a", deadlineMs, owner: { endpoint: {} } });`,
+  );
+  expect(stderr).toMatch(/was lost after this process was paused or blocked for [1-9]/u);
+});
+
 it("a job succeeds only if its work has run to completion", async () => {
   const { releases, stderr } = await execute(
     "session",

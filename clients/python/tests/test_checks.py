@@ -10,7 +10,7 @@ import unittest
 from unittest.mock import patch
 
 import tenure
-from tenure._reactor import mutex
+from tenure._reactor import mutex, reactor
 from tenure._sockets import receive_now
 from tenure.testing import FakeSidecar
 
@@ -84,6 +84,20 @@ class CheckTest(unittest.TestCase):
         with self.assertLogs("tenure") as logs, patch("threading.active_count", return_value=99):
             tenure.try_run("a", work)
         self.assertIn("99 threads compete for the interpreter lock", str(logs.output))
+
+    def test_neither_a_later_stall_nor_many_threads_conceal_a_long_pause(self) -> None:
+        def work(hold: tenure.Hold) -> None:
+            with patch.object(hold, "_extend"):
+                with mutex:
+                    for seconds in (1.5, 0.15):
+                        pause(seconds)
+                        reactor.last_pause()
+                hold.wait()
+
+        self.shorten_lease()
+        with self.assertLogs("tenure") as logs, patch("threading.active_count", return_value=99):
+            tenure.try_run("a", work)
+        self.assertRegex(str(logs.output), r"paused or blocked for [1-9].*TENURE_APPLICATION_TIMEOUT")
 
 
 class SocketTest(unittest.TestCase):

@@ -15,7 +15,8 @@ export const MAX_GRACE_MS = 1_000;
 let watchers = 0;
 let heartbeat: NodeJS.Timeout | undefined;
 let lastBeatMs = 0;
-const latestPause = { startMs: -Infinity, endMs: -Infinity };
+/** The pauses that no later one is as long as, so the first is the longest and the last is the latest. */
+let pauses: readonly { readonly lengthMs: number; readonly endMs: number }[] = [];
 
 /** Detects pauses until the returned function is called. All callers share one timer. */
 export function watchPauses(): () => void {
@@ -37,17 +38,18 @@ export function resetHeartbeat(): void {
 /** Returns the time until which the sidecar may renew this deadline because of the latest pause. */
 export function graceEndMs(deadlineMs: number): number {
   detectPause();
-  const leftMs = deadlineMs - latestPause.endMs;
-  return latestPause.endMs + (leftMs > 0 ? Math.min(Math.max(leftMs / 2, MIN_GRACE_MS), MAX_GRACE_MS) : MAX_GRACE_MS);
+  const endMs = pauses.at(-1)?.endMs ?? -Infinity;
+  const leftMs = deadlineMs - endMs;
+  return endMs + (leftMs > 0 ? Math.min(Math.max(leftMs / 2, MIN_GRACE_MS), MAX_GRACE_MS) : MAX_GRACE_MS);
 }
 
 /** Names the setting to raise if a pause has outlasted the deadline of this lost grant. */
 export function logLossAfterPause({ name, deadlineMs, owner }: Grant): void {
   if (owner.endpoint === null) return;
   detectPause();
-  const { startMs, endMs } = latestPause;
-  if (deadlineMs < startMs || deadlineMs > endMs) return;
-  const seconds = ((endMs - startMs) / 1_000).toFixed(1);
+  const longest = pauses.find(({ endMs }) => endMs >= deadlineMs);
+  if (longest === undefined) return;
+  const seconds = (longest.lengthMs / 1_000).toFixed(1);
   const setting = owner.endpoint.isContinuous ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
   log(
     `${describeLock(name)} was lost after this process was paused or blocked for ${seconds} s. ` +
@@ -56,16 +58,17 @@ export function logLossAfterPause({ name, deadlineMs, owner }: Grant): void {
 }
 
 /** A pause lasts until the event loop runs timers again, so this also detects one that is still in progress. */
-function detectPause(): void {
-  const nowMs = performance.now();
-  if (nowMs - lastBeatMs <= HEARTBEAT_MS + MIN_LATENESS_MS) return;
-  latestPause.startMs = lastBeatMs;
-  latestPause.endMs = nowMs;
+function detectPause(nowMs = performance.now()): void {
+  const lengthMs = nowMs - lastBeatMs;
+  if (lengthMs <= HEARTBEAT_MS + MIN_LATENESS_MS) return;
+  pauses = [...pauses.filter((earlier) => earlier.lengthMs > lengthMs), { lengthMs, endMs: nowMs }];
 }
 
 function beat(): void {
-  detectPause();
-  resetHeartbeat();
+  // A second reading of the clock could follow a pause, and so conceal it.
+  const nowMs = performance.now();
+  detectPause(nowMs);
+  lastBeatMs = nowMs;
   if (watchers > 0) return;
   clearInterval(heartbeat);
   heartbeat = undefined;

@@ -23,6 +23,7 @@ const ENV = {
 /** The shortest time that the rule gives the sidecar to respond. */
 const RESPONSE_MS = 250;
 const PROBE_INTERVAL_MS = 100;
+const LOG_TIMEOUT_MS = 5_000;
 
 const directory = await createTemporaryDirectory();
 afterAll(() => directory.remove());
@@ -83,6 +84,10 @@ describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
         const trial = new Trial(subject, plan);
         trials.push(trial);
         const stallMs = await runAndMeasureStall(trial);
+        // A library logs from another thread, so on a busy machine the warning can follow the end of the call.
+        if (plan.threat === "a successor") {
+          await waitFor(() => expect(findFailures(trial)).toEqual([]), LOG_TIMEOUT_MS).catch(() => null);
+        }
         (stallMs < RESPONSE_MS ? failures : inconclusive).push(...findFailures(trial));
       }
     };

@@ -3,6 +3,7 @@ package backend
 // This file detects pauses of the process.
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -28,6 +29,7 @@ type PauseDetector interface {
 	StartHeartbeat()
 	StopHeartbeat()
 	LastPause() Pause
+	LongestPauseSince(time.Time) Pause
 }
 
 // Heartbeat detects pauses for all holds of a backend. It uses one timer and no goroutine, and only while it has users.
@@ -41,6 +43,8 @@ type Heartbeat struct {
 	// seenAt is the latest time at which the process is known to have run.
 	seenAt time.Time
 	last   Pause
+	// longest contains the pauses that no later one is as long as, so the first is the longest.
+	longest []Pause
 }
 
 // StartHeartbeat adds a user, which must call StopHeartbeat.
@@ -72,6 +76,21 @@ func (h *Heartbeat) LastPause() Pause {
 	return h.last
 }
 
+// LongestPauseSince returns the longest pause that ended after the given time, or the zero value.
+func (h *Heartbeat) LongestPauseSince(since time.Time) Pause {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.users > 0 {
+		h.observe()
+	}
+	for _, pause := range h.longest {
+		if pause.End.After(since) {
+			return pause
+		}
+	}
+	return Pause{}
+}
+
 func (h *Heartbeat) beat() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,6 +104,7 @@ func (h *Heartbeat) observe() {
 	now := time.Now()
 	if gap := now.Sub(h.seenAt); gap > beatInterval+pauseThreshold {
 		h.last = Pause{End: now, Length: gap}
+		h.longest = append(slices.DeleteFunc(h.longest, func(p Pause) bool { return p.Length <= gap }), h.last)
 		go h.OnPause()
 	}
 	h.seenAt = now

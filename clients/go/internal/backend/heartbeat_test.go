@@ -32,3 +32,21 @@ func TestHeartbeatReportsOnlyMissedBeats(t *testing.T) {
 		<-notified
 	})
 }
+
+func TestALaterStallDoesNotConcealALongPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		heartbeat, start := Heartbeat{OnPause: func() {}}, time.Now()
+		heartbeat.StartHeartbeat()
+		defer heartbeat.StopHeartbeat()
+		heartbeat.timer.Stop()
+		for _, length := range []time.Duration{time.Second, 5 * time.Second, 2 * time.Second} {
+			time.Sleep(length)
+			heartbeat.LastPause()
+		}
+		for since, want := range map[time.Duration]time.Duration{0: 5, 7: 2, 9: 0} {
+			if got := heartbeat.LongestPauseSince(start.Add(since * time.Second)).Length; got != want*time.Second {
+				t.Errorf("got %v since second %d, want %d s", got, since, want)
+			}
+		}
+	})
+}

@@ -152,7 +152,6 @@ class Hold:
         if monotonic() < deadline - self._request.stop_time:
             self._grace = Grace()
         else:  # The renewal was buffered during a pause.
-            self._grace.observe(deadline)
             self._grace.waits_since = inf
         self._deadline, self._grace_until, self._latest_step = deadline, 0.0, None
         if self._stop_at:
@@ -181,10 +180,9 @@ class Hold:
         is_new = bool(self._stop_at) and self._is_running()
         self._signal_loss()
         if is_new and self._grace.was_paused:
-            self._grace.observe(self._deadline)
             self._return_by = monotonic() + _RETURN_TIME
             cause = self._grace.explain_loss(
-                is_revoked=self._is_revoked, is_continuous=self._request.spec.is_continuous
+                self._deadline, is_revoked=self._is_revoked, is_continuous=self._request.spec.is_continuous
             )
             if cause and not self._is_abandoned:
                 self._request.warn(f"{describe_lock(self.name)} was lost {cause}")

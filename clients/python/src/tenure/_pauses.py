@@ -20,17 +20,10 @@ class Grace:
         self.waits_since = inf
         self._starved_at = -inf
         self._earlier_pauses = reactor.last_pause().number
-        #: The length of the longest pause during which a deadline passed.
-        self._paused_for = 0.0
 
     @property
     def was_paused(self) -> bool:
         return reactor.last_pause().number > self._earlier_pauses
-
-    def observe(self, deadline: float) -> None:
-        pause = reactor.last_pause()
-        if pause.end - pause.length < deadline <= pause.end:
-            self._paused_for = max(self._paused_for, pause.length)
 
     def on_starved(self, now: float) -> None:
         """Records a pause of the renewing thread alone, which the heartbeat cannot detect."""
@@ -38,7 +31,6 @@ class Grace:
 
     def ends_at(self, deadline: float, now: float) -> float:
         """For a hold that is past its stop time: returns until when the sidecar may still renew it."""
-        self.observe(deadline)
         resumed_at = max(reactor.last_pause().end, self._starved_at)
         left = deadline - resumed_at
         end = resumed_at + (min(max(left / 2, _MIN_GRACE), MAX_GRACE) if left > 0 else MAX_GRACE)
@@ -46,18 +38,22 @@ class Grace:
             self.waits_since = min(self.waits_since, now)
         return min(end, self.waits_since + MAX_GRACE)
 
-    def explain_loss(self, *, is_revoked: bool, is_continuous: bool) -> str | None:
+    def explain_loss(self, deadline: float, *, is_revoked: bool, is_continuous: bool) -> str | None:
         """Completes the sentence "The lock was lost", if pauses may be the cause."""
-        is_repeated = reactor.last_pause().number > self._earlier_pauses + 1
-        if is_repeated and not is_revoked and (threads := threading.active_count()) >= _MANY_THREADS:
-            return (
-                f"after its renewal was delayed repeatedly, probably because {threads} threads compete for the "
-                "interpreter lock. Use fewer busy threads, or raise TENURE_LEASE_DURATION in the sidecar"
-            )
-        if not self._paused_for:
-            return None
+        paused_for = reactor.longest_pause_since(deadline)
         setting = "TENURE_RENEWAL_TIMEOUT" if is_continuous else "TENURE_APPLICATION_TIMEOUT"
-        return (
-            f"after this process was paused or blocked for {self._paused_for:.1f} s. "
+        pause = (
+            f"after this process was paused or blocked for {paused_for:.1f} s. "
             f"To tolerate longer pauses, raise {setting} in the sidecar"
         )
+        is_repeated = reactor.last_pause().number > self._earlier_pauses + 1
+        if is_repeated and not is_revoked and (threads := threading.active_count()) >= _MANY_THREADS:
+            contention = (
+                f"delayed repeatedly, probably because {threads} threads compete for the interpreter lock. "
+                "Use fewer busy threads, or raise TENURE_LEASE_DURATION in the sidecar"
+            )
+            # Short delays must not conceal a long pause, which the threads may have had no part in.
+            if paused_for > MAX_GRACE:
+                return f"{pause}. Its renewal was also {contention}"
+            return f"after its renewal was {contention}"
+        return pause if paused_for else None

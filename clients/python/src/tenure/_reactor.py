@@ -87,7 +87,8 @@ class Reactor:
         self._ready: deque[Callable[[], None]] = deque()
         self._watched: dict[int, tuple[int, Callable[[], None]]] = {}
         self._wakes_by = inf
-        self._pause = Pause(0, -inf, 0)
+        #: The pauses that no later one is as long as, so the first is the longest and the last is the latest.
+        self._pauses = [Pause(0, -inf, 0)]
         self._failure: str | None = None
 
     @property
@@ -165,15 +166,26 @@ class Reactor:
 
     def last_pause(self) -> Pause:
         """Also detects a pause that the thread has not noticed yet."""
-        now = monotonic()
-        if now - self._wakes_by > MIN_PAUSE:
-            self._pause = Pause(self._pause.number + 1, now, now - self._wakes_by + _HEARTBEAT)
-            self._wakes_by = now
-        return self._pause
+        self._detect_pause()
+        return self._pauses[-1]
+
+    def longest_pause_since(self, when: float) -> float:
+        """Returns the length of the longest pause that ended at or after this time, or 0."""
+        self._detect_pause()
+        return next((pause.length for pause in self._pauses if pause.end >= when), 0)
 
     def was_just_paused(self) -> bool:
         pause = self.last_pause()
         return monotonic() < pause.end + min(pause.length, _MAX_RECOVERY)
+
+    def _detect_pause(self) -> float:
+        """Returns the current time. A second reading of the clock could follow a pause, and so conceal it."""
+        now = monotonic()
+        if now - self._wakes_by > MIN_PAUSE:
+            pause = Pause(self._pauses[-1].number + 1, now, now - self._wakes_by + _HEARTBEAT)
+            self._pauses = [*(earlier for earlier in self._pauses if earlier.length > pause.length), pause]
+            self._wakes_by = now
+        return now
 
     def _wake(self) -> None:
         if self._waker:
@@ -209,14 +221,12 @@ class Reactor:
         selector.register(waker.fileno(), selectors.EVENT_READ)
         for descriptor, (events, _) in self._watched.items():
             selector.register(descriptor, events)
-        self.last_pause()
-        now = monotonic()
+        now = self._detect_pause()
         self._wakes_by = max(now, min(self._timers[0][0], now + _HEARTBEAT)) if self._timers else inf
         return 0 if self._ready else self._wakes_by - now if self._timers else None
 
     def _dispatch(self, ready: list[int], waker: socket.socket) -> None:
-        self.last_pause()
-        self._wakes_by = monotonic()
+        self._wakes_by = self._detect_pause()
         if waker.fileno() in ready:
             with suppress(BlockingIOError):
                 receive_now(waker, 4096)

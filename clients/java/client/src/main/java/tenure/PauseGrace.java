@@ -19,10 +19,9 @@ final class PauseGrace {
     private static final long WARNING_TIMEOUT = Clock.SECOND;
 
     private final Lease lease;
-    /** The deadline to which the next two fields apply. */
+    /** The deadline to which the next field applies. */
     private long deadline = -1;
     private long latestEnd;
-    private Timers.Pause pauseAtDeadline;
     private volatile CountDownLatch warned;
 
     PauseGrace(Lease lease) {
@@ -44,9 +43,9 @@ final class PauseGrace {
 
     /** Explains a loss if a pause lasted past the deadline. Otherwise no timeout of the sidecar can be the cause. */
     void warnOfLoss() {
-        observePause(lease.deadline());
-        if (pauseAtDeadline == null) return;
-        double seconds = (double) (pauseAtDeadline.end() - pauseAtDeadline.start()) / Clock.SECOND;
+        Timers.Pause pause = Timers.longestPauseSince(lease.deadline());
+        if (pause == null) return;
+        double seconds = (double) pause.length() / Clock.SECOND;
         // Only the default lock is polled with continuous=true.
         String setting = lease.name() == null ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
         warned = new CountDownLatch(1);
@@ -72,10 +71,7 @@ final class PauseGrace {
         if (deadline != currentDeadline) {
             deadline = currentDeadline;
             latestEnd = Clock.now() + MAX_GRACE;
-            pauseAtDeadline = null;
         }
-        Timers.Pause pause = Timers.latestPause();
-        if (pause != null && pause.start() < deadline && deadline <= pause.end()) pauseAtDeadline = pause;
-        return pause;
+        return Timers.latestPause();
     }
 }

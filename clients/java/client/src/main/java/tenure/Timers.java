@@ -1,5 +1,7 @@
 package tenure;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import tenure.internal.Clock;
@@ -12,6 +14,8 @@ final class Timers {
     private static final long IDLE_TIMEOUT = 10 * Clock.SECOND;
 
     private static final TreeSet<Timer> PENDING = new TreeSet<>();
+    /** The pauses that no later one is as long as, so the first is the longest. */
+    private static final List<Pause> PAUSES = new ArrayList<>();
     private static long sequence;
     private static boolean isRunning;
     /** When the thread should next read the clock. A much later reading means that the process was paused. */
@@ -21,7 +25,11 @@ final class Timers {
     private Timers() {}
 
     /** A time during which the heartbeat was overdue, such as a long garbage collection. */
-    record Pause(long start, long end) {}
+    record Pause(long start, long end) {
+        long length() {
+            return end - start;
+        }
+    }
 
     record Timer(long time, long order, Runnable task) implements Comparable<Timer> {
         @Override
@@ -53,6 +61,15 @@ final class Timers {
         return latestPause;
     }
 
+    /** Returns the longest pause that ended at or after this time, or null. */
+    static synchronized Pause longestPauseSince(long time) {
+        if (isRunning) detectPause(Clock.now());
+        for (Pause pause : PAUSES) {
+            if (pause.end() >= time) return pause;
+        }
+        return null;
+    }
+
     static boolean hasPausedSince(long time) {
         Pause pause = latestPause();
         return pause != null && pause.end() > time;
@@ -63,6 +80,10 @@ final class Timers {
         // A pause continues until a heartbeat is on time.
         boolean continues = latestPause != null && expectedAt - latestPause.end() <= HEARTBEAT;
         latestPause = new Pause(continues ? latestPause.start() : expectedAt, now);
+        while (!PAUSES.isEmpty() && PAUSES.get(PAUSES.size() - 1).length() <= latestPause.length()) {
+            PAUSES.remove(PAUSES.size() - 1);
+        }
+        PAUSES.add(latestPause);
         expectedAt = now;
     }
 
