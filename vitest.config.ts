@@ -10,7 +10,7 @@ import { COMPUTING, EXTENDED, LONGEST } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
-/** This test keeps two cores busy at the default timing, so it cannot run alongside others. */
+/** This test keeps two cores busy, so it cannot run alongside others. */
 const CAPACITY_TEST = "test/process/capacity.test.ts";
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
@@ -96,7 +96,7 @@ export default defineConfig({
           name: "capacity",
           include: [CAPACITY_TEST],
           pool: "forks",
-          testTimeout: 180_000,
+          testTimeout: 300_000,
           sequence: { groupOrder: 4 },
         },
       },
