@@ -47,7 +47,7 @@ const TYPES: Step = { name: "types", program: join(BIN, "tsc"), args: ["--noEmit
 const PAGE_TYPES: Step = { ...TYPES, name: "pages", args: ["--noEmit", "-p", "playground"] };
 const LINT: Step = { name: "lint", program: join(BIN, "oxlint"), args: ["--type-aware", "--deny-warnings", "."] };
 const SOURCES = "{src,test,bench,demo,playground,scripts,examples,clients}/**/*.{ts,mjs,css}";
-const FORMAT: Step = { name: "format", program: join(BIN, "prettier"), args: ["--check", "--log-level=warn", SOURCES] };
+const FORMAT: Step = { name: "format", program: join(BIN, "oxfmt"), args: ["--check", SOURCES] };
 const BUILD: Step = { name: "build", program: process.execPath, args: [join(ROOT, "scripts", "build.ts")] };
 const STALE_BUILD: Step = { ...BUILD, args: [...BUILD.args, "--if-stale"] };
 /** A command prefix that runs its arguments on a new cluster, or without one if the host cannot start it. */

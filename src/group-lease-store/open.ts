@@ -2,7 +2,8 @@
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 
 export type GroupLeaseLocation =
-  { readonly kind: "object"; readonly name: string } | { readonly kind: "file"; readonly path: string };
+  | { readonly kind: "object"; readonly name: string }
+  | { readonly kind: "file"; readonly path: string };
 
 /** @param group the group's name, used as a label on the Lease */
 export async function openGroupLease(location: GroupLeaseLocation, group: string): Promise<GroupLeaseStore> {

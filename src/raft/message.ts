@@ -169,4 +169,11 @@ export interface Handover {
 }
 
 export type Message =
-  PreVoteRequest | PreVoteReply | VoteRequest | VoteReply | AppendRequest | AppendReply | InstallSnapshot | Handover;
+  | PreVoteRequest
+  | PreVoteReply
+  | VoteRequest
+  | VoteReply
+  | AppendRequest
+  | AppendReply
+  | InstallSnapshot
+  | Handover;

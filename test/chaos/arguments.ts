@@ -24,7 +24,9 @@ export interface CampaignRequest {
 }
 
 export type Request =
-  CampaignRequest | { readonly kind: "help" } | { readonly kind: "error"; readonly message: string };
+  | CampaignRequest
+  | { readonly kind: "help" }
+  | { readonly kind: "error"; readonly message: string };
 
 const WIDTH = Math.max(...FAULT_KINDS.map((kind) => kind.length));
 const TABLE = FAULT_KINDS.map((kind) => `  ${kind.padEnd(WIDTH)}  ${rowOf(kind).description}`);

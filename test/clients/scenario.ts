@@ -9,7 +9,12 @@ import type { Job } from "./session-messages.ts";
 const DIRECTORY = join(import.meta.dirname, "..", "..", "clients", "scenarios");
 
 export type Condition =
-  "grant withheld" | "response delayed" | "abandoned" | "failed connection" | "deadline" | Partial<Counts>;
+  | "grant withheld"
+  | "response delayed"
+  | "abandoned"
+  | "failed connection"
+  | "deadline"
+  | Partial<Counts>;
 
 /** Other fields of a `program` line are arguments of the command. */
 export interface Line {

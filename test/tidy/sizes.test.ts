@@ -1,4 +1,4 @@
-/** Lines have at most 120 columns, including the comments that Prettier does not wrap. */
+/** Lines have at most 120 columns, including the comments that the formatter does not wrap. */
 import { describe, expect, it } from "vitest";
 import { FILL, mask } from "./support/mask.ts";
 import type { Finding, Tree } from "./support/tree.ts";

@@ -4,7 +4,11 @@ import { join } from "node:path";
 import { compileJava, type Language } from "../languages.ts";
 
 export type Cause =
-  "a frozen process" | "a blocked event loop" | "a loop that never yields" | "a held interpreter lock" | "busy threads";
+  | "a frozen process"
+  | "a blocked event loop"
+  | "a loop that never yields"
+  | "a held interpreter lock"
+  | "busy threads";
 
 export interface Library extends Language {
   /** The first check is the one that a plain loop uses. */

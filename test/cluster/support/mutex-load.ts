@@ -16,7 +16,8 @@ const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** Times are in ms on CLOCK_MONOTONIC, which all nodes of the test cluster share. */
 export type MutexCall = { readonly name: string; readonly lock: string; readonly calledMs: number } & (
-  { readonly token: number; readonly fromMs: number; readonly untilMs: number } | { readonly error: string }
+  | { readonly token: number; readonly fromMs: number; readonly untilMs: number }
+  | { readonly error: string }
 );
 
 async function call(lock: string): Promise<MutexCall> {

@@ -18,7 +18,7 @@ const PARALLEL = 16;
 const EXCHANGE_TIMEOUT_MS = 250;
 const HELD_MS = 1e9;
 const STATUSES = new Set(["200", "400", "403", "404", "405", "408", "409", "413", "417", "431", "503"]);
-// prettier-ignore
+// oxfmt-ignore
 const TOKENS = [
   "GET ", "HEAD ", "POST ", "PUT ", "OPTIONS ", "/leader", "/watch", "/cluster", "/history", "/resign", "/transfer",
   "/transfer", "/eligibility", "/", "?index=0&wait=1ms", " HTTP/1.1\r\n", " HTTP/1.0\r\n", "Host: localhost",

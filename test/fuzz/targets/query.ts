@@ -10,7 +10,7 @@ import { MAX_WAIT_MS } from "../../../src/base/limits.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { expectedError, require, type Target } from "../engine/target.ts";
 
-// prettier-ignore
+// oxfmt-ignore
 const TOKENS = [
   "index=", "wait=", "&", "%31", "+", "0", "9007199254740991", "9007199254740992", "ms", "s", "m", "30s",
   "300001ms", "localhost", "127.0.0.1", "[::1]", "127.1", "0x7f.1", "@", ":", ":80", ".", "http://", "https://",

@@ -14,7 +14,7 @@ import { bytesMutator } from "../engine/bytes.ts";
 import type { Prng } from "../engine/prng.ts";
 import { require, shapeOf, type Target } from "../engine/target.ts";
 
-// prettier-ignore
+// oxfmt-ignore
 const LINES = [
   "", "1", "3000",
   '{"op":"renew","at":5}',

@@ -11,7 +11,7 @@ import { bytesMutator } from "../engine/bytes.ts";
 import { require, same, type Target } from "../engine/target.ts";
 
 const POD = { KUBERNETES_SERVICE_HOST: "10.0.0.1" };
-// prettier-ignore
+// oxfmt-ignore
 const VALUES = [
   "2s", "300ms", "1.5s", "0", "0.25s", "1h", "1h0", "1e3", "0.1", ".5", "0.499999", "3", "50", "51", "-0", "+3",
   "drain", "handover", "file:", "file:g", "127.0.0.1", "::1", "[::1]:53", "[::1", "fe80::1%eth0", "localhost", "a.b",
