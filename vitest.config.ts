@@ -43,6 +43,9 @@ const SETTINGS = {
   sequence: { groupOrder: 0 },
 } as const;
 
+/** The simulator allocates many short-lived objects. */
+const LARGE_YOUNG_GENERATION = ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"];
+
 const CLUSTER = { pool: "forks", testTimeout: 400_000, hookTimeout: 300_000, sequence: { groupOrder: 2 } } as const;
 
 export default defineConfig({
@@ -59,17 +62,30 @@ export default defineConfig({
         },
       },
       {
-        test: { name: "extended", include: [...EXTENDED], setupFiles: ["test/support/property-seed.ts"], ...SETTINGS },
+        test: {
+          name: "extended",
+          include: [...EXTENDED],
+          setupFiles: ["test/support/property-seed.ts"],
+          ...SETTINGS,
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
+        },
       },
       {
-        // Vite's module runner turns every use of an import into a property lookup, which slows the simulator down.
-        test: { name: "computing", include: [...COMPUTING], ...SETTINGS, experimental: { viteModuleRunner: false } },
+        test: {
+          name: "computing",
+          include: [...COMPUTING],
+          ...SETTINGS,
+          execArgv: LARGE_YOUNG_GENERATION,
+          // Vite's module runner turns every use of an import into a property lookup, which slows the simulator down.
+          experimental: { viteModuleRunner: false },
+        },
       },
       {
         test: {
           name: "process",
           include: PROCESS_TESTS,
-          exclude: [CAPACITY_TEST],
+          exclude: [CAPACITY_TEST, ...EXTENDED],
           pool: "forks",
           // These tests mostly wait, but they also measure time. Three workers delay each other only briefly.
           maxWorkers: 3,

@@ -19,8 +19,14 @@ export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
   ["examples", "in python"],
 ];
 
-/** The suites that need Helm or an API server, and the campaigns over many seeds. */
+/** These keep every core busy with compilers, which would delay the tests that measure time. */
+const COMPILING = ["packages", "go", "go-static", "openapi-generator", "typescript-git"].map(
+  (name) => `test/clients/${name}.test.ts`,
+);
+
+/** The suites that need other tools, and the campaigns over many seeds. */
 export const EXTENDED: readonly string[] = [
+  ...COMPILING,
   "test/chart/**/*.test.ts",
   "test/integration/rolling-update.test.ts",
   "test/simulation/recovery-times.test.ts",
@@ -36,7 +42,9 @@ export const COMPUTING: readonly string[] = [
 /** The slowest files. They start first, so that none of them runs alone at the end. */
 export const LONGEST: readonly string[] = [
   ...COMPUTING,
-  "test/clients/packages.test.ts",
+  ...COMPILING,
+  "test/integration/rolling-update.test.ts",
+  "test/process/limits.test.ts",
   "test/clients/real-sidecars.test.ts",
   "test/clients/scenarios.test.ts",
   "test/clients/released.test.ts",

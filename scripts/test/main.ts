@@ -127,7 +127,8 @@ function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
   const fast: Tests = { name: "tests", args: ["--project=fast"] };
   if (options.includes("--all")) {
     return [
-      [{ name: "tests", args: [...fast.args, "--project=extended"] }],
+      [fast],
+      [{ name: "extended", args: ["--project=extended"] }],
       [{ name: "process", args: ["--project=process"] }],
       [
         { name: "compute", args: ["--project=computing"] },
