@@ -10,8 +10,8 @@ import { COMPUTING, EXTENDED, LONGEST } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
-/** This test keeps two cores busy, so it cannot run alongside others. */
-const CAPACITY_TEST = "test/process/capacity.test.ts";
+/** These tests keep two cores busy while they renew leases, so they cannot run alongside others. */
+const CAPACITY_TESTS = ["test/process/capacity.test.ts", "test/process/limits.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "quorum-loss", "singleton", "strict", "workloads"].map(
@@ -85,7 +85,7 @@ export default defineConfig({
         test: {
           name: "process",
           include: PROCESS_TESTS,
-          exclude: [CAPACITY_TEST, ...EXTENDED],
+          exclude: [...CAPACITY_TESTS, ...EXTENDED],
           pool: "forks",
           // These tests mostly wait, but they also measure time. Three workers delay each other only briefly.
           maxWorkers: 3,
@@ -110,8 +110,9 @@ export default defineConfig({
       {
         test: {
           name: "capacity",
-          include: [CAPACITY_TEST],
+          include: CAPACITY_TESTS,
           pool: "forks",
+          fileParallelism: false,
           testTimeout: 300_000,
           sequence: { groupOrder: 4 },
         },

@@ -44,7 +44,6 @@ export const LONGEST: readonly string[] = [
   ...COMPUTING,
   ...COMPILING,
   "test/integration/rolling-update.test.ts",
-  "test/process/limits.test.ts",
   "test/clients/real-sidecars.test.ts",
   "test/clients/scenarios.test.ts",
   "test/clients/released.test.ts",
