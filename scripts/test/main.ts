@@ -106,6 +106,8 @@ interface Tests {
   readonly args: readonly string[];
   readonly wrapper?: readonly string[];
   readonly minTests?: number;
+  /** Runs afterwards, without waiting for the other entries of the stage. */
+  readonly next?: Tests;
 }
 
 /** Selects the process tests that SHORT_RUN lists. */
@@ -126,13 +128,14 @@ function shortRun(): Tests {
 function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
   const fast: Tests = { name: "tests", args: ["--project=fast"] };
   if (options.includes("--all")) {
+    // The simulation sample uses one core and outlasts the cluster tests, so these tests use the other.
+    const extended: Tests = { name: "extended", args: ["--project=extended"] };
     return [
       [fast],
-      [{ name: "extended", args: ["--project=extended"] }],
       [{ name: "process", args: ["--project=process"] }],
       [
         { name: "compute", args: ["--project=computing"] },
-        { name: "cluster", args: ["--project=cluster", "--project=nodes"], wrapper: ON_CLUSTER },
+        { name: "cluster", args: ["--project=cluster", "--project=nodes"], wrapper: ON_CLUSTER, next: extended },
       ],
       [{ name: "capacity", args: ["--project=capacity"] }],
     ];
@@ -144,10 +147,12 @@ interface FirstRun extends VitestRun {
   readonly tests: Tests;
 }
 
-function runStage(stage: readonly Tests[]): Promise<readonly FirstRun[]> {
-  return Promise.all(
-    stage.map(async (tests) => ({ tests, ...(await runVitest(tests, tests.args, stage.length === 1)) })),
-  );
+async function runStage(stage: readonly Tests[]): Promise<readonly FirstRun[]> {
+  const runEntry = async (tests: Tests): Promise<readonly FirstRun[]> => {
+    const first = { tests, ...(await runVitest(tests, tests.args, stage.length === 1)) };
+    return tests.next === undefined ? [first] : [first, ...(await runEntry(tests.next))];
+  };
+  return (await Promise.all(stage.map(runEntry))).flat();
 }
 
 /** Retries the eligible failures and evaluates the result. No other tests may be running at the same time. */
