@@ -1,6 +1,4 @@
 /** A fixture with three sidecars for testing singleton programs. It subjects the leader to each kind of failure. */
-import { randomInt } from "node:crypto";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { ProxyNetwork } from "../../../demo/network.ts";
@@ -9,6 +7,9 @@ import { createGroup } from "../../support/process-test.ts";
 import { overlapsOf, type WorkInterval, workIntervalsOf } from "../../support/singletons.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
+import { freePort } from "./free-port.ts";
+
+export { freePort };
 
 const NAMES = ["app-0", "app-1", "app-2"];
 
@@ -83,15 +84,4 @@ export async function startFailoverFixture(
     await Promise.all(group.members.map((member) => member.crash()));
   };
   return { group, urls: NAMES.map((name) => `http://127.0.0.1:${ports.get(name)}`), journal, next, breakSidecars };
-}
-
-/** Stays below the ephemeral range, from which the kernel could assign the port while its sidecar is not running. */
-export async function freePort(): Promise<number> {
-  const port = randomInt(20_000, 32_000);
-  const server = createServer();
-  const isFree = await new Promise<boolean>((resolve) => {
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => void server.close(() => resolve(true)));
-  });
-  return isFree ? port : freePort();
 }
