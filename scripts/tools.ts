@@ -1,9 +1,9 @@
 /**
- * Installs the tools that check the chart and the manifests.
+ * Installs the tools that check the chart, the manifests and the examples.
  *
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
- * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd and
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO and
  *   Node-RED.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
@@ -69,6 +69,13 @@ const TABLE = {
     module: "go.etcd.io/etcd/server/v3",
     conda: "etcd",
     condaVersion: "3.4.16",
+    slow: true,
+  },
+  minio: {
+    path: "github.com/minio/minio",
+    version: "RELEASE.2025-01-20T14-49-07Z",
+    conda: "minio-server",
+    condaVersion: "2025.01.20.14.49.07",
     slow: true,
   },
   "kube-apiserver": {

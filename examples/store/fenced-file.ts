@@ -26,14 +26,18 @@ export class FencedFile {
     this.#current = load(path);
   }
 
+  /** For display only. A value that a write depends on must come from `claim`. */
   read(): Fenced {
     return this.#current;
   }
 
-  /**
-   * Returns false if a higher token has already written. If this throws, the state on disk is unknown: exit the
-   * process.
-   */
+  /** Stores the token and returns the value, or null if the token is stale. Throws as `write` does. */
+  claim(token: number): string | null {
+    const { value } = this.#current;
+    return this.write(token, value) ? value : null;
+  }
+
+  /** Returns false if the token is stale. If this throws, the state on disk is unknown: exit the process. */
   write(token: number, value: string): boolean {
     if (!Number.isSafeInteger(token) || token < 1) throw new RangeError(`not a fencing token: ${token}`);
     if (token < this.#current.token) return false;

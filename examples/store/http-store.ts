@@ -1,8 +1,9 @@
 /**
  * An HTTP store that rejects writes with a stale fencing token.
  *
+ *   POST / with a Fencing-Token header   200 claimed, with the value; 409 stale token; 428 missing token
  *   PUT / with a Fencing-Token header    204 written; 409 stale token; 428 missing token
- *   GET /                                 returns the value and the token that wrote it
+ *   GET /                                returns the value and the highest token, for display only
  *
  * Run it with `node examples/store/http-store.ts`. The settings are HOST (default 127.0.0.1), PORT (default 8080) and
  * FILE (default ./fenced.json). The server has no authentication and no TLS.
@@ -17,6 +18,8 @@ const TOKEN = /^[1-9]\d{0,15}$/;
 /** The storage backend of the server. */
 export interface TokenStore {
   read(): Fenced;
+  /** Stores the token and returns the value in one atomic step. Returns null if the token is stale. */
+  claim(token: number): string | null | Promise<string | null>;
   /** Returns false if the token is stale. */
   write(token: number, value: string): boolean | Promise<boolean>;
 }
@@ -38,13 +41,21 @@ async function serve(store: TokenStore, req: IncomingMessage, res: ServerRespons
     res.setHeader("Fencing-Token", token);
     return respond(res, 200, value);
   }
-  if (req.method !== "PUT") return respond(res, 405, "only GET and PUT are supported\n");
+  if (req.method !== "POST" && req.method !== "PUT") return respond(res, 405, "only GET, POST and PUT are supported\n");
   const header = req.headers["fencing-token"];
   const token = typeof header === "string" && TOKEN.test(header) ? Number(header) : Number.NaN;
-  if (!Number.isSafeInteger(token)) return respond(res, 428, "a write requires a valid Fencing-Token header\n");
+  if (!Number.isSafeInteger(token))
+    return respond(res, 428, "a claim or write requires a valid Fencing-Token header\n");
   const value = await readText(req);
   if (value === null) return respond(res, 413, "the value is too long\n");
-  if (await store.write(token, value)) return respond(res, 204, "");
+  if (req.method === "POST") {
+    // A client that meant to write must not mistake the claim's status for success.
+    if (value !== "") return respond(res, 400, "a claim has no body: use PUT to write\n");
+    const claimed = await store.claim(token);
+    if (claimed !== null) return respond(res, 200, claimed);
+  } else if (await store.write(token, value)) {
+    return respond(res, 204, "");
+  }
   return respond(res, 409, `token ${token} is stale: the highest token is ${store.read().token}\n`);
 }
 

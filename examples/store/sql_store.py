@@ -1,11 +1,12 @@
 """A table that refuses stale tokens, with SQLite from Python's standard library.
 
-Each write is a transaction that takes the fence first (fence.sql) and writes only if that succeeded. With PostgreSQL
-the statements are the same; its drivers write parameters as %(name)s.
+Each claim or write is a transaction that takes the fence first (fence.sql) and continues only if that succeeded.
+A value that a write depends on must come from claim(), not from read().
 """
 
 import sqlite3
-from contextlib import closing
+from contextlib import closing, contextmanager
+from typing import Iterator, Optional
 
 # [take]
 TAKE = """
@@ -27,18 +28,31 @@ def open_store(path):
     return database
 
 
-def write(database, token, value):
-    """Replaces the value, or raises StaleToken and changes nothing."""
+@contextmanager
+def fenced(database: sqlite3.Connection, token: int) -> Iterator[None]:
+    """A transaction that stores the token first, or raises StaleToken."""
     database.execute("BEGIN IMMEDIATE")
     try:
         with closing(database.execute(TAKE, {"resource": "progress", "token": token})) as taken:
             if taken.fetchone() is None:
                 raise StaleToken(token)
-        database.execute("INSERT OR REPLACE INTO progress (id, value) VALUES (1, ?)", (value,))
+        yield
         database.execute("COMMIT")
     except BaseException:
         database.execute("ROLLBACK")
         raise
+
+
+def claim(database: sqlite3.Connection, token: int) -> Optional[str]:
+    """Stores the token and returns the value, or raises StaleToken."""
+    with fenced(database, token):
+        return read(database)
+
+
+def write(database, token, value):
+    """Replaces the value, or raises StaleToken and changes nothing."""
+    with fenced(database, token):
+        database.execute("INSERT OR REPLACE INTO progress (id, value) VALUES (1, ?)", (value,))
 
 
 def read(database):

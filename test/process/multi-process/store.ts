@@ -16,6 +16,9 @@ export class Store {
   readonly #faults: string[] = [];
   readonly #server = createStore({
     read: () => ({ token: this.last.token, value: String(this.last.pid) }),
+    claim: () => {
+      throw new Error("these programs only write");
+    },
     write: (token, value) => this.#write(token, Number(value)),
   });
 

@@ -36,7 +36,11 @@ export class ExampleFixture {
     this.#command = command;
     const file = new FencedFile(join(group.directory, "fenced.json"));
     this.#file = file;
-    this.#server = createStore({ read: () => file.read(), write: (token, value) => this.#write(token, value) });
+    this.#server = createStore({
+      read: () => file.read(),
+      claim: (token) => file.claim(token),
+      write: (token, value) => this.#write(token, value),
+    });
     this.#server.prependListener("request", (req: IncomingMessage, res: ServerResponse) => {
       const worker = req.url?.slice(1) ?? "";
       this.#responses.set(worker, res);

@@ -55,7 +55,7 @@ export class MariaDb {
     await run("mariadb-install-db", [...common, "--auth-root-authentication-method=normal", "--skip-test-db"], options);
     const port = await freePort();
     const own = [`user=${userInfo().username}`, "bind-address=127.0.0.1", `port=${port}`, `socket=${path}/socket`];
-    const all = [...own, `log-error=${path}/log`, "character-set-server=utf8mb4", ...settings];
+    const all = [...own, `log-error=${path}/server.err`, "character-set-server=utf8mb4", ...settings];
     const server = spawn("mariadbd", [...common, ...all.map((each) => `--${each}`)], { ...options, stdio: "ignore" });
     const mariaDb = new MariaDb(directory, server, port);
     process.once("exit", mariaDb.#kill);
@@ -64,7 +64,7 @@ export class MariaDb {
     for (; performance.now() < endMs && server.exitCode === null; await delay(50)) {
       if (await mariaDb.#execute(create).catch(() => null)) return mariaDb;
     }
-    const log = await readFile(join(path, "log"), "utf8").catch(() => "");
+    const log = await readFile(join(path, "server.err"), "utf8").catch(() => "");
     const hasExited = server.exitCode !== null;
     await mariaDb.stop();
     throw hasExited ? new Error(`MariaDB exited:\n${log}`) : new Timeout(`MariaDB did not start in ${START_MS} ms`);

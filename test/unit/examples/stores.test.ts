@@ -28,6 +28,7 @@ const WRITES = [
 
 interface Store {
   read(): Fenced;
+  claim(token: number): string | null;
   write(token: number, value: string): boolean;
 }
 
@@ -56,6 +57,13 @@ describe.each(OPEN)("%s", (_, open) => {
       expect(store.write(token, value) ? "accepted" : "refused").toBe(outcome);
       expect(store.read().value).toBe(after);
     }
+  });
+
+  it("remembers a claim across a restart", async () => {
+    const path = await pathIn();
+    open(path).write(5, "kept");
+    expect(open(path).claim(6)).toBe("kept");
+    expect(open(path).write(5, "late")).toBe(false);
   });
 
   it("remembers the highest token across a restart", async () => {
@@ -116,6 +124,7 @@ describe("the SQL statements", () => {
   it("in the example programs match fence.sql", () => {
     expect(marked("fence.sql", "take")).toContain("RETURNING token;");
     expect(marked("sql_store.py", "take")).toBe(`TAKE = """\n${marked("fence.sql", "take")}\n"""`);
+    expect(marked("sql-store.ts", "read")).toBe(`const CLAIM = "${marked("fence.sql", "read")}";`);
     expect(marked("fence.sql", "row")).toContain("AND token <= :token");
     expect(marked("sql-store.ts", "row")).toBe(`const WRITE = "${marked("fence.sql", "row")}";`);
   });
@@ -147,14 +156,22 @@ describe("the HTTP store", () => {
   });
 
   it.each(["", "x", "0", "-1", "1e3", "9007199254740992", "5, 6"])(
-    "rejects a write with the token %j",
+    "rejects a claim or write with the token %j",
     async (token) => {
       const send = await start();
       expect((await send(put(token, "a"))).status).toBe(428);
+      expect((await send({ ...put(token, ""), method: "POST" })).status).toBe(428);
       expect((await send({ method: "PUT", body: "a" })).status).toBe(428);
       expect((await send({})).text).toBe("");
     },
   );
+
+  it("claims neither on a GET nor on a POST with a body", async () => {
+    const send = await start();
+    expect((await send({ headers: { "Fencing-Token": "6" } })).status).toBe(200);
+    expect((await send({ ...put("6", "a"), method: "POST" })).status).toBe(400);
+    expect((await send(put("5", "b"))).status).toBe(204);
+  });
 
   it("rejects other methods and oversized values", async () => {
     const send = await start();

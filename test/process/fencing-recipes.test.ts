@@ -1,0 +1,235 @@
+/**
+ * Runs the recipes of docs/guides/fencing-tokens.md against real stores. The Kubernetes recipe is in
+ * test/chart/api-server-fencing.test.ts.
+ */
+import { execFile, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { FencedFile } from "../../examples/store/fenced-file.ts";
+import { createStore } from "../../examples/store/http-store.ts";
+import { claim, type Send, write } from "../../examples/store/object-store.ts";
+import { SqlStore } from "../../examples/store/sql-store.ts";
+import { toolSkipReason } from "../../scripts/tools.ts";
+import { missingProgram } from "../support/example-worker.ts";
+import { conditionalWriteContract, fencingContract, type Recipe, TOKEN } from "../support/fencing-contract.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { MariaDb, missingMariaDb } from "./support/mariadb.ts";
+import { startMinio } from "./support/minio.ts";
+import { missingPostgres, Postgres } from "./support/postgres.ts";
+
+const STORES = join(import.meta.dirname, "..", "..", "examples", "store");
+
+async function run(program: string, ...args: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(program, args)).stdout.trim();
+}
+
+function needs(...programs: readonly string[]): string | null {
+  const missing = missingProgram(programs);
+  return missing === null ? null : `needs ${missing}`;
+}
+
+function describeRecipe(name: string, skipReason: string | null, tests: () => void): void {
+  describe.skipIf(skipReason !== null)(`the recipe for ${name}${skipReason === null ? "" : ` (${skipReason})`}`, tests);
+}
+
+async function temporaryFile(): Promise<string> {
+  const { path, remove } = await createTemporaryDirectory();
+  onTestFinished(remove);
+  return join(path, "store");
+}
+
+/** Returns the statements of a section of fence.sql, with literals in place of the parameters. */
+function statementsOf(mark: string, parameters: Readonly<Record<string, number | string>>): string {
+  const [, section = ""] = readFileSync(join(STORES, "fence.sql"), "utf8").split(new RegExp(`-- \\[/?${mark}\\]`, "u"));
+  return section.replaceAll(/:(\w+)/gu, (_, name: string) => `'${parameters[name]}'`).trim();
+}
+
+interface Dialect {
+  readonly start: () => Promise<Postgres | MariaDb>;
+  /** The prefix of the dialect's sections in fence.sql. */
+  readonly prefix: string;
+  /** Extends an UPDATE so that it prints the number of rows that a driver would report. */
+  readonly counting: (update: string) => string;
+}
+
+function rowContract({ start, prefix, counting }: Dialect): void {
+  let database: Postgres | MariaDb;
+  let rows = 0;
+
+  beforeAll(async () => {
+    database = await start();
+    await database.query("CREATE TABLE progress (id INT PRIMARY KEY, value TEXT, token BIGINT, version BIGINT)");
+    return () => database.stop();
+  });
+
+  fencingContract(async () => {
+    const id = ++rows;
+    // Each stored value starts with "=", because the clients print an empty value in the same way as no row.
+    await database.query(`INSERT INTO progress VALUES (${id}, '=', 0, 0)`);
+    return {
+      claim: async (token) => {
+        const row = await database.query(statementsOf(`${prefix}read`, { id, token }));
+        return row === "" ? null : row.slice(1);
+      },
+      write: async (token, value) =>
+        (await database.query(counting(statementsOf(`${prefix}row`, { id, token, value: `=${value}` })))) === "1",
+      read: async () => (await database.query(`SELECT value FROM progress WHERE id = ${id}`)).slice(1),
+    };
+  });
+}
+
+describeRecipe("a row in PostgreSQL", missingPostgres(), () => {
+  rowContract({ start: () => Postgres.start(), prefix: "", counting: (update) => update.replace(";", " RETURNING 1") });
+});
+
+describeRecipe("a row in MariaDB", missingMariaDb(), () => {
+  rowContract({ start: () => MariaDb.start(), prefix: "mysql_", counting: (update) => `${update} SELECT ROW_COUNT()` });
+});
+
+describeRecipe("a row in SQLite", null, () => {
+  fencingContract(async () => {
+    const store = new SqlStore(await temporaryFile());
+    onTestFinished(() => store.close());
+    return {
+      claim: (token) => Promise.resolve(store.claim(token)),
+      write: (token, value) => Promise.resolve(store.write(token, value)),
+      read: () => Promise.resolve(store.read().value),
+    };
+  });
+});
+
+describeRecipe("a fence table in SQLite", needs("python3"), () => {
+  const SCRIPT = `
+import json, sys
+sys.path.insert(0, sys.argv[1])
+import sql_store
+database = sql_store.open_store(sys.argv[2])
+try:
+    print(json.dumps(getattr(sql_store, sys.argv[3])(database, *json.loads(sys.argv[4])) or ""))
+except sql_store.StaleToken:
+    print("null")
+`;
+
+  fencingContract(async () => {
+    const path = await temporaryFile();
+    const call = async (name: string, ...args: readonly unknown[]): Promise<string | null> =>
+      JSON.parse(await run("python3", "-BS", "-c", SCRIPT, STORES, path, name, JSON.stringify(args))) as string | null;
+    return {
+      claim: (token) => call("claim", token),
+      write: async (token, value) => (await call("write", token, value)) !== null,
+      read: async () => String(await call("read")),
+    };
+  });
+});
+
+describeRecipe("Redis", needs("redis-server", "redis-cli"), () => {
+  let socket = "";
+  const redis = (...args: readonly string[]): Promise<string> =>
+    run("redis-cli", "-s", socket, "-2", "--json", ...args);
+  const fence = (key: string, ...args: readonly string[]): Promise<string> =>
+    redis("--eval", join(STORES, "fence.lua"), key, ",", ...args);
+
+  beforeAll(async () => {
+    const directory = await createTemporaryDirectory();
+    socket = join(directory.path, "redis.sock");
+    const args = ["--port", "0", "--unixsocket", socket, "--save", "", "--dir", directory.path];
+    const server = spawn("redis-server", args, { stdio: "ignore" });
+    const exited = once(server, "exit");
+    await vi.waitFor(() => redis("PING"), 30_000);
+    return async () => {
+      server.kill("SIGKILL");
+      await exited;
+      await directory.remove();
+    };
+  });
+
+  fencingContract(() => {
+    const key = randomUUID();
+    return Promise.resolve({
+      claim: async (token) => {
+        const reply = JSON.parse(await fence(key, String(token))) as 0 | [string | null];
+        return reply === 0 ? null : (reply[0] ?? "");
+      },
+      write: async (token, value) => (await fence(key, String(token), value)) === "1",
+      read: async () => (JSON.parse(await redis("HGET", key, "value")) as string | null) ?? "",
+    });
+  });
+
+  it.each(["2.5130144209305e+14", "nan", ""])("rejects the malformed token %j", async (token) => {
+    expect(await fence("malformed", token)).toContain("must be a decimal integer");
+    expect(await fence("malformed", token, "value")).toContain("must be a decimal integer");
+  });
+});
+
+describeRecipe("an object store", toolSkipReason("minio") ?? needs("curl"), () => {
+  let bucketUrl = "";
+
+  beforeAll(async () => {
+    const minio = await startMinio();
+    ({ bucketUrl } = minio);
+    return minio.stop;
+  });
+
+  function create(beforePut?: () => Promise<void>): Promise<Recipe> {
+    const url = `${bucketUrl}/${randomUUID()}`;
+    const send: Send = async (target, init) => {
+      if (init?.method === "PUT") await beforePut?.();
+      return fetch(target, init);
+    };
+    return Promise.resolve({
+      claim: (token) => claim(send, url, token),
+      write: (token, value) => write(send, url, token, value),
+      read: async () => {
+        const response = await fetch(url);
+        return response.status === 404 ? "" : ((await response.json()) as { value: string }).value;
+      },
+    });
+  }
+
+  fencingContract(create);
+  conditionalWriteContract(create);
+
+  it("does not overwrite an object that has no token", async () => {
+    const url = `${bucketUrl}/foreign`;
+    await fetch(url, { method: "PUT", body: "{}" });
+    await expect(claim(fetch, url, TOKEN)).rejects.toThrow("lacks a token");
+  });
+
+  it("fails if a proxy weakens the ETag", async () => {
+    const url = `${bucketUrl}/weak`;
+    await claim(fetch, url, TOKEN);
+    const proxy: Send = async (target) =>
+      new Response(await (await fetch(target)).text(), { headers: { ETag: 'W/"1"' } });
+    await expect(claim(proxy, url, TOKEN)).rejects.toThrow("no strong ETag");
+  });
+
+  it("throws on an invalid token and on a denied request", async () => {
+    await expect(claim(fetch, `${bucketUrl}/invalid`, Number.NaN)).rejects.toThrow("not a fencing token");
+    await expect(claim(fetch, `${bucketUrl}-private/object`, TOKEN)).rejects.toThrow("status 403");
+  });
+});
+
+describeRecipe("an HTTP service", null, () => {
+  fencingContract(async () => {
+    const server = createStore(new FencedFile(await temporaryFile())).listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    const send = async (method: string, token: number, body: string): Promise<string | null> => {
+      const response = await fetch(url, { method, headers: { "Fencing-Token": String(token) }, body });
+      const text = await response.text();
+      expect([method === "PUT" ? 204 : 200, 409]).toContain(response.status);
+      return response.ok ? text : null;
+    };
+    return {
+      claim: (token) => send("POST", token, ""),
+      write: async (token, value) => (await send("PUT", token, value)) !== null,
+      read: async () => (await fetch(url)).text(),
+    };
+  });
+});
