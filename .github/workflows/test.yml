@@ -21,7 +21,7 @@ jobs:
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
-      # For kube-apiserver, etcd, Helm and Node 20 from conda-forge.
+      # For kube-apiserver, etcd, Helm, MinIO and Node 20 from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       # Tests that partition networks and break disks need root.

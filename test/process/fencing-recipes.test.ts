@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FencedFile } from "../../examples/store/fenced-file.ts";
@@ -104,21 +105,41 @@ describeRecipe("a row in SQLite", null, () => {
 });
 
 describeRecipe("a fence table in SQLite", needs("python3"), () => {
+  /** Runs each call on its own thread and connection. A process for each call would be slow. */
   const SCRIPT = `
-import json, sys
+import contextlib, json, sys, threading
 sys.path.insert(0, sys.argv[1])
 import sql_store
-database = sql_store.open_store(sys.argv[2])
-try:
-    print(json.dumps(getattr(sql_store, sys.argv[3])(database, *json.loads(sys.argv[4])) or ""))
-except sql_store.StaleToken:
-    print("null")
+
+def call(number, name, args):
+    try:
+        with contextlib.closing(sql_store.open_store(sys.argv[2])) as database:
+            result = getattr(sql_store, name)(database, *args) or ""
+    except sql_store.StaleToken:
+        result = None
+    except Exception as error:
+        result = {"error": repr(error)}
+    sys.stdout.write(json.dumps([number, result]) + "\\n")
+
+for line in sys.stdin:
+    threading.Thread(target=call, args=json.loads(line)).start()
 `;
 
   fencingContract(async () => {
     const path = await temporaryFile();
-    const call = async (name: string, ...args: readonly unknown[]): Promise<string | null> =>
-      JSON.parse(await run("python3", "-BS", "-c", SCRIPT, STORES, path, name, JSON.stringify(args))) as string | null;
+    const python = spawn("python3", ["-Bu", "-c", SCRIPT, STORES, path], { stdio: ["pipe", "pipe", "inherit"] });
+    onTestFinished(() => void python.kill("SIGKILL"));
+    const resolvers: ((result: unknown) => void)[] = [];
+    createInterface(python.stdout).on("line", (line) => {
+      const [index, result] = JSON.parse(line) as [number, unknown];
+      resolvers[index]?.(result);
+    });
+    const call = async (name: string, ...args: readonly unknown[]): Promise<string | null> => {
+      python.stdin.write(`${JSON.stringify([resolvers.length, name, args])}\n`);
+      const result = await new Promise((resolve) => void resolvers.push(resolve));
+      if (result === null || typeof result === "string") return result;
+      throw new Error(JSON.stringify(result));
+    };
     return {
       claim: (token) => call("claim", token),
       write: async (token, value) => (await call("write", token, value)) !== null,
