@@ -90,6 +90,38 @@ describe("a share", () => {
     );
   });
 
+  it.each(["a handover", "a crash of the leader"])("has higher tokens under a new count after %s", async (change) => {
+    const { world, pod, poll } = await start(3);
+    const leader = world.leader();
+    const at = (leader + 1) % 3;
+    /** Acquires all partitions, lets the last one run ahead, and returns the lowest and the highest token. */
+    const use = async (size: number): Promise<readonly [number, number]> => {
+      const tokens: number[] = [];
+      for (let turn = 0; turn < 4; turn += 1) {
+        await world.until("all partitions are held", () => poll(at, size).locks.length === size, 4 * TTL);
+        for (const { name, token } of poll(at, size).locks) {
+          tokens.push(token);
+          if (turn < 3 && name === `orders/${size - 1}`) pod(at).resign(name, "a", token, 0);
+        }
+      }
+      return [Math.min(...tokens), Math.max(...tokens)];
+    };
+    const leave = (size: number): void => {
+      for (const { name, token } of poll(at, size, "a", false).locks) pod(at).resign(name, "a", token, 0);
+    };
+    const [, highestOfSix] = await use(6);
+    const earlier = world.events.length;
+    await (change === "a handover" ? world.moveTo((leader + 2) % 3) : world.kill(leader));
+    const hasNewLeader = (): boolean => world.events.slice(earlier).some(({ event }) => event.kind === "holding");
+    await world.until("another pod leads", () => poll(at, 6).locks.length === 6 && hasNewLeader(), 4 * TTL);
+    leave(6);
+    const [lowestOfFour, highestOfFour] = await use(4);
+    expect(lowestOfFour).toBeGreaterThan(highestOfSix);
+    leave(4);
+    const [lowestOfSix] = await use(6);
+    expect(lowestOfSix).toBeGreaterThan(highestOfFour);
+  });
+
   it("immediately reports old-version if the leader does not support shares", async () => {
     const { world, pod } = await start(3);
     const leader = world.leader();

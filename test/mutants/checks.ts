@@ -54,6 +54,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   refusal: "a request fails with the wrong error code",
   "named exclusion": "a new leader grants unreported locks immediately",
   "named token": "a token is issued twice, without the assertion",
+  "key token": "a new partition count continues the tokens of each partition",
   "named liveness": "the grace period never ends",
   starvation: "waiters that have disconnected are still granted the lock",
   "keep time": "a keep time is ignored",

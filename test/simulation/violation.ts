@@ -49,6 +49,7 @@ export const RULES = [
   "refusal",
   "named exclusion",
   "named token",
+  "key token",
   "named liveness",
   "starvation",
   "keep time",

@@ -388,7 +388,7 @@ export class LockLeader {
     const next = lock.set.chooseGrantee(lock, this.#permits.nextFor(lock, isResponsive), isResponsive, now);
     // An imported waiter keeps its turn until it has contacted this leader, or has been silent for too long.
     if (next === null || next.session.lastContact === null) return;
-    const index = this.#tokens.allocate(lock.index, leading);
+    const index = this.#tokens.allocate(lock.set.floorOf(lock), leading);
     if (index === null) return;
     this.#grantsSinceTick += 1;
     checkGrant(lock, next, index, leading);

@@ -7,12 +7,20 @@
  * - Rebalance: while one client holds at least two partitions more than another, the leader requests the release of the
  *   surplus. This revocation is cooperative, and never takes a lock away.
  *
- * Invariant: while a client holds a partition under one partition count, none is assigned under another, because the
- * same key could map to both partitions.
+ * Invariants, which hold because one key can map to any two partitions of different counts:
+ * - While a client holds a partition under one partition count, none is assigned under another.
+ * - Every token under a new count is higher than every earlier token of the set (N14).
  */
 import { assert } from "../../base/assert.ts";
 import { MAX_REBALANCE_DELAY_MS, MIN_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../base/limits.ts";
-import { type FencingToken, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
+import {
+  type FencingToken,
+  type LogIndex,
+  logIndex,
+  type MonotonicMs,
+  monotonicMs,
+  type Now,
+} from "../../base/types.ts";
 import type { Recipient, ShareRecipient } from "../message.ts";
 import type { Keep } from "./recorded-keeps.ts";
 import type { MemberSession } from "./member-session.ts";
@@ -80,6 +88,8 @@ export class LockSet {
   /** The partitions do not fit into the table. */
   isRefused = false;
   readonly #allocations: Allocation[] = [];
+  /** The latest partition count, which outlasts its use, and the highest index that the set had used before it. */
+  #floor: { readonly size: number | null; readonly index: LogIndex } = { size: null, index: logIndex(0) };
   /** Whether a partition has been assigned under the current count. Until then, assignment waits for `isStable`. */
   #hasAssigned = false;
   /**
@@ -127,6 +137,11 @@ export class LockSet {
   /** Whether the lock is a partition that some share request would accept. */
   isRequested(lock: LockEntry): boolean {
     return this.includes(lock) && this.#allocations.some((allocation) => this.#isAssignable(allocation));
+  }
+
+  /** The index that the lock's next token must exceed (N9, N14). The allocator covers evicted locks. */
+  floorOf(lock: LockEntry): LogIndex {
+    return logIndex(Math.max(lock.index ?? 0, this.#floor.index));
   }
 
   /** Registers a share request that was made at `since`, or withdraws it if `since` is null. */
@@ -186,6 +201,7 @@ export class LockSet {
     this.isRefused = size !== null && !hasCapacity(size, shareHolder !== undefined);
     this.size = this.isRefused ? null : size;
     this.#hasAssigned = holders.length > 0;
+    if (this.size !== null && this.size !== this.#floor.size) this.#raiseFloor();
   }
 
   /**
@@ -258,6 +274,13 @@ export class LockSet {
       for (const lock of toRevoke) revoking.add(lock);
       return changed;
     });
+  }
+
+  /** The partitions beyond the new count are included, because their keys move to the remaining ones. */
+  #raiseFloor(): void {
+    let { index } = this.#floor;
+    for (const lock of this.locks) index = logIndex(Math.max(index, lock.index ?? 0));
+    this.#floor = { size: this.size, index };
   }
 
   #mayGoToShare(lock: LockEntry, now: Now): boolean {

@@ -31,11 +31,11 @@ export class TokenAllocator {
   }
 
   /**
-   * @param last the index that the lock last used in this leadership, if any.
+   * @param floor the index that the token must exceed: see `LockSet.floorOf`.
    * @returns null if the next index is not committed yet, or lies above the group's token ceiling (G8).
    */
-  allocate(last: LogIndex | null, { commitIndex, lastTokenIndex }: LeadingView): LogIndex | null {
-    const next = logIndex(Math.max(last ?? 0, this.#highestEvicted) + 1);
+  allocate(floor: LogIndex, { commitIndex, lastTokenIndex }: LeadingView): LogIndex | null {
+    const next = logIndex(Math.max(floor, this.#highestEvicted) + 1);
     if (next > commitIndex || next > lastTokenIndex) return null;
     this.#highestUsed = logIndex(Math.max(this.#highestUsed, next));
     return next;

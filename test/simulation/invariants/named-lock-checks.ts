@@ -1,6 +1,7 @@
 /**
  * Safety of named locks, in true time and across groups and reinstalls: at most one client works under each lock, its
- * tokens rise, and a set is in use with only one partition count at a time. Liveness is checked in lock-liveness.ts.
+ * tokens rise, and a set is in use with only one partition count at a time, whose tokens exceed those of earlier counts.
+ * Liveness is checked in lock-liveness.ts.
  */
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
 import { namedLockTtlMs } from "../../../src/lease/timing.ts";
@@ -40,6 +41,8 @@ export class NamedLockChecks {
   readonly #locks = new Map<string, LockState>();
   /** The latest hold of each lock that was part of a share. */
   readonly #partitions = new Map<string, Hold>();
+  /** By partition count: the hold with the highest token. */
+  readonly #highestByCount = new Map<number, Hold>();
   /** The latest release, and the true time at which a 0.5.0 pod that had read it could grant any lock (N13). */
   #release: { readonly record: GroupRecord; readonly grantsAtMs: number } | null = null;
   /** The longest configured lease that any pod has had. */
@@ -89,6 +92,7 @@ export class NamedLockChecks {
     }
     if (state !== undefined) this.#checkSuccession(state, grant);
     if (grant.of !== null) this.#checkPartitionCount(grant);
+    if (grant.of !== null) this.#checkKeyTokens(grant, grant.of);
     const earlierKeepUntilMs = state === undefined ? 0 : this.#keptUntilMs(state);
     const grants = this.grantsOf(lock) + 1;
     this.#locks.set(lock, { hold: grant, stoppedAtMs: null, keepMs: 0, earlierKeepUntilMs, grants });
@@ -205,6 +209,19 @@ export class NamedLockChecks {
         () => `${describe(grant)} of ${grant.of} is granted while ${describe(hold)} of ${hold.of} is valid`,
       );
     }
+  }
+
+  /** A key can move between any two partitions when the count changes, and its token must rise all the same (N14). */
+  #checkKeyTokens(grant: Hold, count: number): void {
+    if (!this.#context.clocksInBound) return;
+    for (const highest of this.#highestByCount.values()) {
+      check(
+        highest.of === count || grant.token > highest.token,
+        "key token",
+        () => `${describe(grant)} of ${count} follows ${describe(highest)} of ${highest.of}`,
+      );
+    }
+    if (grant.token > (this.#highestByCount.get(count)?.token ?? 0)) this.#highestByCount.set(count, grant);
   }
 }
 

@@ -82,6 +82,10 @@ class ShareFixture {
     return this.#fixture.locks.table(this.#fixture.now(this.nowMs)) ?? [];
   }
 
+  get footprint(): number {
+    return this.#fixture.locks.footprint.leader;
+  }
+
   get counts(): readonly number[] {
     return PODS.map((pod) => this.count(pod));
   }
@@ -94,6 +98,32 @@ class ShareFixture {
   releaseWanted(pod: Member): void {
     const rows = this.wanted(pod).map(({ name, token }) => ({ name, token, renewed: true }));
     this.sendReport(pod, rows);
+  }
+
+  tokens(pod: Member): readonly number[] {
+    return [...(this.held.get(pod.name)?.values() ?? [])].flatMap(({ token }) => token ?? []);
+  }
+
+  /** Serves a share in which one partition is granted again and again, and ends it. Returns its tokens. */
+  useShare(pod: Member, size: number, busy: number): readonly number[] {
+    this.requestShare(pod, { size });
+    this.run(REBALANCE_DELAY_MS);
+    const tokens = [...this.tokens(pod)];
+    expect(tokens).toHaveLength(size);
+    const name = `orders/${busy}`;
+    for (let turn = 0; turn < 3; turn += 1) {
+      this.sendReport(pod, [{ name, token: this.held.get(pod.name)?.get(name)?.token ?? null, renewed: true }]);
+      tokens.push(...this.tokens(pod));
+    }
+    expect(new Set(tokens).size, "the busy partition must be ahead").toBeGreaterThan(3);
+    const rows = [...(this.held.get(pod.name)?.values() ?? [])].map((row) => ({
+      name: row.name,
+      token: row.token,
+      renewed: true,
+    }));
+    this.sendReport(pod, rows, [{ size, waitedMs: null }]);
+    this.held.delete(pod.name);
+    return tokens;
   }
 }
 
@@ -270,6 +300,48 @@ describe("a request with a different partition count", () => {
     fixture.run(3 * REBALANCE_DELAY_MS);
     expect(fixture.sets.get(`${TWO.name} orders/`)).toMatchObject({ size: 8 });
     expect(fixture.count(TWO)).toBe(0);
+  });
+});
+
+describe("the tokens under a new partition count exceed all earlier ones (N14)", () => {
+  const expectAbove = (later: readonly number[], earlier: readonly number[]): void =>
+    expect(Math.min(...later)).toBeGreaterThan(Math.max(...earlier));
+
+  it.each([
+    { from: 4, to: 6 },
+    { from: 6, to: 4 },
+  ])("from $from to $to partitions and back", ({ from, to }) => {
+    const fixture = new ShareFixture();
+    const first = fixture.useShare(ONE, from, from - 1);
+    const second = fixture.useShare(TWO, to, to - 1);
+    expectAbove(second, first);
+    expectAbove(fixture.useShare(THREE, from, 0), second);
+  });
+
+  it("when the new count was requested while the old one was in use", () => {
+    const fixture = new ShareFixture();
+    fixture.requestShare(ONE, { size: 4 });
+    fixture.requestShare(TWO, { size: 6 });
+    const old = fixture.useShare(ONE, 4, 3);
+    expect(fixture.count(TWO)).toBe(6);
+    expectAbove(fixture.tokens(TWO), old);
+  });
+
+  it("after the table has evicted the set", () => {
+    const fixture = new ShareFixture();
+    const old = fixture.useShare(ONE, 6, 5);
+    const { footprint } = fixture;
+    fixture.run(2 * TTL);
+    expect(footprint - fixture.footprint, "the locks and the set must be gone").toBeGreaterThan(6);
+    expectAbove(fixture.useShare(TWO, 4, 0), old);
+  });
+
+  it("without raising the tokens of other sets, which would consume log entries", () => {
+    const fixture = new ShareFixture();
+    const old = fixture.useShare(ONE, 4, 3);
+    fixture.requestShare(TWO, { size: 6 });
+    fixture.sendReport(THREE, [{ name: "other/0", waitedMs: 0, isSubscribed: true }]);
+    expect(fixture.tokens(THREE)).toEqual([Math.min(...old)]);
   });
 });
 
