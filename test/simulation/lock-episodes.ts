@@ -11,7 +11,7 @@ import type { LockClients } from "./lock-clients.ts";
 import { isServed, responseMs, ROUND_TRIPS_MS } from "./lock-service.ts";
 import type { Machine } from "./machine.ts";
 import { MAX_RENEWAL_INTERVAL_MS } from "./session-process.ts";
-import { REVOCATION_PACES } from "./share-user.ts";
+import { OTHER_PARTITIONS, REVOCATION_PACES } from "./share-user.ts";
 import { check } from "./violation.ts";
 import type { WaiterMonitor } from "./waiter-monitor.ts";
 import { type Episode, NO_WORKLOAD } from "./workload.ts";
@@ -44,10 +44,27 @@ export function runEpisode(world: World, clients: LockClients, monitor: WaiterMo
   monitor.runUntil(scheduler.nowMs + ROUND_TRIPS_MS);
 }
 
+/**
+ * Changes the partition count of all share clients, and changes it back. The fault phase rarely completes such a change
+ * within one leadership, which is the case that needs N14.
+ */
+export function resizeShares(world: World, clients: LockClients, monitor: WaiterMonitor): void {
+  const { scheduler, swarm, counters } = world;
+  for (const count of [OTHER_PARTITIONS, swarm.workload.partitions]) {
+    for (const user of clients.shareUsers) scheduler.after(0, () => user.resize(count));
+    monitor.runUntil(scheduler.nowMs + swarm.paceMs);
+    if (checkShares(world, clients, monitor, count)) counters.shareResized += 1;
+  }
+}
+
 /** All partitions must be assigned evenly within the longest join window. Returns whether any client requests them. */
-export function checkShares(world: World, { shareUsers }: LockClients, monitor: WaiterMonitor): boolean {
+export function checkShares(
+  world: World,
+  { shareUsers }: LockClients,
+  monitor: WaiterMonitor,
+  partitions = world.swarm.workload.partitions,
+): boolean {
   const { scheduler, swarm } = world;
-  const { partitions } = swarm.workload;
   const mayBeRefused = swarm.maxLocks > 0 && swarm.maxLocks < partitions + swarm.namedLocks;
   if (mayBeRefused) return false;
   const stepMs = responseMs(world);

@@ -5,7 +5,7 @@
  */
 import { checkFootprintInOutage, checkIdleFootprint } from "./footprint.ts";
 import type { LockClients } from "./lock-clients.ts";
-import { checkShares, runEpisode } from "./lock-episodes.ts";
+import { checkShares, resizeShares, runEpisode } from "./lock-episodes.ts";
 import { checkLimit } from "./lock-limit.ts";
 import { isHealthy, recoveryMs, responseMs } from "./lock-service.ts";
 import { WaiterMonitor } from "./waiter-monitor.ts";
@@ -40,6 +40,7 @@ export function checkLockLiveness(
   if (isHealthy(world)) {
     checks.namedLocks.allowsGracePeriod = false;
     for (const episode of swarm.workload.episodes) runEpisode(world, clients, monitor, episode);
+    if (swarm.workload.episodes.some(({ event }) => event === "share")) resizeShares(world, clients, monitor);
     checks.namedLocks.allowsGracePeriod = true;
     if (swarm.workload.endsWithOutage) checkFootprintInOutage(world, clients);
     clients.stop();

@@ -11,8 +11,8 @@ import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-progr
 import type { Hold } from "./invariants/named-lock-checks.ts";
 import { SessionProcess } from "./session-process.ts";
 
-/** The conflicting partition count that a few sessions use. */
-const OTHER_PARTITIONS = 5;
+/** The conflicting partition count that a few sessions use, and to which a resize changes the set. */
+export const OTHER_PARTITIONS = 5;
 /** The longest delay before a revoked lock is released, in multiples of `paceMs`. */
 export const REVOCATION_PACES = 0.5;
 
@@ -24,6 +24,8 @@ interface Membership extends Session {
 }
 
 export class ShareUser extends LockProgram<Membership> {
+  #count = this.env.swarm.workload.partitions;
+
   get isRequesting(): boolean {
     return this.session !== null;
   }
@@ -41,9 +43,15 @@ export class ShareUser extends LockProgram<Membership> {
     for (const hold of holds) this.release(hold, 0);
   }
 
+  /** Ends the current session gracefully. The following ones use this partition count. */
+  resize(count: number): void {
+    this.#count = count;
+    this.finish();
+  }
+
   protected begin(session: Session): void {
     const { prng, isFaultPhase, swarm } = this.env;
-    const { partitions } = swarm.workload;
+    const partitions = this.#count;
     const of = isFaultPhase && prng.happens(0.1) ? OTHER_PARTITIONS : partitions;
     const membership: Membership = { ...session, of, holds: new Map(), releasing: new WeakSet() };
     this.session = membership;

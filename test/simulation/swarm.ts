@@ -159,6 +159,7 @@ export const COVERAGE_COUNTERS = [
   "handoverAmidFaults",
   "handoverWhileHealthy",
   "shareAmidHandovers",
+  "shareResized",
   "longStall",
   "deadHolderSucceeded",
   "footprintInOutage",
