@@ -73,6 +73,14 @@ export type LockEvent =
   /** A client in this pod has acquired the lock. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
   | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
+  /** A client that requests `of` partitions receives none, because the set is in use with `inUse`. */
+  | {
+      readonly kind: "partitionCountDiffers";
+      readonly set: string;
+      readonly client: string;
+      readonly of: number;
+      readonly inUse: number;
+    }
   /** The grant expired before a leader renewed it. */
   | { readonly kind: "lockLapsed"; readonly name: string; readonly token: FencingToken };
 

@@ -36,6 +36,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   lockHeld: { level: "debug", text: "acquired a named lock" },
   lockGivenBack: { level: "debug", text: "released a named lock" },
   lockRevoked: { level: "info", text: "revoking a named lock at an operator's request" },
+  partitionCountDiffers: { level: "warn", text: "a client receives no partitions because its partition count differs" },
   jobRequested: { level: "debug", text: "decided a request to start a scheduled job" },
   jobEnded: { level: "debug", text: "a scheduled job has ended" },
   jobAhead: { level: "warn", text: "a scheduled job is dated far ahead; check its due time and the pod's clock" },
@@ -69,6 +70,10 @@ export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): L
   if (event.kind === "leaderChanged" && event.leader === null) return { level, text: "no Raft leader is known" };
   if (event.kind === "clientTimedOut")
     return { level, text: `${text}; to tolerate longer pauses, raise ${event.setting}` };
+  if (event.kind === "partitionCountDiffers") {
+    const counts = `it requests ${event.of} for "${event.set}", and waits until no process uses ${event.inUse}`;
+    return { level, text: `${text}: ${counts}; finish the rollout, or use the same count in every pod` };
+  }
   if (event.kind === "drained" && !event.confirmed) {
     return { level: "warn", text: "drain timed out: the application did not confirm that it has stopped" };
   }

@@ -46,6 +46,14 @@ export type NodeEvent =
   /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
   | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
+  /** A client in this pod requests a share of `of` partitions, and waits because the set is in use with `inUse`. */
+  | {
+      readonly kind: "partitionCountDiffers";
+      readonly set: string;
+      readonly client: string;
+      readonly of: number;
+      readonly inUse: number;
+    }
   /** An operator in the pod `requestedBy` has revoked a hold in this pod. */
   | { readonly kind: "lockRevoked"; readonly name: string; readonly token: FencingToken; readonly requestedBy: string }
   /** A request of this pod to start a scheduled job has been decided. */

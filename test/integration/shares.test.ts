@@ -90,6 +90,21 @@ describe("a share", () => {
     );
   });
 
+  it("is logged once, by the waiting pod, while its partition count differs", async () => {
+    const { world, until, poll } = await start(3);
+    await until("one pod holds all partitions", [0], () => poll(0).locks.length === 64, TTL + REBALANCE_DELAY_MS + D);
+    await until("the other pod reports the mismatch", [0], () => poll(1, 32).reason === "other-size", D);
+    await world.moveTo(world.follower());
+    const endMs = world.clock.nowMs + TTL;
+    await until("time has passed", [0], () => poll(1, 32).reason === "other-size" && world.clock.nowMs > endMs);
+    expect(world.events.filter(({ event }) => event.kind === "partitionCountDiffers")).toEqual([
+      {
+        name: world.self(1).name,
+        event: { kind: "partitionCountDiffers", set: "orders", client: "a", of: 32, inUse: 64 },
+      },
+    ]);
+  });
+
   it.each(["a handover", "a crash of the leader"])("has higher tokens under a new count after %s", async (change) => {
     const { world, pod, poll } = await start(3);
     const leader = world.leader();

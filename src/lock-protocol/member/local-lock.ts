@@ -9,7 +9,7 @@
 import { assert } from "../../base/assert.ts";
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { deadlineOf, type Extension, extensionOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
-import type { LocalHold, LocalLockReason, LockStatus, ShareStatus } from "../effect.ts";
+import type { LocalHold, LocalLockReason, LockOutbox, LockStatus, ShareStatus } from "../effect.ts";
 import { type LockInterest, type PermitInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
 import {
   encodeRowRecipient,
@@ -327,6 +327,8 @@ export class LocalShare {
   #answeredAt: HolderMs | null = null;
   /** The leader's latest row for the set, if any. */
   #row: ShareUpdateRow | null = null;
+  /** The count that the leader named last. It outlasts `#row`, so that a new leader causes no second warning. */
+  #knownSize: number | null = null;
 
   constructor(id: ShareId) {
     this.id = id;
@@ -352,6 +354,14 @@ export class LocalShare {
     if (ackedReportAt !== null) this.#answeredAt = holderMs(Math.max(this.#answeredAt ?? ackedReportAt, ackedReportAt));
     if (this.#reason !== reason) return "change";
     return this.#isAnswered && !wasAnswered ? "answer" : null;
+  }
+
+  /** Emits an event when the client begins to wait for another partition count to fall out of use. */
+  reportOtherSize({ size: inUse }: ShareUpdateRow, outbox: LockOutbox): void {
+    if (inUse === null || inUse === this.#knownSize || this.since === null) return;
+    this.#knownSize = inUse;
+    const { set, client, size: of } = this.id;
+    if (inUse !== of) outbox.emit({ kind: "partitionCountDiffers", set: set.slice(0, -1), client, of, inUse });
   }
 
   /** Discards the leader's response, because there is no leader to keep it current. */

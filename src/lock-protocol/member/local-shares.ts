@@ -68,7 +68,9 @@ export class LocalShares {
     const rows = new Map(shares.map((row) => [row.set, row]));
     for (const share of this.#shares.values()) {
       const row = rows.get(share.id.set);
-      const notification = row === undefined ? null : share.applyUpdate(row, ackedReportAt);
+      if (row === undefined) continue;
+      share.reportOtherSize(row, outbox);
+      const notification = share.applyUpdate(row, ackedReportAt);
       if (notification === "change") outbox.markChanged(share.topic);
       if (notification === "answer") outbox.markAnswered(share.topic);
     }
