@@ -1,15 +1,19 @@
-/** Runs controller-runtime managers beside real sidecars, without an API server. Only one may reconcile at a time. */
+/** Runs controller-runtime managers beside real sidecars. Only one may reconcile at a time. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { toolSkipReason } from "../../scripts/tools.ts";
+import { ApiServer } from "../chart/support/api-server.ts";
 import { MODFILE_FLAG } from "../clients/controller-runtime.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { startGroup } from "../support/process-test.ts";
 import { overlapsOf, Singleton, workIntervalsOf } from "../support/singletons.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { runMain } from "./support/command.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
+import { startPatchProxy } from "./support/patch-proxy.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
@@ -25,9 +29,10 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   let program: string;
   beforeAll(async () => {
     directory = await createTemporaryDirectory();
-    program = join(directory.path, "manager");
+    program = join(directory.path, "driver");
     const env = { ...process.env, CGO_ENABLED: "0" };
-    execFileSync("go", ["build", MODFILE_FLAG, "-trimpath", "-o", program, "./internal/driver"], { cwd: MODULE, env });
+    const build = ["build", MODFILE_FLAG, "-trimpath", "-o", directory.path, "./internal/driver", "./example"];
+    execFileSync("go", build, { cwd: MODULE, env });
   }, COMPILE_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
@@ -64,6 +69,111 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
       expect((await fixture.group.holder()).name).not.toBe(name);
 
       await fixture.breakSidecars();
+    },
+  );
+
+  /** Starts a manager in each of two pods, and waits until the leader's task and all controllers run. */
+  async function startPair(env: Readonly<Record<string, string>>, drainTimeout = "60s") {
+    const group = await startGroup({ size: 2, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: drainTimeout } });
+    const journal = join(group.directory, "journal");
+    const journals = [journal, ...(env["CONTROLLERS"] === undefined ? [] : [`${journal}-${env["CONTROLLERS"]}`])];
+    checkSafetyAtEnd(() => journals.flatMap((path) => overlapsOf(path)));
+    const all = { ...env, JOURNAL: journal, API_SERVER: `http://127.0.0.1:${await reserveDeadPort()}` };
+    await group.untilFormed();
+    const pods = group.members.map((sidecar) => ({
+      sidecar,
+      manager: new Singleton([program], `http://127.0.0.1:${sidecar.ports.api}`, all),
+    }));
+    onTestFinished(() => {
+      for (const { manager } of pods) manager.kill("SIGKILL");
+    });
+    onTestFailed(() => console.error(pods.map(({ manager }) => manager.output).join("\n---\n")));
+    /** Waits for the work under the nth token in the last journal, and returns its pod and its token. */
+    const worker = (nth: number) =>
+      group.until(`holder ${nth} to work`, () => {
+        const interval = workIntervalsOf(journals.at(-1) ?? "").at(nth);
+        const pod = pods.find(({ manager }) => interval?.pids.has(manager.pid ?? 0) === true);
+        return pod === undefined || interval === undefined ? null : { ...pod, token: interval.token };
+      });
+    await group.until("the leader to work", () => workIntervalsOf(journal).at(0) ?? null);
+    return { worker };
+  }
+
+  it.each([
+    { cause: "a transfer", method: "POST", path: "/transfer", body: {} },
+    { cause: "ineligibility", method: "PUT", path: "/eligibility", body: { eligible: false } },
+  ])(
+    "lets work that outlasts the lease finish after $cause",
+    { timeout: TIMEOUT_MS },
+    async ({ method, path, body }) => {
+      const { worker } = await startPair({ ENDING: "3s" });
+      const { sidecar, manager, token } = await worker(0);
+      expect((await sidecar.request("GET", "/leader")).body).toMatchObject({ token });
+      await sidecar.request(method, path, { body });
+      expect(await manager.exited).toBe(0);
+      expect(manager.output).toContain(`finished ${token}`);
+      expect((await worker(1)).manager).not.toBe(manager);
+    },
+  );
+
+  it("lets a spread controller finish under its own token after a revocation", { timeout: TIMEOUT_MS }, async () => {
+    const { worker } = await startPair({ ENDING: "6s", CONTROLLERS: "jobs" });
+    const { sidecar, manager, token } = await worker(0);
+    const port = { TENURE_HTTP_PORT: String(sidecar.ports.api) };
+    expect(await runMain(["revoke", "controllers/jobs", `--token=${token}`], port)).toMatchObject({ status: 0 });
+    expect(await manager.exited).toBe(0);
+    expect(manager.output).toContain(`finished ${token} controllers/jobs`);
+    expect((await worker(1)).manager).not.toBe(manager);
+  });
+
+  it.each([
+    { what: "work that outlasts the drain timeout", env: { ENDING: "1h" }, message: "TENURE_DRAIN_TIMEOUT" },
+    { what: "a manager that uses Configure", env: {}, message: "leader election lost" },
+  ])("ends $what with status 1 in a transfer", { timeout: TIMEOUT_MS }, async ({ env, message }) => {
+    const { worker } = await startPair(env, "3s");
+    const { sidecar, manager } = await worker(0);
+    await sidecar.request("POST", "/transfer");
+    expect(await manager.exited).toBe(1);
+    expect(manager.output).toContain(message);
+    await worker(1);
+  });
+
+  it("does not treat the crash of a sidecar as a handover", { timeout: TIMEOUT_MS }, async () => {
+    const { worker } = await startPair({ ENDING: "1ms" });
+    const { sidecar, manager } = await worker(0);
+    await sidecar.crash();
+    expect(await manager.exited).toBe(1);
+  });
+
+  it(
+    "rejects the example's write if the object has changed since it was read",
+    { timeout: TIMEOUT_MS },
+    async (context) => {
+      const reason = toolSkipReason("etcd", "kube-apiserver");
+      context.skip(reason !== null, reason ?? "");
+      const server = await ApiServer.start();
+      onTestFinished(() => server.stop());
+      const path = "/api/v1/namespaces/default/configmaps";
+      const configMap = (text: string) => ({ metadata: { name: "notes", labels: { measure: "" } }, data: { text } });
+      const group = await startGroup({ size: 1, leaseDuration: "2s" });
+      await group.until(
+        "the namespace",
+        async () => (await server.request("POST", path, configMap("a"))).status === 201 || null,
+      );
+      // The object changes while the first patch is in flight, as it could during a pause of the operator.
+      const proxy = await startPatchProxy(server, () => server.request("PUT", `${path}/notes`, configMap("abc")));
+      const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
+      const operator = new Singleton([join(directory.path, "example")], url, {
+        KUBECONFIG: proxy.kubeconfig,
+        NAMESPACE: "default",
+      });
+      onTestFinished(() => operator.stop());
+      onTestFailed(() => console.error(operator.output));
+      await group.until("the current size", async () => {
+        const { body } = await server.request("GET", `${path}/notes`);
+        return body.includes('"example.com/bytes":"3"') || null;
+      });
+      expect(proxy.statuses[0]).toBe(409);
     },
   );
 

@@ -23,8 +23,14 @@ const startTimeout = time.Minute
 // It sets the lock, and durations that fit its lease. It also lets the manager wait for all reconcilers when it
 // stops: then the next pod leads at once, and not before they have ended. When Start returns an error, end the process,
 // as with any leader election. A process that is still there at the end of the lease is ended.
+//
+// Prefer [ConfigureContext]. With Configure, a planned handover does not wait for the reconcilers.
 func Configure(options *manager.Options) error {
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	return configure(context.Background(), options, nil)
+}
+
+func configure(ctx context.Context, options *manager.Options, stop context.CancelCauseFunc) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	lock := new(tenure.Lock)
 	lease, err := lock.LeaseDuration(ctx)
@@ -34,8 +40,10 @@ func Configure(options *manager.Options) error {
 	// After a renewal, the manager waits for retry, tries for renew, and needs as long as retry to end.
 	retry, renew, validity := lease/12, lease/4, lease/2
 	wait := time.Duration(-1)
+	resourceLock := newLock(lock, retry+renew+retry, stop)
+	options.BaseContext = withLock(options.BaseContext, resourceLock)
 	options.LeaderElection = true
-	options.LeaderElectionResourceLockInterface = newLock(lock, retry+renew+retry)
+	options.LeaderElectionResourceLockInterface = resourceLock
 	options.LeaderElectionReleaseOnCancel = true
 	options.RetryPeriod, options.RenewDeadline, options.LeaseDuration = &retry, &renew, &validity
 	options.GracefulShutdownTimeout = &wait

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
@@ -25,6 +26,11 @@ type lock struct {
 	// needed is what must be left of the lease when the manager begins to lead, and each time that it goes on.
 	needed   time.Duration
 	identity string
+	// stop cancels the context of the manager's Start. It is nil unless the application has called ConfigureContext.
+	stop context.CancelCauseFunc
+	// elected is the hold under which the manager began to lead. Reconcilers read it without mu, which covers can keep
+	// for a long time.
+	elected atomic.Pointer[tenure.Hold]
 
 	start sync.Once
 	// working ends when the manager and its reconcilers have ended; gone is closed once the sidecar knows.
@@ -44,10 +50,13 @@ type lock struct {
 
 var _ resourcelock.Interface = (*lock)(nil)
 
-func newLock(of *tenure.Lock, needed time.Duration) *lock {
+func newLock(of *tenure.Lock, needed time.Duration, stop context.CancelCauseFunc) *lock {
 	name, _ := os.Hostname()
 	working, release := context.WithCancel(context.Background())
-	return &lock{tenure: of, needed: needed, identity: name, working: working, release: release, gone: make(chan struct{})}
+	return &lock{
+		tenure: of, needed: needed, identity: name, stop: stop,
+		working: working, release: release, gone: make(chan struct{}),
+	}
 }
 
 // Get says that nobody leads when this process may, and else that another one has renewed the lock just now.
@@ -83,6 +92,7 @@ func (l *lock) Update(_ context.Context, record resourcelock.LeaderElectionRecor
 			return errNotHeld
 		}
 		l.leads = true
+		l.elected.CompareAndSwap(nil, l.hold)
 		return nil
 	}
 	if l.failed {
@@ -107,7 +117,8 @@ func (l *lock) covers() bool {
 		}
 		time.Sleep(renewalCheckInterval)
 	}
-	return false
+	// A refusal during a handover would make the manager skip its graceful stop.
+	return l.leads && l.stopForHandover(l.elected.Load())
 }
 
 // keep holds the lock as long as the manager leads, also after a loss: then only the end of the process helps, and the
@@ -122,6 +133,7 @@ func (l *lock) keep(ctx context.Context, hold *tenure.Hold) error {
 	l.hold = nil
 	l.mu.Unlock()
 	if leads {
+		l.stopForHandover(hold)
 		<-l.working.Done()
 	}
 	return nil

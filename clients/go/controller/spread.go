@@ -19,7 +19,7 @@ import (
 //
 // A controller runs while this process has the lock with its name: controllers/configmap. What is no controller runs
 // where the manager leads, so call [Configure], too. When a lock is lost, Start returns an error, and the process has to
-// end, because no controller starts twice.
+// end, because no controller starts twice. With [ConfigureContext], a planned handover stops the manager without an error.
 func Spread(mgr manager.Manager, set string) manager.Manager { return spreading{mgr, set} }
 
 type spreading struct {
@@ -60,10 +60,12 @@ func (l *locked) Start(ctx context.Context) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	var lost error
-	err := l.lock.Run(running, func(held context.Context, _ *tenure.Hold) error {
-		err := l.controller.Start(held)
+	err := l.lock.Run(running, func(held context.Context, hold *tenure.Hold) error {
+		err := l.controller.Start(context.WithValue(held, holdKey{}, hold))
 		if ctx.Err() == nil && held.Err() != nil {
-			lost = fmt.Errorf("%w: %s", context.Cause(held), l.lock.Name)
+			if leadership, ok := ctx.Value(lockKey{}).(*lock); !ok || !leadership.stopForHandover(hold) {
+				lost = fmt.Errorf("%w: %s", context.Cause(held), l.lock.Name)
+			}
 			stop()
 		}
 		return err

@@ -14,7 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { pathOf } from "../../../scripts/tools.ts";
 import type { KubeObject } from "./helm.ts";
 
-const TOKEN = "an-administrator-of-this-test";
+export const TOKEN = "an-administrator-of-this-test";
 const START_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 

@@ -36,7 +36,9 @@ func run() error {
 		DefaultNamespaces:    map[string]cache.Config{os.Getenv("NAMESPACE"): {}},
 		DefaultLabelSelector: labels.NewSelector().Add(*measured),
 	}}
-	if err := controller.Configure(&options); err != nil {
+	options.Metrics.BindAddress = "0" // The example serves no metrics.
+	ctx, err := controller.ConfigureContext(ctrl.SetupSignalHandler(), &options)
+	if err != nil {
 		return err
 	}
 	manager, err := ctrl.NewManager(ctrl.GetConfigOrDie(), options)
@@ -47,13 +49,17 @@ func run() error {
 	if err := operator.Complete(measurer{manager.GetClient()}); err != nil {
 		return err
 	}
-	return manager.Start(ctrl.SetupSignalHandler())
+	return manager.Start(ctx)
 }
 
 type measurer struct{ client.Client }
 
 func (m measurer) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	ctrl.LoggerFrom(ctx).Info("reconciles")
+	hold, err := controller.HoldFrom(ctx)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	ctrl.LoggerFrom(ctx).Info("reconciles", "token", hold.Token())
 	// So that the log always shows who is at work.
 	again := ctrl.Result{RequeueAfter: 100 * time.Millisecond}
 	var object corev1.ConfigMap
@@ -67,10 +73,14 @@ func (m measurer) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Res
 	if object.Annotations[annotation] == strconv.Itoa(bytes) {
 		return again, nil
 	}
-	before := client.MergeFrom(object.DeepCopy())
+	// The patch includes the resourceVersion, so the API server rejects it if the object has changed since it was read.
+	before := client.MergeFromWithOptions(object.DeepCopy(), client.MergeFromWithOptimisticLock{})
 	if object.Annotations == nil {
 		object.Annotations = map[string]string{}
 	}
 	object.Annotations[annotation] = strconv.Itoa(bytes)
-	return again, m.Patch(ctx, &object, before)
+	if err := m.Patch(ctx, &object, before); err != nil {
+		return ctrl.Result{}, err
+	}
+	return again, nil
 }

@@ -1,9 +1,11 @@
-// Command driver is a manager with a task that writes to the file JOURNAL all the time: when it began, its process, and
+// Command driver is a manager with a task that writes to the file JOURNAL all the time: its token, its process, and
 // the time. For each name in CONTROLLERS, a controller does the same in JOURNAL-NAME. It asks nothing of API_SERVER.
+// With ENDING, it uses ConfigureContext, and each task needs that long to end.
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -20,7 +22,7 @@ import (
 )
 
 // What the task needs to end. The next manager must not begin before that.
-const ending = 300 * time.Millisecond
+var ending = 300 * time.Millisecond
 
 func main() {
 	say := func(prefix, args string) { fmt.Fprintln(os.Stderr, prefix, args) }
@@ -33,7 +35,9 @@ func main() {
 
 func run() error {
 	options := manager.Options{Metrics: server.Options{BindAddress: "0"}}
-	if err := controller.Configure(&options); err != nil {
+	options.BaseContext = func() context.Context { return context.WithValue(context.Background(), baseKey{}, true) }
+	ctx, err := configure(ctrl.SetupSignalHandler(), &options)
+	if err != nil {
 		return err
 	}
 	mgr, err := manager.New(&rest.Config{Host: os.Getenv("API_SERVER")}, options)
@@ -53,7 +57,20 @@ func run() error {
 			return err
 		}
 	}
-	return mgr.Start(ctrl.SetupSignalHandler())
+	return mgr.Start(ctx)
+}
+
+// baseKey marks the application's own base context, which must reach every task.
+type baseKey struct{}
+
+func configure(ctx context.Context, options *manager.Options) (_ context.Context, err error) {
+	if os.Getenv("ENDING") == "" {
+		return ctx, controller.Configure(options)
+	}
+	if ending, err = time.ParseDuration(os.Getenv("ENDING")); err != nil {
+		return nil, err
+	}
+	return controller.ConfigureContext(ctx, options)
 }
 
 // addController adds one that has a single thing to reconcile, for as long as it may.
@@ -75,13 +92,21 @@ func addController(mgr manager.Manager, name string) error {
 func taskOf(path string) (func(context.Context) error, error) {
 	journal, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	return func(ctx context.Context) error {
-		began := time.Now().UnixMilli()
-		write := func() { fmt.Fprintln(journal, began, os.Getpid(), time.Now().UnixNano()) }
+		hold, err := controller.HoldFrom(ctx)
+		if err != nil {
+			return err
+		}
+		if ctx.Value(baseKey{}) == nil {
+			return errors.New("the base context was replaced")
+		}
+		write := func() { fmt.Fprintln(journal, hold.Token(), os.Getpid(), time.Now().UnixNano()) }
 		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
 			write()
 		}
-		time.Sleep(ending)
-		write()
+		for end := time.Now().Add(ending); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+			write()
+		}
+		fmt.Println("finished", hold.Token(), hold.Name())
 		return nil
 	}, err
 }
