@@ -108,7 +108,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     async ({ method, path, body }) => {
       const { worker } = await startPair({ ENDING: "3s" });
       const { sidecar, manager, token } = await worker(0);
-      expect((await sidecar.request("GET", "/leader")).body).toMatchObject({ token });
+      expect(JSON.parse((await sidecar.request("GET", "/leader")).text)).toMatchObject({ token });
       await sidecar.request(method, path, { body });
       expect(await manager.exited).toBe(0);
       expect(manager.output).toContain(`finished ${token}`);

@@ -1,7 +1,7 @@
 /**
  * Safety of named locks, in true time and across groups and reinstalls: at most one client works under each lock, its
- * tokens rise, and a set is in use with only one partition count at a time, whose tokens exceed those of earlier counts.
- * Liveness is checked in lock-liveness.ts.
+ * tokens rise, and a set is in use with only one partition count at a time, whose tokens exceed those of earlier
+ * counts. Liveness is checked in lock-liveness.ts.
  */
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
 import { namedLockTtlMs } from "../../../src/lease/timing.ts";
