@@ -318,12 +318,15 @@ describe("the tokens under a new partition count exceed all earlier ones (N14)",
     expectAbove(fixture.useShare(THREE, from, 0), second);
   });
 
-  it("when the new count was requested while the old one was in use", () => {
+  it.each([
+    { from: 4, to: 6 },
+    { from: 6, to: 4 },
+  ])("from $from to $to partitions in a rollout, before any lock can be evicted", ({ from, to }) => {
     const fixture = new ShareFixture();
-    fixture.requestShare(ONE, { size: 4 });
-    fixture.requestShare(TWO, { size: 6 });
-    const old = fixture.useShare(ONE, 4, 3);
-    expect(fixture.count(TWO)).toBe(6);
+    fixture.requestShare(ONE, { size: from });
+    fixture.requestShare(TWO, { size: to });
+    const old = fixture.useShare(ONE, from, from - 1);
+    expect(fixture.count(TWO)).toBe(to);
     expectAbove(fixture.tokens(TWO), old);
   });
 
