@@ -1,4 +1,4 @@
-/** A private PostgreSQL server for a test, in a temporary directory and on a Unix socket. */
+/** A private PostgreSQL server for a test, in a temporary directory and on a loopback port. */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chownSync, globSync } from "node:fs";
@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 import { Timeout } from "../../support/timeout.ts";
+import { freePort } from "./free-port.ts";
 
 const run = promisify(execFile);
 const START_MS = 30_000;
@@ -13,8 +14,8 @@ const START_MS = 30_000;
 const [PROGRAMS = ""] = globSync("/usr/lib/postgresql/*/bin").toSorted().toReversed();
 const ENV = { ...process.env, PATH: `${process.env["PATH"]}:${PROGRAMS}`, LC_ALL: "C" };
 
-/** PostgreSQL refuses to run as root. */
-function serverUser(): { readonly uid?: number; readonly gid?: number } {
+/** PostgreSQL and PgBouncer refuse to run as root. */
+export function serverUser(): { readonly uid?: number; readonly gid?: number } {
   if (process.getuid?.() !== 0) return {};
   const idOf = (option: string): number => Number(spawnSync("id", [option, "nobody"]).stdout.toString());
   return { uid: idOf("-u"), gid: idOf("-g") };
@@ -31,13 +32,17 @@ export function missingPostgres(): string | null {
 export class Postgres {
   /** A libpq connection string. */
   readonly connectionString: string;
+  readonly port: number;
+  readonly url: string;
   readonly #directory: TemporaryDirectory;
   readonly #server: ChildProcess;
 
-  private constructor(directory: TemporaryDirectory, server: ChildProcess) {
+  private constructor(directory: TemporaryDirectory, server: ChildProcess, port: number) {
     this.#directory = directory;
     this.#server = server;
-    this.connectionString = `host=${directory.path} user=postgres`;
+    this.connectionString = `host=${directory.path} port=${port} user=postgres`;
+    this.port = port;
+    this.url = `postgresql://postgres@127.0.0.1:${port}/postgres`;
   }
 
   /** @param settings such as `work_mem=1MB` */
@@ -51,12 +56,14 @@ export class Postgres {
       ["--pgdata=data", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-sync"],
       options,
     );
-    const all = ["listen_addresses=", `unix_socket_directories=${path}`, "fsync=off", ...settings];
+    const port = await freePort();
+    const addresses = ["listen_addresses=127.0.0.1", `port=${port}`, `unix_socket_directories=${path}`];
+    const all = [...addresses, "fsync=off", ...settings];
     const server = spawn("postgres", ["-D", "data", ...all.flatMap((each) => ["-c", each])], {
       ...options,
       stdio: "ignore",
     });
-    const postgres = new Postgres(directory, server);
+    const postgres = new Postgres(directory, server, port);
     process.once("exit", postgres.#kill);
     for (const endMs = performance.now() + START_MS; performance.now() < endMs; await delay(50)) {
       if (await postgres.query("SELECT 1").catch(() => null)) return postgres;
