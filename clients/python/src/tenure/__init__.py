@@ -9,7 +9,8 @@ tenure.run(work)
 """
 
 from ._election import Election, elect
-from ._errors import LockLostError, LockTimeoutError, LockUnknownError, TenureError
+from ._errors import FenceError, LockLostError, LockTimeoutError, LockUnknownError, SupersededError, TenureError
+from ._fence import Fence
 from ._hold import AsyncHold, Hold, Step
 from ._jobs import try_run
 from ._leader import Leader, LeaderWatch, set_priority, set_priority_async, watch_leader
@@ -20,6 +21,8 @@ __version__ = "0.8.0"
 __all__ = [
     "AsyncHold",
     "Election",
+    "Fence",
+    "FenceError",
     "Hold",
     "Leader",
     "LeaderWatch",
@@ -28,6 +31,7 @@ __all__ = [
     "LockTimeoutError",
     "LockUnknownError",
     "Step",
+    "SupersededError",
     "TenureError",
     "elect",
     "lock",

@@ -15,3 +15,11 @@ class LockTimeoutError(TenureError, TimeoutError):
 
 class LockUnknownError(TenureError):
     """The lock's state is unknown or the sidecar has reached a limit, so a job may not have run in any pod."""
+
+
+class SupersededError(LockLostError):
+    """A fenced transaction did not start, because this process no longer holds the lock."""
+
+
+class FenceError(TenureError):
+    """A transaction could not be fenced. The message says what to change."""

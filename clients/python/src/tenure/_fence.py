@@ -1,0 +1,204 @@
+"""The SQL fence, which keeps a superseded holder of a lock from committing.
+
+A holder commits its token on its own, before it reads anything. Each transaction then begins by reading the token with
+a shared row lock, so a successor's claim waits for the transactions that passed the check, and fails all later ones.
+"""
+
+import asyncio
+import threading
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from dataclasses import dataclass, field
+from math import ceil
+from types import TracebackType
+from weakref import WeakKeyDictionary
+
+from . import _fence_sql as sql
+from ._durations import Duration, check_duration
+from ._errors import FenceError, SupersededError
+from ._fence_drivers import Driver, complete, driver_for
+from ._hold import AsyncHold, Hold
+from ._names import describe_lock
+
+_MAX_ATTEMPTS = 10
+_MAX_SCOPE_BYTES = 255
+_MAX_RESOURCE_BYTES = 1024
+#: The largest timeout that PostgreSQL accepts, in seconds.
+_MAX_IDLE_TIMEOUT = 2_147_483
+
+
+@dataclass
+class _FirstClaim:
+    """Lets the concurrent first transactions of a hold claim once. In MySQL, a second claim would wait for them."""
+
+    is_done: bool = False
+    thread_lock: threading.Lock = field(default_factory=threading.Lock)
+    task_lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+
+class _UnclaimedError(Exception):
+    """Rolls back a transaction whose check did not find the holder's token or a higher one."""
+
+
+def _check_text(what: str, text: object, max_bytes: int) -> str:
+    if not isinstance(text, str):
+        raise TypeError(f"{what} must be a string, not {text!r}")
+    if len(text.encode()) > max_bytes:
+        raise ValueError(f"{what} must have at most {max_bytes} bytes")
+    return text
+
+
+class Fence:
+    """Fences transactions in PostgreSQL, MySQL or MariaDB with the table `tenure_fence`.
+
+    :param scope: a name for this tenure group, which no other group uses in the same database
+    :param idle_timeout: the database closes a connection that is idle in a fenced transaction for this long, so that
+        a frozen holder cannot block its successor
+    """
+
+    def __init__(self, scope: str, *, idle_timeout: Duration = 10) -> None:
+        self._scope = _check_text("scope", scope, _MAX_SCOPE_BYTES)
+        if not scope:
+            raise ValueError("scope must not be empty")
+        seconds = check_duration("idle_timeout", idle_timeout, may_be_zero=False)
+        if seconds is None or seconds > _MAX_IDLE_TIMEOUT:
+            raise ValueError(f"idle_timeout must be at most {_MAX_IDLE_TIMEOUT} seconds, not {idle_timeout!r}")
+        self._idle_timeout = seconds
+        self._first_claims: WeakKeyDictionary[Hold, _FirstClaim] = WeakKeyDictionary()
+
+    def transaction(self, connection: object, hold: Hold | AsyncHold, *, resource: str | None = None) -> "_Transaction":
+        """Returns a context manager that runs its block in a transaction, for `with` or `async with`.
+
+        Entering raises SupersededError if this process no longer holds the lock.
+
+        :param connection: a DB-API or Django connection, or a SQLAlchemy Connection or Session, outside a transaction
+        :param resource: what the token protects, instead of the lock's name. Use it for a key that can move between
+            the partitions of a set.
+        """
+        if isinstance(hold, AsyncHold):
+            hold = hold._hold
+        if not isinstance(hold, Hold):
+            raise TypeError(f"hold must be the Hold of a lock, not {hold!r}")
+        name = (hold.name or "") if resource is None else resource
+        values = {
+            "scope": self._scope,
+            "resource": _check_text("resource", name, _MAX_RESOURCE_BYTES),
+            "token": hold.token,
+            "idle_ms": str(ceil(self._idle_timeout * 1000)),
+            "idle_seconds": ceil(self._idle_timeout),
+        }
+        return _Transaction(driver_for(connection), hold, values, self._first_claims.setdefault(hold, _FirstClaim()))
+
+
+class _Transaction:
+    def __init__(self, driver: Driver, hold: Hold, values: dict[str, object], first_claim: _FirstClaim) -> None:
+        self._driver = driver
+        self._hold = hold
+        self._values = values
+        self._first_claim = first_claim
+        self._context = self._run()
+
+    def __enter__(self) -> None:
+        if self._driver.is_async:
+            raise TypeError("this connection is asynchronous; use `async with fence.transaction(...)`")
+        complete(self._context.__aenter__())
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        return complete(self._context.__aexit__(kind, error, traceback))
+
+    async def __aenter__(self) -> None:
+        if not self._driver.is_async:
+            raise TypeError("this connection would block the event loop; use `with fence.transaction(...)` in a thread")
+        await self._context.__aenter__()
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        return await self._context.__aexit__(kind, error, traceback)
+
+    @asynccontextmanager
+    async def _run(self) -> AsyncIterator[None]:
+        driver = self._driver
+        # Otherwise the overlapping transactions of a former holder could keep its successor's claim waiting.
+        if self._hold._is_expired or not self._hold._is_running():
+            raise SupersededError(f"this process no longer holds {describe_lock(self._hold.name)}")
+        async with AsyncExitStack() as stack:
+            await stack.enter_async_context(driver.connect())
+            if await driver.in_transaction():
+                raise FenceError(
+                    "the connection is already in a transaction, which may have read outdated data; commit or roll "
+                    "back first, and do not call fence.transaction() inside atomic(), begin() or another fence"
+                )
+            if driver.dialect is sql.MYSQL:
+                await driver.query(sql.MYSQL_LIMIT_IDLE_TIME, self._values)
+                stack.push_async_callback(self._restore_idle_time)
+            await stack.enter_async_context(await self._begin())
+            yield
+            # After a commit in the block, the row lock is gone, and the remaining statements need their own check.
+            if driver.allows_early_commit and await self._check() != self._hold.token:
+                raise FenceError("the block committed or rolled back by itself, and was superseded after that")
+
+    async def _restore_idle_time(self) -> None:
+        with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.
+            await self._driver.query(sql.MYSQL_RESTORE_IDLE_TIME, {})
+
+    async def _begin(self) -> AsyncExitStack:
+        """Returns an open transaction that has passed the check."""
+        is_unclaimed = False
+        for _ in range(_MAX_ATTEMPTS):
+            try:
+                await (self._claim() if is_unclaimed else self._claim_once())
+                async with AsyncExitStack() as stack:
+                    await stack.enter_async_context(self._driver.transaction())
+                    self._require_own(await self._check())
+                    return stack.pop_all()
+            except _UnclaimedError:
+                is_unclaimed = True
+            except Exception as error:
+                code = sql.code_of(error)
+                if code in sql.MISSING_TABLE:
+                    create = self._driver.dialect.create_table
+                    raise FenceError(f"the table tenure_fence does not exist; create it with: {create}") from error
+                if code not in sql.CONFLICT:
+                    raise
+        raise FenceError(f"could not store the token in tenure_fence in {_MAX_ATTEMPTS} attempts")
+
+    async def _claim_once(self) -> None:
+        first = self._first_claim
+        if first.is_done:
+            return
+        async with AsyncExitStack() as stack:
+            if self._driver.is_async:
+                await stack.enter_async_context(first.task_lock)
+            else:
+                stack.enter_context(first.thread_lock)
+            if not first.is_done:
+                await self._claim()
+                first.is_done = True
+
+    async def _claim(self) -> None:
+        async with AsyncExitStack() as stack:
+            if not self._driver.is_autocommit:
+                await stack.enter_async_context(self._driver.transaction())
+            await self._driver.query(self._driver.dialect.claim, self._values)
+
+    async def _check(self) -> int | None:
+        stored = await self._driver.query(self._driver.dialect.check, self._values)
+        return None if stored is None else int(stored)
+
+    def _require_own(self, stored: int | None) -> None:
+        hold = self._hold
+        if stored is None or stored < hold.token:
+            raise _UnclaimedError
+        if stored == hold.token:
+            return
+        if hold.lost:
+            raise SupersededError(f"another process has acquired {describe_lock(hold.name)}")
+        raise FenceError(
+            f"tenure_fence has the token {stored} for {self._values['resource']!r}, although this process still holds "
+            f"{describe_lock(hold.name)} with the token {hold.token}; check whether two groups use the scope "
+            f"{self._values['scope']!r}, two locks protect this resource, or the tokens have restarted, as they do "
+            "with a new FakeSidecar"
+        )

@@ -1,0 +1,276 @@
+"""Gives the SQL fence one interface to the connections of several database libraries.
+
+The interface is asynchronous. For a blocking connection its coroutines never suspend, and `complete` runs them.
+"""
+
+import re
+from abc import ABC, abstractmethod
+from collections.abc import AsyncIterator, Coroutine, Mapping
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from importlib import import_module
+from inspect import isawaitable, iscoroutinefunction
+from typing import Any, TypeVar
+
+from ._errors import FenceError
+from ._fence_sql import MYSQL, POSTGRESQL, TRANSACTION_IN_PROGRESS, Dialect, code_of
+
+T = TypeVar("T")
+Values = Mapping[str, object]
+
+_PARAMETER = re.compile(r":(\w+)")
+_DIALECTS = {
+    **dict.fromkeys(["postgresql", "psycopg", "psycopg2"], POSTGRESQL),
+    **dict.fromkeys(["mysql", "mariadb", "pymysql", "MySQLdb", "aiomysql"], MYSQL),
+}
+# The transaction states of libpq.
+_IN_TRANSACTION, _ABORTED = 2, 3
+
+
+def complete(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs a coroutine that never suspends."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    raise RuntimeError("a blocking connection returned an awaitable")
+
+
+async def _resolve(value: Any) -> Any:
+    return await value if isawaitable(value) else value
+
+
+def _is_autocommit(connection: Any) -> bool:
+    getter = getattr(connection, "get_autocommit", None)
+    return bool(getter()) if getter else getattr(connection, "autocommit", None) is True
+
+
+def _dialect_of(name: str) -> Dialect:
+    if name not in _DIALECTS:
+        raise TypeError(f"the fence supports PostgreSQL, MySQL and MariaDB, not {name}")
+    return _DIALECTS[name]
+
+
+class Driver(ABC):
+    dialect: Dialect
+    is_async = False
+    #: Whether a statement outside `transaction` is committed immediately.
+    is_autocommit = False
+    #: Whether the application can commit inside `transaction` and continue without an error.
+    allows_early_commit = False
+
+    @asynccontextmanager
+    async def connect(self) -> AsyncIterator[None]:
+        """Keeps one connection for all statements."""
+        yield
+
+    @abstractmethod
+    async def in_transaction(self) -> bool: ...
+
+    @abstractmethod
+    async def query(self, sql: str, values: Values) -> Any:
+        """Returns the first column of the first row, or None."""
+
+    @abstractmethod
+    def transaction(self) -> AbstractAsyncContextManager[None]:
+        """Commits, or rolls back after an exception."""
+
+
+class _DbApi(Driver):
+    allows_early_commit = True
+
+    def __init__(self, connection: Any, dialect: Dialect) -> None:
+        self._connection = connection
+        self.dialect = dialect
+        self.is_async = iscoroutinefunction(connection.commit)
+        self.is_autocommit = _is_autocommit(connection)
+
+    async def in_transaction(self) -> bool:
+        if self.dialect is POSTGRESQL:
+            return self._connection.info.transaction_status in (_IN_TRANSACTION, _ABORTED)
+        try:
+            await self.query("SET TRANSACTION READ WRITE", {})
+        except Exception as error:
+            if code_of(error) == TRANSACTION_IN_PROGRESS:
+                return True
+            raise
+        return False
+
+    async def query(self, sql: str, values: Values) -> Any:
+        cursor = await _resolve(self._cursor())
+        try:
+            arguments = [values[name] for name in _PARAMETER.findall(sql)]
+            await _resolve(self._execute(cursor, _PARAMETER.sub("%s", sql), arguments))
+            rows = await _resolve(cursor.fetchall()) if cursor.description else []
+        finally:
+            await _resolve(cursor.close())
+        if not rows:
+            return None
+        return next(iter(rows[0].values())) if isinstance(rows[0], Mapping) else rows[0][0]
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        if self.is_autocommit:
+            await self.query("BEGIN", {})
+        try:
+            yield
+        except BaseException:
+            with suppress(Exception):  # The server may have closed the connection.
+                await self._end("rollback")
+            raise
+        await self._end("commit")
+
+    async def _end(self, action: str) -> None:
+        # In autocommit mode, psycopg2 ignores commit() and rollback().
+        await _resolve(self.query(action, {}) if self.is_autocommit else getattr(self._connection, action)())
+
+    def _cursor(self) -> Any:
+        return self._connection.cursor()
+
+    def _execute(self, cursor: Any, sql: str, arguments: list[object]) -> Any:
+        return cursor.execute(sql, arguments)
+
+
+class _Psycopg(_DbApi):
+    allows_early_commit = False
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        if self.is_async:
+            async with self._connection.transaction():
+                yield
+                self._reject_aborted()
+        else:
+            with self._connection.transaction():
+                yield
+                self._reject_aborted()
+
+    def _reject_aborted(self) -> None:
+        if self._connection.info.transaction_status == _ABORTED:
+            raise FenceError("the transaction was rolled back, because one of its statements had failed")
+
+    def _cursor(self) -> Any:
+        """The connection's own factories may use other placeholders and row types."""
+        psycopg = import_module("psycopg")
+        cursor = psycopg.AsyncCursor if self.is_async else psycopg.Cursor
+        return cursor(self._connection, row_factory=psycopg.rows.tuple_row)
+
+    def _execute(self, cursor: Any, sql: str, arguments: list[object]) -> Any:
+        return cursor.execute(sql, arguments, prepare=False)  # PgBouncer may not support prepared statements.
+
+
+class _Django(_DbApi):
+    allows_early_commit = False
+
+    def __init__(self, connection: Any) -> None:
+        super().__init__(connection, _dialect_of(connection.vendor))
+
+    async def in_transaction(self) -> bool:
+        return not self.is_autocommit
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        with import_module("django.db.transaction").atomic(using=self._connection.alias):
+            yield
+
+
+class _SqlAlchemy(Driver):
+    """Serves a Connection or a Session."""
+
+    def __init__(self, target: Any) -> None:
+        self._target = target
+        self._is_session = hasattr(target, "get_bind")
+        self._connection = target.get_bind() if self._is_session else target
+        self.dialect = _dialect_of(self._connection.dialect.name)
+        self._is_running = False
+
+    @asynccontextmanager
+    async def connect(self) -> AsyncIterator[None]:
+        # A session would return its connection to the pool after every transaction.
+        is_engine = hasattr(self._connection, "raw_connection")
+        if is_engine:
+            self._connection = self._connection.connect()
+        try:
+            if _is_autocommit(self._connection.connection.dbapi_connection):
+                raise FenceError("the isolation level AUTOCOMMIT has no transactions to fence; use another level")
+            yield
+        finally:
+            if is_engine:
+                self._connection.close()
+
+    async def in_transaction(self) -> bool:
+        return bool(self._target.in_transaction() or self._connection.in_transaction())
+
+    async def query(self, sql: str, values: Values) -> Any:
+        statement = import_module("sqlalchemy").text(sql)
+        if not self._is_running:
+            with self._connection.begin():
+                self._connection.execute(statement, values)
+            return None
+        result = self._connection.execute(statement, values)
+        return result.scalar() if result.returns_rows else None
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        with self._target.begin():
+            if self._is_session:
+                self._target.connection(bind_arguments={"bind": self._connection})
+                self._target.expire_all()  # Objects that were loaded earlier may predate the claim.
+            self._is_running = True
+            try:
+                yield
+            finally:
+                self._is_running = False
+
+
+class _AsyncSqlAlchemy(Driver):
+    """Runs the blocking driver through SQLAlchemy's bridge to asyncio."""
+
+    is_async = True
+
+    def __init__(self, target: Any) -> None:
+        self._target = target
+        self._inner = _SqlAlchemy(getattr(target, "sync_session", None) or target.sync_connection)
+        self.dialect = self._inner.dialect
+
+    def connect(self) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
+        return self._enter(self._inner.connect())
+
+    async def in_transaction(self) -> bool:
+        return await self._inner.in_transaction()
+
+    async def query(self, sql: str, values: Values) -> Any:
+        return await self._run(self._inner.query(sql, values))
+
+    def transaction(self) -> AbstractAsyncContextManager[None]:
+        return self._enter(self._inner.transaction())
+
+    async def _run(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        return await self._target.run_sync(lambda _: complete(coroutine))
+
+    @asynccontextmanager
+    async def _enter(self, context: AbstractAsyncContextManager[None]) -> AsyncIterator[None]:
+        await self._run(context.__aenter__())
+        try:
+            yield
+        except BaseException as error:
+            await self._run(context.__aexit__(type(error), error, error.__traceback__))
+            raise
+        await self._run(context.__aexit__(None, None, None))
+
+
+def driver_for(connection: Any) -> Driver:
+    for kind in type(connection).__mro__:
+        package = kind.__module__.partition(".")[0]
+        if package == "django":
+            return _Django(connection)
+        if package == "sqlalchemy" and hasattr(connection, "session_factory"):
+            return driver_for(connection())  # A scoped session.
+        if package == "sqlalchemy" and hasattr(connection, "in_transaction"):
+            return _AsyncSqlAlchemy(connection) if hasattr(connection, "run_sync") else _SqlAlchemy(connection)
+        if package in _DIALECTS and hasattr(connection, "commit"):
+            return (_Psycopg if package == "psycopg" else _DbApi)(connection, _DIALECTS[package])
+    raise TypeError(
+        "the fence needs a connection of psycopg, psycopg2, PyMySQL, mysqlclient, aiomysql or Django, or a SQLAlchemy "
+        f"Connection or Session, not {type(connection).__module__}.{type(connection).__qualname__}"
+    )

@@ -1,0 +1,52 @@
+"""The statements of the SQL fence, and the database errors that it recognizes."""
+
+from dataclasses import dataclass
+
+_ROW = "scope = :scope AND resource = :resource"
+_LIMIT_IDLE_TIME = "set_config('idle_in_transaction_session_timeout', :idle_ms, true)"
+
+#: Serialization failures and deadlocks.
+CONFLICT = {"40001", "40P01", 1213}
+MISSING_TABLE = {"42P01", 1146}
+TRANSACTION_IN_PROGRESS = 1568
+
+
+@dataclass(frozen=True)
+class Dialect:
+    create_table: str
+    #: Raises the stored token, unless it is already higher.
+    claim: str
+    #: Reads the stored token, and blocks the claims of later holders until the transaction ends.
+    check: str
+
+
+POSTGRESQL = Dialect(
+    create_table="CREATE TABLE tenure_fence "
+    "(scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))",
+    # ON CONFLICT DO UPDATE would lock the row even for an equal token, and so wait for the holder's own transactions.
+    claim=f"WITH raised AS (UPDATE tenure_fence SET token = :token WHERE {_ROW} AND token < :token), "
+    "inserted AS (INSERT INTO tenure_fence (scope, resource, token) SELECT :scope, :resource, :token "
+    f"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE {_ROW}) ON CONFLICT DO NOTHING) SELECT {_LIMIT_IDLE_TIME}",
+    check=f"SELECT token, {_LIMIT_IDLE_TIME} FROM tenure_fence WHERE {_ROW} FOR SHARE",
+)
+
+MYSQL = Dialect(
+    create_table="CREATE TABLE tenure_fence (scope VARBINARY(255), resource VARBINARY(1024), token BIGINT NOT NULL, "
+    "PRIMARY KEY (scope, resource)) ENGINE=InnoDB",
+    claim="INSERT INTO tenure_fence (scope, resource, token) VALUES (:scope, :resource, :token) "
+    "ON DUPLICATE KEY UPDATE token = GREATEST(token, :token)",
+    check=f"SELECT token FROM tenure_fence WHERE {_ROW} LOCK IN SHARE MODE",
+)
+
+# MySQL has no timeout that applies to one transaction, so the fence changes that of the session.
+MYSQL_LIMIT_IDLE_TIME = "SET @tenure_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = :idle_seconds"
+MYSQL_RESTORE_IDLE_TIME = "SET SESSION wait_timeout = @tenure_wait_timeout"
+
+
+def code_of(error: BaseException | None) -> object:
+    """Returns PostgreSQL's SQLSTATE or MySQL's error number, also if a framework has wrapped the driver's error."""
+    if error is None:
+        return None
+    if error.args and isinstance(error.args[0], int):
+        return error.args[0]
+    return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or code_of(error.__cause__)
