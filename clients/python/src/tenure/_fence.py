@@ -124,13 +124,13 @@ class _Transaction:
         # Otherwise the overlapping transactions of a former holder could keep its successor's claim waiting.
         if self._hold._is_expired or not self._hold._is_running():
             raise SupersededError(f"this process no longer holds {describe_lock(self._hold.name)}")
+        if await driver.in_transaction():
+            raise FenceError(
+                "the connection is already in a transaction, which may have read outdated data; commit or roll "
+                "back first, and do not call fence.transaction() inside atomic(), begin() or another fence"
+            )
         async with AsyncExitStack() as stack:
             await stack.enter_async_context(driver.connect())
-            if await driver.in_transaction():
-                raise FenceError(
-                    "the connection is already in a transaction, which may have read outdated data; commit or roll "
-                    "back first, and do not call fence.transaction() inside atomic(), begin() or another fence"
-                )
             if driver.dialect is sql.MYSQL:
                 await driver.query(sql.MYSQL_LIMIT_IDLE_TIME, self._values)
                 stack.push_async_callback(self._restore_idle_time)

@@ -182,24 +182,24 @@ class _SqlAlchemy(Driver):
         self._is_session = hasattr(target, "get_bind")
         self._connection = target.get_bind() if self._is_session else target
         self.dialect = _dialect_of(self._connection.dialect.name)
+        self._has_engine = hasattr(self._connection, "raw_connection")
         self._is_running = False
 
     @asynccontextmanager
     async def connect(self) -> AsyncIterator[None]:
         # A session would return its connection to the pool after every transaction.
-        is_engine = hasattr(self._connection, "raw_connection")
-        if is_engine:
+        if self._has_engine:
             self._connection = self._connection.connect()
         try:
             if _is_autocommit(self._connection.connection.dbapi_connection):
                 raise FenceError("the isolation level AUTOCOMMIT has no transactions to fence; use another level")
             yield
         finally:
-            if is_engine:
+            if self._has_engine:
                 self._connection.close()
 
     async def in_transaction(self) -> bool:
-        return bool(self._target.in_transaction() or self._connection.in_transaction())
+        return bool(self._target.in_transaction() or (not self._has_engine and self._connection.in_transaction()))
 
     async def query(self, sql: str, values: Values) -> Any:
         statement = import_module("sqlalchemy").text(sql)
@@ -271,6 +271,6 @@ def driver_for(connection: Any) -> Driver:
         if package in _DIALECTS and hasattr(connection, "commit"):
             return (_Psycopg if package == "psycopg" else _DbApi)(connection, _DIALECTS[package])
     raise TypeError(
-        "the fence needs a connection of psycopg, psycopg2, PyMySQL, mysqlclient, aiomysql or Django, or a SQLAlchemy "
+        "the fence needs a connection of psycopg, psycopg2, PyMySQL, MySQLdb, aiomysql or Django, or a SQLAlchemy "
         f"Connection or Session, not {type(connection).__module__}.{type(connection).__qualname__}"
     )

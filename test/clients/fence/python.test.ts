@@ -1,0 +1,54 @@
+/** Runs python_fence.py, which tests the Python fence with every supported kind of connection, on real databases. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
+import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
+import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
+import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "../../process/support/python-packages.ts";
+
+const PYTHONPATH = join(import.meta.dirname, "..", "..", "..", "clients", "python", "src");
+const PACKAGES = [
+  ...PSYCOPG,
+  "psycopg2-binary==2.9.13",
+  "pymysql==1.2.4",
+  "aiomysql==0.3.2",
+  "sqlalchemy[asyncio]==2.1.10",
+  "django==5.2.20",
+];
+const OPTIONS = { timeout: 180_000 };
+
+let missing: string | null = null;
+beforeAll(async () => {
+  missing = missingPostgres() ?? missingPgBouncer() ?? missingMariaDb() ?? (await installPython(PACKAGES));
+}, INSTALL_TIMEOUT_MS);
+beforeEach((context) => context.skip(missing !== null, missing ?? ""));
+
+async function runCases(env: Readonly<Record<string, string>>): Promise<string> {
+  const args = ["-B", join(import.meta.dirname, "python_fence.py")];
+  const options = { ...OPTIONS, env: { ...process.env, PYTHONPATH, ...env } };
+  return (await promisify(execFile)(pythonWith(PACKAGES), args, options)).stderr;
+}
+
+const PASSED = /^Ran [1-9]\d+ tests .*\n\nOK$/mu;
+
+it("fences transactions in PostgreSQL", OPTIONS, async () => {
+  const postgres = await Postgres.start();
+  onTestFinished(() => postgres.stop());
+  expect(await runCases({ DATABASE_URL: postgres.url })).toMatch(PASSED);
+});
+
+it("fences transactions through PgBouncer", OPTIONS, async () => {
+  const postgres = await Postgres.start();
+  onTestFinished(() => postgres.stop());
+  const pooler = await startPgBouncer(postgres);
+  onTestFinished(() => pooler.stop());
+  expect(await runCases({ DATABASE_URL: pooler.url, POOLED: "true" })).toMatch(PASSED);
+});
+
+it("fences transactions in MariaDB", OPTIONS, async () => {
+  const mariaDb = await MariaDb.start();
+  onTestFinished(() => mariaDb.stop());
+  expect(await runCases({ DATABASE_URL: mariaDb.url })).toMatch(PASSED);
+});

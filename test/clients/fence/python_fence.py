@@ -1,0 +1,186 @@
+"""Tests the Python fence with every kind of connection to the database at DATABASE_URL."""
+
+import os
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager, suppress
+
+import tenure
+from django.db.transaction import atomic
+from python_connections import mysql_kinds, postgres_kinds
+from tenure.testing import FakeSidecar
+
+URL = os.environ["DATABASE_URL"]
+IS_MYSQL = URL.startswith("mysql")
+HAS_SESSIONS = not os.environ.get("POOLED")
+KINDS = mysql_kinds(URL) if IS_MYSQL else postgres_kinds(URL)
+ADMIN = KINDS["PyMySQL autocommit" if IS_MYSQL else "psycopg2 autocommit"]()
+DEPOSIT = "UPDATE account SET balance = balance + 1 WHERE id = 0"
+FENCE = tenure.Fence("billing")
+
+
+def balance():
+    return ADMIN.query("SELECT balance FROM account")
+
+
+@contextmanager
+def lock(name="account"):
+    """The caller may revoke this lock."""
+    with ExitStack() as stack:
+        hold = stack.enter_context(tenure.lock(name))
+        yield hold
+        with suppress(tenure.LockLostError):
+            stack.close()
+
+
+def setUpModule():
+    ADMIN.query("DROP TABLE IF EXISTS tenure_fence, account, journal")
+    ADMIN.query("CREATE TABLE journal (amount INT)")
+    ADMIN.query("CREATE TABLE account (id INT PRIMARY KEY, balance INT)")
+    ADMIN.query("INSERT INTO account VALUES (0, 0)")
+    with FakeSidecar(), lock() as hold:
+        try:
+            with ADMIN.fenced(FENCE, hold):
+                raise AssertionError("the fence worked without its table")
+        except tenure.FenceError as error:
+            ADMIN.query(str(error).partition("create it with: ")[2])
+
+
+class Cases:
+    kind = ""
+
+    def setUp(self):
+        ADMIN.query("DELETE FROM tenure_fence")
+        ADMIN.query("UPDATE account SET balance = 0")
+        self.sidecar = self.enterContext(FakeSidecar())
+        self.db = KINDS[self.kind]()
+        self.addCleanup(self.close)
+
+    def close(self):
+        with suppress(Exception):  # The server may have closed the connection.
+            self.db.close()
+
+    def deposit(self, hold, fence=FENCE, **options):
+        with self.db.fenced(fence, hold, **options):
+            self.db.query(DEPOSIT)
+
+    def test_commits_and_rolls_back(self):
+        with lock() as hold:
+            self.deposit(hold)
+            with self.assertRaises(ZeroDivisionError), self.db.fenced(FENCE, hold):
+                self.db.query(DEPOSIT)
+                raise ZeroDivisionError
+            self.deposit(hold)
+        self.assertEqual(balance(), 2)
+
+    def test_commits_the_claim_on_its_own(self):
+        with lock() as hold, self.db.fenced(FENCE, hold):
+            self.assertEqual(ADMIN.query("SELECT token FROM tenure_fence"), hold.token)
+
+    def test_serves_a_holder_in_a_handover_until_it_is_superseded(self):
+        with lock() as hold:
+            self.sidecar.drain("account")
+            self.deposit(hold)
+            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
+            self.assertRaises(tenure.SupersededError, self.deposit, hold)
+        self.assertEqual(balance(), 1)
+
+    def test_rejects_an_expired_or_released_hold(self):
+        with lock() as hold:
+            pass
+        self.assertRaises(tenure.SupersededError, self.deposit, hold)
+        with lock() as hold:
+            self.sidecar.revoke("account")
+            self.assertRaises(tenure.SupersededError, self.deposit, hold)
+
+    def test_keeps_scopes_apart_and_reports_a_collision(self):
+        with lock() as hold:
+            self.deposit(hold)
+            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
+            self.deposit(hold, tenure.Fence("shipping"))
+            self.assertRaisesRegex(tenure.FenceError, "two groups use the scope 'billing'", self.deposit, hold)
+        self.assertEqual(balance(), 2)
+
+    def test_claims_other_resources_and_deleted_rows(self):
+        with lock() as hold:
+            for resource in ["a", "A", "a ", "'; -- %s :token \\ é", "x" * 1024]:
+                self.deposit(hold, resource=resource)
+            self.assertEqual(ADMIN.query("SELECT COUNT(*) FROM tenure_fence"), 5)
+            ADMIN.query("DELETE FROM tenure_fence")
+            self.deposit(hold, resource="a")
+        self.assertEqual(balance(), 6)
+
+    def test_explains_a_missing_table(self):
+        ADMIN.query("ALTER TABLE tenure_fence RENAME TO hidden")
+        self.addCleanup(ADMIN.query, "ALTER TABLE hidden RENAME TO tenure_fence")
+        with lock() as hold:
+            self.assertRaisesRegex(tenure.FenceError, "CREATE TABLE tenure_fence", self.deposit, hold)
+
+    def test_leaves_a_transaction_in_progress_alone(self):
+        with lock() as hold, ExitStack() as stack:
+            if self.kind == "Django":
+                stack.enter_context(atomic(using=self.db.connection.alias))
+            elif "autocommit" in self.kind:
+                self.db.query("BEGIN")
+                stack.callback(self.db.query, "COMMIT")
+            else:
+                stack.callback(self.db.commit)
+            self.db.query(DEPOSIT)
+            self.assertRaisesRegex(tenure.FenceError, "already in a transaction", self.deposit, hold)
+            self.assertEqual(balance(), 0)
+        self.assertEqual(balance(), 1)
+
+    def test_does_not_commit_unfenced_after_an_early_commit(self):
+        if "autocommit" in self.kind:
+            return  # The driver commits each later statement by itself.
+        with lock() as hold, self.assertRaises(Exception), self.db.fenced(FENCE, hold):  # noqa: B017
+            self.db.commit()
+            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
+            self.db.query(DEPOSIT)
+        self.assertEqual(balance(), 0)
+
+    def test_restores_the_idle_timeout(self):
+        read = "SELECT @@session.wait_timeout" if IS_MYSQL else "SHOW idle_in_transaction_session_timeout"
+        with lock() as hold, self.db.fenced(FENCE, hold):
+            self.assertIn(self.db.query(read), [10, "10s"])
+        self.assertEqual(self.db.query(read), ADMIN.query(read))
+
+    def test_overlaps_the_transactions_of_one_holder(self):
+        for level in ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] if HAS_SESSIONS else [None]:
+            with self.subTest(level), lock() as hold, ThreadPoolExecutor(4) as pool:
+                all_started = threading.Barrier(4, timeout=20)
+                for task in [pool.submit(self.overlap, hold, level, all_started) for _ in range(4)]:
+                    task.result()
+                self.assertEqual(ADMIN.query("SELECT COUNT(*) FROM journal"), 4)
+                ADMIN.query("DELETE FROM journal")
+
+    def overlap(self, hold, level, all_started):
+        with closing(KINDS[self.kind]()) as db:
+            if level:
+                db.query(f"SET SESSION {'' if IS_MYSQL else 'CHARACTERISTICS AS'} TRANSACTION ISOLATION LEVEL {level}")
+                db.commit()
+            all_started.wait()
+            with db.fenced(FENCE, hold):
+                all_started.wait()
+                db.query("INSERT INTO journal VALUES (1)")
+
+    def test_ends_the_transaction_of_a_frozen_holder(self):
+        fence = tenure.Fence("billing", idle_timeout=1)
+        with lock() as frozen, self.assertRaises(Exception) as raised, self.db.fenced(fence, frozen):
+            start = time.monotonic()
+            self.db.query(DEPOSIT)
+            self.sidecar.revoke("account")
+            with lock() as successor, ADMIN.fenced(FENCE, successor):
+                waited = time.monotonic() - start
+        self.assertNotIsInstance(raised.exception, tenure.TenureError)
+        self.assertGreater(waited, 0.9)
+        self.assertEqual(balance(), 0)
+
+
+for kind in KINDS:
+    globals()[kind] = type(kind.replace(" ", "_"), (Cases, unittest.TestCase), {"kind": kind})
+
+if __name__ == "__main__":
+    unittest.main()
