@@ -13,15 +13,10 @@ SCHEMA = """
 CREATE TABLE item (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, part TEXT, text TEXT);
 CREATE INDEX ON item (part, id);
 CREATE TABLE handled (number BIGINT GENERATED ALWAYS AS IDENTITY, item BIGINT, part TEXT, result TEXT);
-CREATE TABLE fence (resource TEXT PRIMARY KEY, token BIGINT NOT NULL);
-"""
-# See ../store/fence.sql.
-TAKE = """
-INSERT INTO fence (resource, token) VALUES ($1, $2)
-ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE fence.token <= excluded.token
-RETURNING token;
+CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource));
 """
 NEXT = "SELECT id, text FROM item WHERE part = $1 ORDER BY id LIMIT 1"
+RECORD = "INSERT INTO handled (item, part, result) VALUES ($1, $2, $3)"
 
 
 def connect():
@@ -37,22 +32,18 @@ def handle(text):
 
 
 # [readme]
-def consume(hold):
-    part = [hold.name, hold.token]  # one of orders/0 to orders/7
+fence = tenure.Fence("shop")
+
+
+def consume(hold):  # hold.name is one of orders/0 to orders/7
     with connect() as db:
-        if not db.execute(TAKE, part).fetchone():
-            return
         while not hold.lost and not hold.wanted:
-            item = db.execute(NEXT, part[:1]).fetchone()
+            with fence.transaction(db, hold):
+                if item := db.execute(NEXT, [hold.name]).fetchone():
+                    db.execute(RECORD, [item[0], hold.name, handle(item[1])])
+                    db.execute("DELETE FROM item WHERE id = $1", item[:1])
             if not item:
                 hold.wait(0.1)
-                continue
-            result = handle(item[1])
-            with db.transaction():
-                if not db.execute(TAKE, part).fetchone():
-                    return  # a later holder works here
-                db.execute("INSERT INTO handled (item, part, result) VALUES ($1, $2, $3)", [item[0], part[0], result])
-                db.execute("DELETE FROM item WHERE id = $1", item[:1])
 
 
 tenure.run(consume, share="orders", of=8)

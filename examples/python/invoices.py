@@ -11,30 +11,9 @@ import psycopg
 import tenure
 
 SCHEMA = """
--- [schema]
-CREATE TABLE job_run (
-  job TEXT,
-  slot TEXT,  -- the day or the month for which the job runs
-  token BIGINT NOT NULL,
-  done BOOLEAN NOT NULL DEFAULT FALSE,
-  PRIMARY KEY (job, slot)
-);
--- [/schema]
+CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource));
 CREATE TABLE customer (name TEXT PRIMARY KEY);
 CREATE TABLE invoice (customer TEXT, month TEXT, amount INT);
-"""
-TAKE = """
--- [take]
-INSERT INTO job_run (job, slot, token) VALUES ($1, $2, $3)
-ON CONFLICT (job, slot) DO UPDATE SET token = excluded.token
-WHERE NOT job_run.done AND job_run.token <= excluded.token
-RETURNING token;
--- [/take]
-"""
-DONE = """
--- [done]
-UPDATE job_run SET done = TRUE WHERE job = $1 AND slot = $2;
--- [/done]
 """
 MISSING = "SELECT name FROM customer EXCEPT SELECT customer FROM invoice WHERE month = $1 ORDER BY name"
 
@@ -52,21 +31,20 @@ def amount_of(customer, month):
 
 
 # [readme]
+fence = tenure.Fence("billing")
+
+
 @tenure.try_run("invoices")
 def write_invoices(hold, month):
-    run = ["invoices", month, hold.token]
     with connect() as db:
-        if not db.execute(TAKE, run).fetchone():
-            return
-        for (customer,) in db.execute(MISSING, [month]).fetchall():
+        with fence.transaction(db, hold):
+            missing = db.execute(MISSING, [month]).fetchall()
+        for (customer,) in missing:
             if hold.lost:
                 return
             amount = amount_of(customer, month)  # minutes, perhaps: no transaction is open
-            with db.transaction():
-                if not db.execute(TAKE, run).fetchone():
-                    return
+            with fence.transaction(db, hold):
                 db.execute("INSERT INTO invoice VALUES ($1, $2, $3)", [customer, month, amount])
-        db.execute(DONE, run[:2])
 # [/readme]
 
 

@@ -10,77 +10,54 @@ import os
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
 
 import psycopg
 import tenure
 from fastapi import FastAPI, HTTPException
 
 app = FastAPI()
-
-# Stores the token while reading, so that no earlier holder can write after this read.
-READ_ORDER = """
-INSERT INTO orders (id, token) VALUES (%s, %s)
-ON CONFLICT (id) DO UPDATE SET token = excluded.token WHERE orders.token <= excluded.token
-RETURNING total, paid
-"""
-WRITE_ORDER = "UPDATE orders SET total = %s, paid = %s WHERE id = %s AND token = %s"
-
-
-@dataclass
-class Order:
-    db: psycopg.Connection
-    id: int
-    token: int
-    total: int
-    paid: bool
-
-    def save(self) -> None:
-        if self.db.execute(WRITE_ORDER, [self.total, self.paid, self.id, self.token]).rowcount == 0:
-            raise HTTPException(503, "a newer holder of the lock has read the order")
+fence = tenure.Fence("shop")
 
 
 @contextmanager
-def locked_order(order_id: int) -> Iterator[Order]:
-    try:
-        with (
-            # LockLostError is raised after the block has finished, and the token has already protected its writes.
-            suppress(tenure.LockLostError),
-            tenure.lock(f"orders/{order_id}", timeout=10) as hold,
-            psycopg.connect(os.environ.get("DATABASE", ""), autocommit=True) as db,
-        ):
-            row = db.execute(READ_ORDER, [order_id, hold.token]).fetchone()
-            if row is None:
-                raise HTTPException(503, "a newer holder of the lock has read the order")
-            yield Order(db, order_id, hold.token, *row)
-    except (tenure.LockTimeoutError, tenure.LockUnknownError) as error:
-        raise HTTPException(503, str(error)) from error
+def locked_order(order_id: int) -> Iterator[tuple[psycopg.Connection, int, bool]]:
+    """Yields a connection in a fenced transaction, the order's total, and whether the order is paid."""
+    # The lock raises LockLostError if it ended before its block did. The transaction has then committed safely.
+    with suppress(tenure.LockLostError):
+        try:
+            with tenure.lock(f"orders/{order_id}", timeout=10) as hold, connect() as db, fence.transaction(db, hold):
+                db.execute("INSERT INTO orders (id) VALUES (%s) ON CONFLICT DO NOTHING", [order_id])
+                [(total, paid)] = db.execute("SELECT total, paid FROM orders WHERE id = %s", [order_id])
+                yield db, total, paid
+        except (tenure.LockTimeoutError, tenure.LockUnknownError, tenure.SupersededError) as error:
+            raise HTTPException(503, str(error)) from error
+
+
+def connect() -> psycopg.Connection:
+    return psycopg.connect(os.environ.get("DATABASE", ""), autocommit=True)
 
 
 def check_with_other_service() -> None:
-    """Stands for a slow call, such as a stock or fraud check, during which no transaction should be open."""
+    """Stands for a call such as a stock or fraud check."""
     time.sleep(0.05)
 
 
 @app.post("/orders/{order_id}/items", status_code=204)
 def add_item(order_id: int, price: int) -> None:
-    with locked_order(order_id) as order:
-        if order.paid:
+    with locked_order(order_id) as (db, total, paid):
+        if paid:
             raise HTTPException(409, "the order is already paid")
         check_with_other_service()
-        order.total += price
-        order.save()
+        db.execute("UPDATE orders SET total = %s WHERE id = %s", [total + price, order_id])
 
 
 @app.post("/orders/{order_id}/payment", status_code=204)
 def pay(order_id: int) -> None:
-    with locked_order(order_id) as order:
-        if order.paid:
+    with locked_order(order_id) as (db, total, paid):
+        if paid:
             return
         check_with_other_service()
-        order.paid = True
-        # The charge commits only together with the fenced write. An external payment provider cannot check the token,
-        # so send it the rows of this table, with the order ID as the idempotency key.
-        with order.db.transaction():
-            order.save()
-            order.db.execute("INSERT INTO charges VALUES (%s, %s)", [order.id, order.total])
+        # An external payment provider cannot check the token, so send it the rows of the charges table, with the order
+        # ID as the idempotency key.
+        db.execute("UPDATE orders SET paid = TRUE WHERE id = %s", [order_id])
+        db.execute("INSERT INTO charges VALUES (%s, %s)", [order_id, total])

@@ -1,8 +1,8 @@
 /**
  * Tests the recipe in docs/guides/exactly-once-jobs.md. Three pods repeatedly start the same job against a real
  * PostgreSQL server. One is paused between checking the lock and writing, the next is killed during a transaction, and
- * another is paused during one. Each invoice must be written once. Without the row that records the run, the first
- * pause causes a duplicate.
+ * another is paused during one. Each invoice must be written once. Without the fence, the first pause
+ * causes a duplicate.
  */
 import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished, type TestContext } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
@@ -23,7 +23,7 @@ beforeAll(async () => {
   const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(PSYCOPG));
   if (missing !== null) return void (fixture = missing);
   const starting = LocalGroup.start({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } });
-  const postgres = await Postgres.start("idle_in_transaction_session_timeout=1s");
+  const postgres = await Postgres.start();
   fixture = { group: await starting, postgres };
 }, INSTALL_TIMEOUT_MS);
 
@@ -50,7 +50,7 @@ class Jobs {
     if (typeof fixture === "string") return skip(fixture);
     const { group, postgres } = fixture;
     const customers = `INSERT INTO customer VALUES ${CUSTOMERS.map((name) => `('${name}')`).join()}`;
-    await postgres.query(`DROP TABLE IF EXISTS job_run, customer, invoice; ${SCHEMA} ${customers}`);
+    await postgres.query(`DROP TABLE IF EXISTS tenure_fence, customer, invoice; ${SCHEMA} ${customers}`);
     const jobs = new Jobs(group, postgres, { LOCK: task.name, DATABASE: postgres.connectionString, ...env });
     for (const name of group.names) jobs.startPod(name);
     return jobs;
@@ -108,7 +108,7 @@ class Jobs {
   }
 }
 
-it("a job that records its run in a row writes each invoice once", async (context) => {
+it("a fenced job writes each invoice once", async (context) => {
   const jobs = await Jobs.start(context);
   checkSafetyAtEnd(async () => {
     const repeated = (await jobs.written()).filter((row) => row !== "" && !row.endsWith("|1"));
@@ -126,8 +126,8 @@ it("a job that records its run in a row writes each invoice once", async (contex
   expect(await jobs.written()).toEqual(all);
 });
 
-it("a paused job without that row writes a duplicate invoice", async (context) => {
-  const jobs = await Jobs.start(context, { WITHOUT_ROW: "true" });
+it("a paused job without the fence writes a duplicate invoice", async (context) => {
+  const jobs = await Jobs.start(context, { WITHOUT_FENCE: "true" });
   await jobs.pauseBefore("a 2026-01");
   expect(await jobs.written()).toEqual(["2026-01|a|2"]);
 });

@@ -73,7 +73,7 @@ class Shop {
   static async open({ skip }: TestContext, module: string): Promise<Shop> {
     if (typeof fixture === "string") return skip(fixture);
     const schema = readFileSync(join(EXAMPLES, "orders.sql"), "utf8");
-    await fixture.postgres.query(`DROP TABLE IF EXISTS charges, orders; ${schema}`);
+    await fixture.postgres.query(`DROP TABLE IF EXISTS charges, orders, tenure_fence; ${schema}`);
     const shop = new Shop(fixture.group, fixture.postgres, module);
     const urls = await waitFor(() => shop.replicas.map(urlOf), WAIT_MS);
     const customers = Array.from({ length: CUSTOMERS }, () => shop.#placeOrders(urls));

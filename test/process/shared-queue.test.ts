@@ -31,7 +31,7 @@ it(
     test.skip(missing !== null, missing ?? "");
     const [group, postgres] = await Promise.all([
       startGroup({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } }),
-      Postgres.start("idle_in_transaction_session_timeout=1s"),
+      Postgres.start(),
     ]);
     onTestFinished(() => postgres.stop());
     await postgres.query(SCHEMA);

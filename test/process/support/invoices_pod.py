@@ -1,6 +1,6 @@
 """A pod whose scheduler starts the job of examples/python/invoices.py all the time, for two months.
 
-It says which invoice it is about to write, and writes it when a line comes. WITHOUT_ROW: nothing looks at job_run.
+It says which invoice it is about to write, and writes it when a line comes. WITHOUT_FENCE: no fence.
 """
 
 import os
@@ -24,8 +24,9 @@ def job(hold):
 
 
 invoices.amount_of = amount_of
-if "WITHOUT_ROW" in os.environ:
-    invoices.TAKE = "SELECT $1::text, $2::text, $3::bigint"
+invoices.fence = tenure.Fence("billing", idle_timeout=1)
+if "WITHOUT_FENCE" in os.environ:
+    invoices.fence.transaction = lambda db, hold: db.transaction()
 
 parent = os.getppid()
 while os.getppid() == parent:

@@ -1,11 +1,11 @@
-"""examples/python/orders.py with a lock that admits every caller."""
+"""examples/python/orders.py with a lock that admits every caller, and without the fence."""
 
 from contextlib import nullcontext
-from types import SimpleNamespace
 
 import tenure
-from orders import app
+from orders import app, fence
 
 __all__ = ["app"]
 
-tenure.lock = lambda name, timeout: nullcontext(SimpleNamespace(token=1))
+tenure.lock = lambda name, timeout: nullcontext()
+fence.transaction = lambda db, hold: db.transaction()
