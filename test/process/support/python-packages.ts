@@ -31,6 +31,8 @@ export async function installPython(packages: readonly string[]): Promise<string
     return null;
   } catch (error) {
     await rm(made, { recursive: true, force: true });
+    // Another test file may have created the same environment meanwhile.
+    if (existsSync(pythonWith(packages))) return null;
     return `needs ${packages.join(", ")} (${String(error).split("\n")[0]})`;
   }
 }
