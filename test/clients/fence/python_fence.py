@@ -141,6 +141,15 @@ class Cases:
             self.db.query(DEPOSIT)
         self.assertEqual(balance(), 0)
 
+    def test_detects_that_mysql_has_ended_the_transaction(self):
+        if not IS_MYSQL:
+            return  # PostgreSQL rejects all statements of a failed transaction.
+        with lock() as hold, self.assertRaises(tenure.FenceError), self.db.fenced(FENCE, hold):
+            self.db.query("TRUNCATE journal")
+            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
+            self.db.query(DEPOSIT)
+        self.assertEqual(balance(), 1 if "autocommit" in self.kind else 0)
+
     def test_restores_the_idle_timeout(self):
         read = "SELECT @@session.wait_timeout" if IS_MYSQL else "SHOW idle_in_transaction_session_timeout"
         with lock() as hold, self.db.fenced(FENCE, hold):

@@ -136,9 +136,9 @@ class _Transaction:
                 stack.push_async_callback(self._restore_idle_time)
             await stack.enter_async_context(await self._begin())
             yield
-            # After a commit in the block, the row lock is gone, and the remaining statements need their own check.
-            if driver.allows_early_commit and await self._check() != self._hold.token:
-                raise FenceError("the block committed or rolled back by itself, and was superseded after that")
+            # The row lock ends with its transaction, so the statements after that need their own check.
+            if driver.may_have_restarted() and await self._check() != self._hold.token:
+                raise FenceError("the transaction ended inside the block, and the holder was superseded after that")
 
     async def _restore_idle_time(self) -> None:
         with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.

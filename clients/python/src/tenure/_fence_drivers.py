@@ -56,8 +56,13 @@ class Driver(ABC):
     is_async = False
     #: Whether a statement outside `transaction` is committed immediately.
     is_autocommit = False
-    #: Whether the application can commit inside `transaction` and continue without an error.
-    allows_early_commit = False
+
+    def may_have_restarted(self) -> bool:
+        """Whether the transaction could have ended and been replaced by another without an error.
+
+        That happens after an explicit commit, and in MySQL also after DDL, or a deadlock that the application catches.
+        """
+        return True
 
     @asynccontextmanager
     async def connect(self) -> AsyncIterator[None]:
@@ -77,8 +82,6 @@ class Driver(ABC):
 
 
 class _DbApi(Driver):
-    allows_early_commit = True
-
     def __init__(self, connection: Any, dialect: Dialect) -> None:
         self._connection = connection
         self.dialect = dialect
@@ -132,7 +135,8 @@ class _DbApi(Driver):
 
 
 class _Psycopg(_DbApi):
-    allows_early_commit = False
+    def may_have_restarted(self) -> bool:
+        return False
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -160,10 +164,11 @@ class _Psycopg(_DbApi):
 
 
 class _Django(_DbApi):
-    allows_early_commit = False
-
     def __init__(self, connection: Any) -> None:
         super().__init__(connection, _dialect_of(connection.vendor))
+
+    def may_have_restarted(self) -> bool:
+        return self.dialect is MYSQL and not self._connection.needs_rollback
 
     async def in_transaction(self) -> bool:
         return not self.is_autocommit
@@ -184,6 +189,9 @@ class _SqlAlchemy(Driver):
         self.dialect = _dialect_of(self._connection.dialect.name)
         self._has_engine = hasattr(self._connection, "raw_connection")
         self._is_running = False
+
+    def may_have_restarted(self) -> bool:
+        return self.dialect is MYSQL and self._connection.in_transaction()
 
     @asynccontextmanager
     async def connect(self) -> AsyncIterator[None]:
@@ -232,6 +240,9 @@ class _AsyncSqlAlchemy(Driver):
         self._target = target
         self._inner = _SqlAlchemy(getattr(target, "sync_session", None) or target.sync_connection)
         self.dialect = self._inner.dialect
+
+    def may_have_restarted(self) -> bool:
+        return self._inner.may_have_restarted()
 
     def connect(self) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
         return self._enter(self._inner.connect())
