@@ -5,11 +5,21 @@ export class TenureError extends Error {
 
 /** The lock was lost, or is about to be. */
 export class LockLostError extends TenureError {
-  override readonly name = "LockLostError";
+  override readonly name: "LockLostError" | "SupersededError" = "LockLostError";
 
   constructor(message = "the lock was lost, or this process is stopping") {
     super(message);
   }
+}
+
+/** A fenced transaction did not start, because its hold is over. The function was not called. */
+export class SupersededError extends LockLostError {
+  override readonly name = "SupersededError";
+}
+
+/** A transaction could not be fenced or committed, for a reason other than a lost lock. */
+export class FenceError extends TenureError {
+  override readonly name = "FenceError";
 }
 
 /** The lock was not acquired within the timeout, so the function was not called. */

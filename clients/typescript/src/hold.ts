@@ -145,6 +145,12 @@ export class ActiveHold implements Hold {
     return !this.#isLost && performance.now() < Math.min(this.#grant.stopAtMs, this.#abandonAtMs);
   }
 
+  /** Whether the hold has been released or its last deadline has passed. A planned handover signals `lost` earlier. */
+  get isOver(): boolean {
+    // Reading `lost` after a pause can renew the lock.
+    return this.#hasEnded || (this.lost.aborted && performance.now() >= this.#grant.deadlineMs);
+  }
+
   async wait(ms = Infinity): Promise<boolean> {
     const endMs = performance.now() + ms;
     this.#check();

@@ -8,7 +8,16 @@
  * ```
  */
 export { elect, type Election, type ElectOptions } from "./elect.ts";
-export { LockLostError, LockTimeoutError, LockUnknownError, SidecarError, TenureError } from "./errors.ts";
+export {
+  FenceError,
+  LockLostError,
+  LockTimeoutError,
+  LockUnknownError,
+  SidecarError,
+  SupersededError,
+  TenureError,
+} from "./errors.ts";
+export { Fence, type FenceOptions, type TransactionOptions } from "./fence.ts";
 export type { Hold, Step, StepOptions } from "./hold.ts";
 export { type LeaderWatch, setPriority, watchLeader, type WatchOptions } from "./leader.ts";
 export { type LockOptions, withLock } from "./mutex.ts";
