@@ -74,7 +74,6 @@ export class Fence {
     checkNotOver(hold);
     return withConnection(database, this.#idleTimeoutMs, async (dialect) => {
       await this.#begin(dialect, hold, { scope: this.#scope, resource, token: hold.token }, isolation);
-      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the connection came from `database`
       const result = await work(dialect.connection as ConnectionOf<Source>);
       if (await dialect.commit()) return result;
       throw new FenceError(
