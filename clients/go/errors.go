@@ -17,6 +17,10 @@ type Error interface {
 // start, and the error of a [Hold.Release] after the deadline.
 const ErrLost = lossError("this process has lost the lock")
 
+// ErrSuperseded means that [Fence.Transaction] did not call its function, because the hold has ended or a later holder
+// has used the resource. It also matches [ErrLost].
+const ErrSuperseded = lossError("tenure: the hold has been superseded")
+
 var (
 	// ErrTimeout means that the lock was not acquired in time. The error names the holder or the reason. It also
 	// matches [context.DeadlineExceeded] if the context expired.
@@ -28,6 +32,9 @@ var (
 	ErrInvalid = newKind("tenure: invalid lock name or option")
 	// ErrRunning means that Run is already active for this lock in this process.
 	ErrRunning = newKind("tenure: Run is already active for this lock")
+	// ErrFence means that a [Fence] is set up or used incorrectly, for example without its table. The error says what to
+	// do. It is not a loss of the lock.
+	ErrFence = newKind("tenure: the transaction cannot be fenced")
 )
 
 func newKind(message string) error { return &detailedError{message: message} }

@@ -34,6 +34,7 @@ type Hold struct {
 	wasAwaited atomic.Bool
 	// heldUntil is the stop time or maxHoldAt, whichever is earlier.
 	heldUntil atomic.Pointer[time.Time]
+	claims    claimState
 
 	mu       sync.Mutex
 	deadline time.Time

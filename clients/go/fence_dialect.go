@@ -1,0 +1,195 @@
+package tenure
+
+// This file contains the statements and error codes with which a fence uses each kind of database.
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// noToken represents a missing row. It is lower than every token.
+const noToken = -1
+
+// dialect is either postgres or mysql.
+type dialect struct {
+	createTable, selectToken string
+	missingTableCode         string
+	// transientCodes are those of serialization failures and deadlocks.
+	transientCodes []string
+}
+
+var (
+	// postgres uses no session state, so that it works through a pooler in transaction mode.
+	postgres = &dialect{
+		createTable: "CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, " +
+			"PRIMARY KEY (scope, resource))",
+		selectToken:      "SELECT token FROM tenure_fence WHERE scope = $1 AND resource = $2",
+		missingTableCode: "42P01",
+		transientCodes:   []string{"40001", "40P01"},
+	}
+	mysql = &dialect{
+		createTable: "CREATE TABLE tenure_fence (scope VARBINARY(255), resource VARBINARY(1024), " +
+			"token BIGINT NOT NULL, PRIMARY KEY (scope, resource)) ENGINE=InnoDB",
+		selectToken:      "SELECT token FROM tenure_fence WHERE scope = ? AND resource = ?",
+		missingTableCode: "1146",
+		transientCodes:   []string{"1213"},
+	}
+)
+
+const (
+	// Unlike ON CONFLICT DO UPDATE, this statement does not lock a row that it leaves unchanged.
+	postgresClaim = "WITH raised AS " +
+		"(UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
+		"INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
+		"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING"
+	postgresCheck = "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true) " +
+		"FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
+
+	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
+		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
+	// After a deadlock, MySQL rolls back and accepts further statements. With autocommit, it would commit them unfenced.
+	mysqlPrepare = "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_autocommit = @@session.autocommit, " +
+		"SESSION wait_timeout = %d, SESSION autocommit = 0"
+	mysqlRestore         = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION autocommit = @tenure_autocommit"
+	mysqlNoSavepointCode = "1305"
+)
+
+// detectDialect asks the server, because instrumentation hides the type of a driver.
+func detectDialect(ctx context.Context, db *sql.DB) (*dialect, error) {
+	var version string
+	switch err := db.QueryRowContext(ctx, "SELECT version()").Scan(&version); {
+	case err != nil:
+		return nil, err
+	case strings.HasPrefix(version, "PostgreSQL"):
+		return postgres, nil
+	case strings.IndexAny(version, "0123456789") == 0:
+		return mysql, nil
+	}
+	return nil, errorOf(ErrFence, "a fence requires PostgreSQL, MySQL or MariaDB, but the database is %q", version)
+}
+
+// claim raises the stored token, and commits.
+func (d *dialect) claim(ctx context.Context, conn *sql.Conn, scope, resource string, token int64) error {
+	if d == postgres {
+		_, err := conn.ExecContext(ctx, postgresClaim, scope, resource, token)
+		return err
+	}
+	_, err := conn.ExecContext(ctx, mysqlClaim, scope, resource, token, token)
+	return endMySQLStatement(ctx, conn, err)
+}
+
+// peek reads the stored token outside a transaction.
+func (d *dialect) peek(ctx context.Context, conn *sql.Conn, scope, resource string) (int64, error) {
+	token, err := scanToken(conn.QueryRowContext(ctx, d.selectToken, scope, resource))
+	if d == mysql {
+		err = endMySQLStatement(ctx, conn, err)
+	}
+	return token, err
+}
+
+// endMySQLStatement ends the transaction that a statement has opened if the application has disabled autocommit.
+func endMySQLStatement(ctx context.Context, conn *sql.Conn, statementErr error) error {
+	_, err := conn.ExecContext(ctx, "COMMIT")
+	if err != nil {
+		discard(conn)
+	}
+	if statementErr != nil {
+		return statementErr
+	}
+	return err
+}
+
+func (d *dialect) prepareSession(ctx context.Context, conn *sql.Conn, idleTimeout time.Duration) error {
+	if d == postgres {
+		return nil
+	}
+	_, err := conn.ExecContext(ctx, fmt.Sprintf(mysqlPrepare, roundUp(idleTimeout, time.Second)))
+	return err
+}
+
+// restoreSession undoes prepareSession, or else keeps the connection out of the pool. Enabling autocommit would commit
+// an open transaction, so the session must be idle.
+func (d *dialect) restoreSession(ctx context.Context, conn *sql.Conn, isIdle bool) {
+	if d == postgres {
+		return
+	}
+	if isIdle {
+		if _, err := conn.ExecContext(ctx, mysqlRestore); err == nil {
+			return
+		}
+	}
+	discard(conn)
+}
+
+// lockToken reads the stored token, and keeps it from changing until the transaction ends.
+func (d *dialect) lockToken(
+	ctx context.Context, tx *sql.Tx, scope, resource string, idleTimeout time.Duration,
+) (int64, error) {
+	if d == postgres {
+		timeout := strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10)
+		return scanToken(tx.QueryRowContext(ctx, postgresCheck, scope, resource, timeout), new(string))
+	}
+	token, err := scanToken(tx.QueryRowContext(ctx, d.selectToken+" LOCK IN SHARE MODE", scope, resource))
+	if err == nil {
+		_, err = tx.ExecContext(ctx, "SAVEPOINT tenure_fence")
+	}
+	return token, err
+}
+
+// commit fails if the transaction of lockToken has already ended. The drivers for PostgreSQL detect this themselves.
+func (d *dialect) commit(ctx context.Context, tx *sql.Tx) error {
+	if d == mysql {
+		_, err := tx.ExecContext(ctx, "RELEASE SAVEPOINT tenure_fence")
+		if d.codeOf(err) == mysqlNoSavepointCode {
+			return errorOf(ErrFence, "the transaction ended before its function returned. "+
+				"Return the error of every statement, and use no statement that commits implicitly")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return tx.Commit()
+}
+
+func (d *dialect) isMissingTable(err error) bool { return d.codeOf(err) == d.missingTableCode }
+
+// isTransient includes a stale connection, which database/sql replaces by itself only in the methods of DB.
+func (d *dialect) isTransient(err error) bool {
+	return slices.Contains(d.transientCodes, d.codeOf(err)) || errors.Is(err, driver.ErrBadConn)
+}
+
+// codeOf returns the server's error code, or "". The driver for MySQL has no method for it.
+func (d *dialect) codeOf(err error) string {
+	for ; err != nil; err = errors.Unwrap(err) {
+		if coded, ok := err.(interface{ SQLState() string }); ok && d == postgres {
+			return coded.SQLState()
+		}
+		var number int
+		if _, scanErr := fmt.Sscanf(err.Error(), "Error %d", &number); scanErr == nil {
+			return strconv.Itoa(number)
+		}
+	}
+	return ""
+}
+
+func scanToken(row *sql.Row, otherColumns ...any) (int64, error) {
+	var token int64
+	err := row.Scan(append([]any{&token}, otherColumns...)...)
+	if errors.Is(err, sql.ErrNoRows) {
+		return noToken, nil
+	}
+	return token, err
+}
+
+// discard closes the connection instead of returning it to the pool.
+func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }
+
+// roundUp returns the number of units in a positive duration.
+func roundUp(duration, unit time.Duration) int64 { return int64((duration-1)/unit) + 1 }
