@@ -192,6 +192,9 @@ func (c *fencedCall) attempt(ctx context.Context, db *sql.DB, work func(*sql.Tx)
 	}
 	err = c.dialect.commit(ctx, tx)
 	isIdle = err == nil
+	if errors.Is(err, sql.ErrTxDone) {
+		return cmp.Or(ctx.Err(), err) // A cancellation has rolled the transaction back.
+	}
 	return err
 }
 
