@@ -20,7 +20,7 @@ export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
 ];
 
 /** These keep every core busy with compilers, which would delay the tests that measure time. */
-const COMPILING = ["packages", "go", "go-static", "openapi-generator", "typescript-git"].map(
+const COMPILING = ["packages", "go", "go-static", "fence/go", "openapi-generator", "typescript-git"].map(
   (name) => `test/clients/${name}.test.ts`,
 );
 

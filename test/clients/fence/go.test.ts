@@ -1,0 +1,62 @@
+/** Runs the tests of the Go client's fence, in the directory go, on each kind of database. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
+import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
+import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
+import { missingProgram } from "../../support/example-worker.ts";
+
+/** Allows for the first compilation of the drivers with the race detector. */
+const TIMEOUT_MS = 600_000;
+const PASSED = /^ok\s+\S+\s+[\d.]+s$/mu;
+
+function missingGo(): string | null {
+  const missing = missingProgram(["go", "gcc"]);
+  return missing === null ? null : `needs ${missing}`;
+}
+
+/** Returns all output of `go test`. */
+function testWith(driver: string, dsn: string): Promise<string> {
+  const env = { ...process.env, CGO_ENABLED: "1", CC: "gcc", FENCE_DRIVER: driver, FENCE_DSN: dsn };
+  const options = { cwd: join(import.meta.dirname, "go"), env };
+  return new Promise((resolve) => {
+    execFile("go", ["test", "-race", "-count=1", "-failfast", "."], options, (_error, stdout, stderr) => {
+      resolve(`${stdout}${stderr}`);
+    });
+  });
+}
+
+async function startPostgres(): Promise<Postgres> {
+  const postgres = await Postgres.start();
+  onTestFinished(() => postgres.stop());
+  return postgres;
+}
+
+describe("the Go client's fence", { timeout: TIMEOUT_MS }, () => {
+  it("works on PostgreSQL", async (context) => {
+    const missing = missingGo() ?? missingPostgres();
+    context.skip(missing !== null, missing ?? "");
+    const { url } = await startPostgres();
+    expect(await testWith("pgx", `${url}?sslmode=disable`)).toMatch(PASSED);
+  });
+
+  it("works through PgBouncer in transaction mode", async (context) => {
+    const missing = missingGo() ?? missingPostgres() ?? missingPgBouncer();
+    context.skip(missing !== null, missing ?? "");
+    const pgBouncer = await startPgBouncer(await startPostgres());
+    onTestFinished(() => pgBouncer.stop());
+    // By default, pgx names its prepared statements, which PgBouncer supports only from version 1.21.
+    const dsn = `${pgBouncer.url}?sslmode=disable&default_query_exec_mode=exec`;
+    expect(await testWith("pgx", dsn)).toMatch(PASSED);
+  });
+
+  it("works on MariaDB", async (context) => {
+    const missing = missingGo() ?? missingMariaDb();
+    context.skip(missing !== null, missing ?? "");
+    const mariaDb = await MariaDb.start();
+    onTestFinished(() => mariaDb.stop());
+    const { user, host, port, database } = mariaDb;
+    expect(await testWith("mysql", `${user}@tcp(${host}:${port})/${database}?charset=utf8mb4`)).toMatch(PASSED);
+  });
+});

@@ -1,0 +1,320 @@
+package fence
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/tenuretest"
+)
+
+var (
+	errWork = errors.New("the work failed")
+	levels  = []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable}
+)
+
+func writeAndFail(tx *sql.Tx) error { return errors.Join(write(tx), errWork) }
+
+func TestCommitsOnlyIfTheFunctionSucceeds(t *testing.T) {
+	f := setUp(t)
+	f.db.SetMaxOpenConns(1)
+	hold, _ := f.holder(3)
+	f.expect(f.transact(hold, writeAndFail), errWork)
+	f.expectValue("SELECT concat(scope, ' ', resource, ' ', token) FROM tenure_fence", "billing accounts/7 3")
+	func() {
+		defer func() { f.expect(recover().(error), errWork) }()
+		_ = f.transact(hold, func(tx *sql.Tx) error { panic(writeAndFail(tx)) })
+	}()
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	f.expect(f.fence.Transaction(ctx, f.db, hold, func(tx *sql.Tx) error {
+		defer cancel()
+		return write(tx)
+	}), context.Canceled)
+	f.expectDeposits("0")
+	f.expect(f.transact(hold, write), nil)
+	f.expectDeposits("1")
+}
+
+func TestReportsATransactionThatTheDatabaseHasEnded(t *testing.T) {
+	f := setUp(t)
+	hold, _ := f.holder(1)
+	err := f.transact(hold, func(tx *sql.Tx) error {
+		f.expect(write(tx), nil)
+		// In MySQL, ROLLBACK has the effect of a deadlock.
+		_, _ = tx.Exec(forDialect("SELECT 1/0", "ROLLBACK"))
+		_ = write(tx)
+		return nil
+	})
+	if err == nil || isMySQL && !errors.Is(err, tenure.ErrFence) {
+		t.Fatalf("got %v", err)
+	}
+	f.expectDeposits("0")
+}
+
+func TestNeverRepeatsTheFunction(t *testing.T) {
+	f := setUp(t)
+	hold, _ := f.holder(1)
+	calls := 0
+	var failure error
+	err := f.transact(hold, func(tx *sql.Tx) error {
+		calls++
+		_, failure = tx.Exec(forDialect(
+			"DO 'BEGIN RAISE serialization_failure; END'", "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213",
+		))
+		return failure
+	})
+	if err == nil || err != failure || calls != 1 {
+		t.Fatalf("got %v after %d calls", err, calls)
+	}
+}
+
+func TestRefusesAHoldThatHasEnded(t *testing.T) {
+	f := setUp(t)
+	released, _ := f.holder(1)
+	f.expect(released.Release(), nil)
+	f.expect(f.transact(released, f.mustNotRun), tenure.ErrSuperseded)
+	f.expectValue("SELECT count(*) FROM tenure_fence", "0")
+
+	revoked, sidecar := f.holder(1)
+	f.expect(f.transact(revoked, write), nil)
+	sidecar.Revoke(lockName)
+	f.await(revoked.Context().Done())
+	f.expect(f.fence.Transaction(revoked.Context(), f.db, revoked, f.mustNotRun), tenure.ErrSuperseded)
+}
+
+func TestRefusesALowerToken(t *testing.T) {
+	f := setUp(t)
+	old, sidecar := f.holder(1)
+	successor, _ := f.holder(2)
+	f.expect(f.transact(successor, write), nil)
+	f.expect(f.transact(old, f.mustNotRun), tenure.ErrFence, "has the token 2", "lower token 1", "one scope")
+	sidecar.Drain(lockName)
+	f.await(old.Context().Done())
+	f.expect(f.transact(old, f.mustNotRun), tenure.ErrSuperseded)
+	f.expectValue("SELECT token FROM tenure_fence", "2")
+}
+
+func TestSavesAFinalStateInAHandover(t *testing.T) {
+	f := setUp(t)
+	sidecar := tenuretest.New(t)
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	result := errors.New("the function did not run")
+	f.expect(tenure.Run(ctx, func(ctx context.Context, hold *tenure.Hold) error {
+		defer cancel()
+		sidecar.Drain(tenuretest.DefaultLock)
+		<-ctx.Done()
+		result = f.fence.Transaction(context.WithoutCancel(ctx), f.db, hold, write)
+		return nil
+	}), nil)
+	f.expect(result, nil)
+	f.expectDeposits("1")
+	f.expectValue("SELECT resource FROM tenure_fence", "")
+}
+
+func TestNamesTheStatementForAMissingTable(t *testing.T) {
+	f := setUp(t)
+	claimed, _ := f.holder(1)
+	f.expect(f.transact(claimed, write), nil)
+	f.exec("DROP TABLE tenure_fence")
+	f.expect(f.transact(claimed, f.mustNotRun), tenure.ErrFence, createTable)
+	unclaimed, _ := f.holder(2)
+	f.expect(f.transact(unclaimed, f.mustNotRun), tenure.ErrFence, createTable)
+}
+
+func TestRejectsInvalidArguments(t *testing.T) {
+	f := setUp(t)
+	hold, _ := f.holder(1)
+	for _, fence := range []*tenure.Fence{{}, {Scope: strings.Repeat("é", 128)}, {Scope: "a", IdleTimeout: -1}} {
+		f.expect(fence.Transaction(f.ctx, f.db, hold, f.mustNotRun), tenure.ErrInvalid)
+	}
+	f.expect(f.transact(hold, f.mustNotRun, tenure.WithResource(strings.Repeat("a", 1025))), tenure.ErrInvalid)
+	f.expect(f.transact(nil, f.mustNotRun), tenure.ErrInvalid)
+}
+
+func TestTransactionsOfOneHoldOverlap(t *testing.T) {
+	const count = 8
+	f := setUp(t)
+	for i, level := range levels {
+		hold, _ := f.holder(int64(i + 1))
+		for _, resource := range []string{"first", "second"} {
+			var entered atomic.Int32
+			allEntered, results := make(chan struct{}), make(chan error, count)
+			work := func(tx *sql.Tx) error {
+				if entered.Add(1) == count {
+					close(allEntered)
+				}
+				select {
+				case <-allEntered:
+					return write(tx)
+				case <-f.ctx.Done():
+					return errors.New("the transactions did not overlap")
+				}
+			}
+			for range count {
+				go func() { results <- f.transact(hold, work, tenure.WithIsolation(level), tenure.WithResource(resource)) }()
+			}
+			for range count {
+				f.expect(<-results, nil)
+			}
+		}
+	}
+	f.expectDeposits("48")
+}
+
+func TestSetsTheIsolationLevel(t *testing.T) {
+	f := setUp(t)
+	hold, _ := f.holder(1)
+	for level, want := range map[sql.IsolationLevel]int{sql.LevelReadCommitted: 1, sql.LevelRepeatableRead: 0} {
+		var before, after int
+		f.expect(f.transact(hold, func(tx *sql.Tx) error {
+			f.expect(tx.QueryRow("SELECT count(*) FROM deposits").Scan(&before), nil)
+			f.exec(deposit)
+			return tx.QueryRow("SELECT count(*) FROM deposits").Scan(&after)
+		}, tenure.WithIsolation(level)), nil)
+		if after-before != want {
+			t.Errorf("%v: saw %d concurrent writes", level, after-before)
+		}
+	}
+}
+
+func TestASuccessorWaitsAndSeesTheLastWrite(t *testing.T) {
+	for _, level := range levels {
+		t.Run(level.String(), func(t *testing.T) {
+			f := setUp(t)
+			old, _ := f.holder(1)
+			successor, _ := f.holder(2)
+			resume := f.pause(f.fence, old)
+			seen, result := 0, make(chan error, 1)
+			go func() {
+				result <- f.transact(successor, func(tx *sql.Tx) error {
+					return tx.QueryRow("SELECT count(*) FROM deposits").Scan(&seen)
+				}, tenure.WithIsolation(level))
+			}()
+			f.awaitBlocked()
+			f.expect(resume(), nil)
+			f.expect(<-result, nil)
+			if seen != 1 {
+				t.Fatalf("saw %d deposits", seen)
+			}
+		})
+	}
+}
+
+func TestAnIdleHolderCannotBlockItsSuccessorOrCommit(t *testing.T) {
+	f := setUp(t)
+	old, _ := f.holder(1)
+	successor, _ := f.holder(2)
+	start := time.Now()
+	resume := f.pause(&tenure.Fence{Scope: "billing", IdleTimeout: 1500 * time.Millisecond}, old)
+	f.expect(f.transact(successor, write), nil)
+	if waited := time.Since(start); waited < 1500*time.Millisecond {
+		t.Errorf("the successor waited for only %v", waited)
+	}
+	if resume() == nil {
+		t.Error("the idle transaction succeeded")
+	}
+	f.expectDeposits("1")
+	f.expect(f.transact(successor, write), nil)
+}
+
+func TestRestoresTheSession(t *testing.T) {
+	f := setUp(t)
+	f.db.SetMaxOpenConns(1)
+	f.fence = &tenure.Fence{Scope: "billing"}
+	hold, _ := f.holder(1)
+	query := forDialect(
+		"SHOW idle_in_transaction_session_timeout", "SELECT concat(@@wait_timeout, ' ', @@autocommit, ' ', connection_id())",
+	)
+	if isMySQL {
+		f.exec("SET SESSION wait_timeout = 777")
+	}
+	before := f.value(query)
+	for _, result := range []error{nil, errWork} {
+		var during string
+		f.expect(f.transact(hold, func(tx *sql.Tx) error {
+			f.expect(tx.QueryRow(query).Scan(&during), nil)
+			return result
+		}), result)
+		if !strings.HasPrefix(during, forDialect("10s", "10 ")) {
+			t.Errorf("the timeout was %s", during)
+		}
+		f.expectValue(query, before)
+	}
+}
+
+func TestKeepsTheClaimAfterARollbackEvenWithoutAutocommit(t *testing.T) {
+	f := setUp(t)
+	db := f.open(forDialect("", "&autocommit=0"))
+	hold, _ := f.holder(1)
+	for _, resource := range []string{"first", "second"} {
+		options := []tenure.FenceOption{tenure.WithResource(resource), tenure.WithIsolation(sql.LevelSerializable)}
+		f.expect(f.fence.Transaction(f.ctx, db, hold, writeAndFail, options...), errWork)
+	}
+	f.expectValue("SELECT count(*) FROM tenure_fence", "2")
+}
+
+func TestKeepsScopesAndResourcesApart(t *testing.T) {
+	f := setUp(t)
+	names := []string{"a", "A", "a ", "a/b", `'); DROP TABLE deposits; -- \ $1 ? %s é🔒`, strings.Repeat("n", 255)}
+	// Each pair gets a lower token than the one before it, so a collision would fail.
+	token := int64(len(names) * len(names))
+	for _, scope := range names {
+		fence := &tenure.Fence{Scope: scope}
+		for _, resource := range names {
+			hold, _ := f.holder(token)
+			f.expect(fence.Transaction(f.ctx, f.db, hold, write, tenure.WithResource(resource)), nil)
+			token--
+		}
+	}
+	f.expectValue("SELECT count(*) FROM tenure_fence", fmt.Sprint(len(names)*len(names)))
+}
+
+func TestClaimsAgainIfTheRowIsMissingOrLower(t *testing.T) {
+	f := setUp(t)
+	hold, _ := f.holder(2)
+	f.expect(f.transact(hold, write), nil)
+	for _, change := range []string{"DELETE FROM tenure_fence", "UPDATE tenure_fence SET token = 1"} {
+		f.exec(change)
+		f.expect(f.transact(hold, write), nil)
+		f.expectValue("SELECT token FROM tenure_fence", "2")
+	}
+	f.expectDeposits("3")
+}
+
+func TestGivesUpIfTheClaimHasNoEffect(t *testing.T) {
+	f := setUp(t)
+	f.exec("INSERT INTO tenure_fence VALUES ('billing', 'accounts/7', 1)")
+	f.exec(forDialect(
+		"CREATE OR REPLACE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN OLD; END'; "+
+			"CREATE TRIGGER keep BEFORE UPDATE ON tenure_fence FOR EACH ROW EXECUTE FUNCTION keep()",
+		"CREATE TRIGGER keep BEFORE UPDATE ON tenure_fence FOR EACH ROW SET NEW.token = OLD.token",
+	))
+	hold, _ := f.holder(2)
+	f.expect(f.transact(hold, f.mustNotRun), tenure.ErrFence, "after 10 attempts")
+}
+
+func TestRepeatsAClaimThatFailsToSerialize(t *testing.T) {
+	f := setUp(t)
+	// A sequence counts the attempts, because it does not roll back.
+	f.exec("DROP SEQUENCE IF EXISTS attempts")
+	f.exec("CREATE SEQUENCE attempts")
+	f.exec(forDialect(
+		"CREATE OR REPLACE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS "+
+			"$$BEGIN IF nextval('attempts') < 3 THEN RAISE serialization_failure; END IF; RETURN NEW; END$$; "+
+			"CREATE TRIGGER fail BEFORE INSERT ON tenure_fence FOR EACH ROW EXECUTE FUNCTION fail()",
+		"CREATE TRIGGER fail BEFORE INSERT ON tenure_fence FOR EACH ROW "+
+			"IF nextval(attempts) < 3 THEN SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213; END IF",
+	))
+	hold, _ := f.holder(1)
+	f.expect(f.transact(hold, write), nil)
+	f.expectValue(forDialect("SELECT nextval('attempts')", "SELECT nextval(attempts)"), "4")
+	f.expectDeposits("1")
+}

@@ -1,0 +1,166 @@
+// Package fence tests the Go client's fence on the database that go.test.ts names in FENCE_DRIVER and FENCE_DSN.
+package fence
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/tenuretest"
+	_ "github.com/go-sql-driver/mysql"
+	_ "github.com/jackc/pgx/v5/stdlib"
+)
+
+const (
+	lockName = "accounts/7"
+	deposit  = "INSERT INTO deposits (amount) VALUES (1)"
+)
+
+var isMySQL = os.Getenv("FENCE_DRIVER") == "mysql"
+
+func forDialect(postgres, mysql string) string {
+	if isMySQL {
+		return mysql
+	}
+	return postgres
+}
+
+var createTable = forDialect(
+	"CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))",
+	"CREATE TABLE tenure_fence (scope VARBINARY(255), resource VARBINARY(1024), token BIGINT NOT NULL, "+
+		"PRIMARY KEY (scope, resource)) ENGINE=InnoDB",
+)
+
+type fixture struct {
+	*testing.T
+	ctx   context.Context
+	db    *sql.DB
+	fence *tenure.Fence
+}
+
+// setUp creates empty tables.
+func setUp(t *testing.T) *fixture {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(cancel)
+	f := &fixture{T: t, ctx: ctx, fence: &tenure.Fence{Scope: "billing", IdleTimeout: time.Minute}}
+	f.db = f.open("")
+	f.exec("DROP TABLE IF EXISTS tenure_fence, deposits")
+	f.exec(createTable)
+	f.exec("CREATE TABLE deposits (amount INT)")
+	return f
+}
+
+func (f *fixture) open(parameters string) *sql.DB {
+	db, err := sql.Open(os.Getenv("FENCE_DRIVER"), os.Getenv("FENCE_DSN")+parameters)
+	f.expect(err, nil)
+	f.Cleanup(func() { db.Close() })
+	return db
+}
+
+// holder acquires the lock from a fake of its own, so that holders can overlap.
+func (f *fixture) holder(token int64) (*tenure.Hold, *tenuretest.Sidecar) {
+	sidecar := tenuretest.NewIsolated(f)
+	for {
+		hold, err := (&tenure.Lock{Name: lockName, URL: sidecar.URL()}).Acquire(f.ctx)
+		f.expect(err, nil)
+		if hold.Token() >= token {
+			f.Cleanup(func() { hold.Release() })
+			return hold, sidecar
+		}
+		f.expect(hold.Release(), nil)
+	}
+}
+
+func (f *fixture) transact(hold *tenure.Hold, work func(*sql.Tx) error, options ...tenure.FenceOption) error {
+	return f.fence.Transaction(f.ctx, f.db, hold, work, options...)
+}
+
+func write(tx *sql.Tx) error {
+	_, err := tx.Exec(deposit)
+	return err
+}
+
+func (f *fixture) mustNotRun(*sql.Tx) error {
+	f.Error("the function ran")
+	return nil
+}
+
+func (f *fixture) exec(statement string) {
+	f.Helper()
+	_, err := f.db.ExecContext(f.ctx, statement)
+	f.expect(err, nil)
+}
+
+func (f *fixture) value(query string) (value string) {
+	f.Helper()
+	f.expect(f.db.QueryRowContext(f.ctx, query).Scan(&value), nil)
+	return value
+}
+
+func (f *fixture) expectValue(query, want string) {
+	f.Helper()
+	if got := f.value(query); got != want {
+		f.Fatalf("%s: got %q, want %q", query, got, want)
+	}
+}
+
+func (f *fixture) expectDeposits(want string) {
+	f.Helper()
+	f.expectValue("SELECT count(*) FROM deposits", want)
+}
+
+// expect checks the kind of an error, and parts of its message.
+func (f *fixture) expect(err, want error, parts ...string) {
+	f.Helper()
+	if !errors.Is(err, want) || errors.Is(err, tenure.ErrLost) != errors.Is(want, tenure.ErrLost) {
+		f.Fatalf("got %v, want %v", err, want)
+	}
+	for _, part := range parts {
+		if !strings.Contains(err.Error(), part) {
+			f.Fatalf("%q does not contain %q", err, part)
+		}
+	}
+}
+
+func (f *fixture) await(event <-chan struct{}) {
+	f.Helper()
+	select {
+	case <-event:
+	case <-f.ctx.Done():
+		f.Fatal("timed out")
+	}
+}
+
+// pause starts a transaction that writes and then stays idle. Resuming it returns its result.
+func (f *fixture) pause(fence *tenure.Fence, hold *tenure.Hold) (resume func() error) {
+	written, resumed, result := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	go func() {
+		result <- fence.Transaction(f.ctx, f.db, hold, func(tx *sql.Tx) error {
+			err := write(tx)
+			close(written)
+			<-resumed
+			return err
+		})
+	}()
+	f.await(written)
+	return func() error {
+		close(resumed)
+		return <-result
+	}
+}
+
+// awaitBlocked returns once a session is waiting for a row lock.
+func (f *fixture) awaitBlocked() {
+	query := forDialect(
+		"SELECT count(*) FROM pg_locks WHERE NOT granted",
+		"SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
+	)
+	for f.value(query) == "0" {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
