@@ -10,7 +10,7 @@ import java.util.concurrent.TimeoutException;
  * that is under way ends first.
  */
 public final class Hold implements AutoCloseable {
-    private final HoldState state;
+    final HoldState state;
 
     Hold(HoldState state) {
         this.state = state;

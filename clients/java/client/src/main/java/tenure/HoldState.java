@@ -10,6 +10,8 @@ import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import tenure.internal.Clock;
 import tenure.internal.Control;
 import tenure.internal.JobResult;
@@ -41,6 +43,10 @@ final class HoldState {
 
     final Lease lease;
     final Hold hold = new Hold(this);
+    /** Lets the concurrent transactions of a {@link Fence} claim one at a time. */
+    final Lock claimLock = new ReentrantLock();
+    /** Whether a {@link Fence} has stored this hold's token for any resource. */
+    volatile boolean hasClaimed;
 
     private final Kind kind;
     private final LockKey key;
@@ -153,6 +159,14 @@ final class HoldState {
         long time = Math.min(grace.end(now), Math.min(abandonAt, releaseAt)) - now;
         if (time <= 0) signalLoss();
         return Math.max(0, time);
+    }
+
+    /** Whether the lock has been released or has expired. During a planned handover, a lost hold has not ended yet. */
+    boolean hasEnded() {
+        if (Clock.now() >= lease.deadline() && isLost() && Clock.now() >= lease.deadline()) return true;
+        synchronized (this) {
+            return (isFinished || Clock.now() >= releaseAt) && steps.isEmpty();
+        }
     }
 
     Duration remaining() {

@@ -1,0 +1,82 @@
+package tenure;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+
+/** The fence's SQL for PostgreSQL. It leaves no state in the session, so it works through a transaction pooler. */
+final class PostgresFenceRow extends FenceRow {
+    private static final String UNDEFINED_TABLE = "42P01";
+    private static final String FAILED_TRANSACTION = "25P02";
+    /** Unlike an upsert, this does not lock a row that already has the token. */
+    private static final String RAISE = """
+            WITH raised AS (UPDATE tenure_fence SET token = ? WHERE scope = ? AND resource = ? AND token < ?)
+            INSERT INTO tenure_fence (scope, resource, token) SELECT ?, ?, ?
+            WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = ? AND resource = ?) ON CONFLICT DO NOTHING""";
+    private static final String LOCK = """
+            SELECT token, set_config('idle_in_transaction_session_timeout', ?, true)
+            FROM tenure_fence WHERE scope = ? AND resource = ? FOR SHARE""";
+    /** The driver's own interface, or null if this class cannot see it. */
+    private static final Class<?> DRIVER_CONNECTION = findDriverConnection();
+
+    private final Duration idleTimeout;
+
+    PostgresFenceRow(Connection connection, String scope, String resource, Duration idleTimeout) {
+        super(connection, scope, resource);
+        this.idleTimeout = idleTimeout;
+    }
+
+    @Override
+    String definition() {
+        return "CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, "
+                + "PRIMARY KEY (scope, resource))";
+    }
+
+    @Override
+    boolean isMissingTable(SQLException error) {
+        return UNDEFINED_TABLE.equals(error.getSQLState());
+    }
+
+    @Override
+    boolean isInTransaction() throws SQLException {
+        String state = driverState();
+        if (state != null) return !state.equals("IDLE");
+        return !connection.getAutoCommit() && isTooLateFor("SET TRANSACTION NOT DEFERRABLE");
+    }
+
+    @Override
+    void raise(long token) throws SQLException {
+        update(RAISE, token, scope, resource, token, scope, resource, token, scope, resource);
+    }
+
+    @Override
+    long lock() throws SQLException {
+        return queryToken(LOCK, Long.toString(idleTimeout.toMillis()), scope, resource);
+    }
+
+    /** PostgreSQL answers the commit of a failed transaction with a rollback, and the driver reports success. */
+    @Override
+    boolean isIntact() throws SQLException {
+        String state = driverState();
+        return state != null ? state.equals("OPEN") : !failsWith("SELECT 1", FAILED_TRANSACTION);
+    }
+
+    /** Returns IDLE, OPEN or FAILED without a round trip, or null if the driver does not tell. JDBC has no such call. */
+    private String driverState() throws SQLException {
+        if (DRIVER_CONNECTION == null || !connection.isWrapperFor(DRIVER_CONNECTION)) return null;
+        try {
+            Object driver = connection.unwrap(DRIVER_CONNECTION);
+            return DRIVER_CONNECTION.getMethod("getTransactionState").invoke(driver).toString();
+        } catch (ReflectiveOperationException error) {
+            return null;
+        }
+    }
+
+    private static Class<?> findDriverConnection() {
+        try {
+            return Class.forName("org.postgresql.core.BaseConnection");
+        } catch (ClassNotFoundException error) {
+            return null;
+        }
+    }
+}
