@@ -1,0 +1,97 @@
+/** Runs the JUnit tests of the Java client's SQL fence on PostgreSQL, through PgBouncer, and on MariaDB. */
+import { execFile } from "node:child_process";
+import { globSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
+import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
+import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
+import { missingProgram } from "../../support/example-worker.ts";
+import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+
+const ROOT = join(import.meta.dirname, "..", "..", "..");
+const TIMEOUT_MS = 240_000;
+const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+const DEPENDENCIES = [
+  ["org.postgresql", "postgresql", "42.7.7"],
+  ["org.mariadb.jdbc", "mariadb-java-client", "3.5.3"],
+  ["com.zaxxer", "HikariCP", "6.3.0"],
+  ["org.springframework", "spring-context", "7.0.8"],
+  ["org.springframework", "spring-orm", "7.0.8"],
+  ["org.hibernate.orm", "hibernate-core", "7.1.8.Final"],
+  ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
+] as const;
+const SOURCES = ["clients/java/client/src/main/**/*.java", "test/clients/fence/java/*.java"];
+/** These programs run for only a few seconds, so the options minimize the startup time. */
+const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+
+const missing = missingProgram(["javac", "mvn"]) ?? missingPostgres() ?? missingPgBouncer() ?? missingMariaDb();
+
+async function expectSuccess(program: string, args: readonly string[]): Promise<void> {
+  const result = await promisify(execFile)(program, args, { cwd: ROOT }).catch((error: unknown) => error);
+  const { stdout, stderr } = result as { stdout: string; stderr: string };
+  expect(result instanceof Error, stdout + stderr).toBe(false);
+}
+
+async function startPostgres(): Promise<Postgres> {
+  const postgres = await Postgres.start();
+  onTestFinished(() => postgres.stop());
+  return postgres;
+}
+
+describe.skipIf(missing !== null)(
+  "the Java fence (needs javac, mvn and the databases)",
+  { timeout: TIMEOUT_MS },
+  () => {
+    let directory: TemporaryDirectory;
+    let classPath = "";
+
+    function expectTestsToPass(url: string, classes: readonly string[]): Promise<void> {
+      const launcher = ["-cp", classPath, `-Ddatabase=${url}`, "org.junit.platform.console.ConsoleLauncher", "execute"];
+      const options = ["--fail-if-no-tests", "--disable-ansi-colors", "--disable-banner"];
+      const selection = classes.map((name) => `--select-class=${name}`);
+      return expectSuccess("java", [...JVM_OPTIONS, ...launcher, ...options, ...selection]);
+    }
+
+    beforeAll(async () => {
+      directory = await createTemporaryDirectory();
+      classPath = [directory.path, join(directory.path, "lib", "*")].join(delimiter);
+      const dependencies = DEPENDENCIES.map(([group, artifact, version]) => {
+        const coordinates = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
+        return `<dependency>${coordinates}<version>${version}</version></dependency>`;
+      });
+      const pom = join(directory.path, "pom.xml");
+      writeFileSync(
+        pom,
+        `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
+<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`,
+      );
+      await expectSuccess("mvn", ["-B", "-q", "-f", pom, COPY_DEPENDENCIES, "-DoutputDirectory=lib"]);
+      const options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-Xlint:all,-path", "-Werror"];
+      const sources = globSync(SOURCES, { cwd: ROOT });
+      await expectSuccess("javac", [...options, "-cp", classPath, "-d", directory.path, ...sources]);
+    }, TIMEOUT_MS);
+    afterAll(() => directory.remove());
+
+    it("works on PostgreSQL", async () => {
+      const { port } = await startPostgres();
+      const url = `jdbc:postgresql://127.0.0.1:${port}/postgres?user=postgres`;
+      await expectTestsToPass(url, ["FenceTest", "SpringFenceTest"]);
+    });
+
+    it("works through PgBouncer in transaction mode", async () => {
+      const pgBouncer = await startPgBouncer(await startPostgres());
+      onTestFinished(() => pgBouncer.stop());
+      const url = `jdbc:postgresql://127.0.0.1:${pgBouncer.port}/postgres?user=postgres&prepareThreshold=0`;
+      await expectTestsToPass(url, ["FenceTest"]);
+    });
+
+    it("works on MariaDB", async () => {
+      const mariaDb = await MariaDb.start();
+      onTestFinished(() => mariaDb.stop());
+      const url = `jdbc:mariadb://${mariaDb.host}:${mariaDb.port}/${mariaDb.database}?user=${mariaDb.user}`;
+      await expectTestsToPass(url, ["FenceTest", "SpringFenceTest"]);
+    });
+  },
+);
