@@ -61,7 +61,7 @@ final class PostgresFenceRow extends FenceRow {
         return state != null ? state.equals("OPEN") : !failsWith("SELECT 1", FAILED_TRANSACTION);
     }
 
-    /** Returns IDLE, OPEN or FAILED without a round trip, or null if the driver does not tell. JDBC has no such call. */
+    /** Returns IDLE, OPEN or FAILED without a round trip, or null if the driver does not tell. */
     private String driverState() throws SQLException {
         if (DRIVER_CONNECTION == null || !connection.isWrapperFor(DRIVER_CONNECTION)) return null;
         try {
