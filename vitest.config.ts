@@ -9,7 +9,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { COMPUTING, EXTENDED, LONGEST } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
-const PROCESS_TESTS = ["test/{process,chaos,clients}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
+const PROCESS_TESTS = ["test/{process,chaos,clients,bank}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
 /** These tests keep two cores busy while they renew leases, so they cannot run alongside others. */
 const CAPACITY_TESTS = ["test/process/capacity.test.ts", "test/process/limits.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";

@@ -39,6 +39,7 @@ const TASKS = {
 const VERIFY_TASKS = {
   simulate: [["test/simulation/main.ts"]],
   chaos: [["test/chaos/main.ts"]],
+  bank: [["scripts/build.ts", "--if-stale"], ["test/bank/main.ts"]],
   fuzz: [["test/fuzz/main.ts"]],
   model: [["test/model/main.ts"]],
   mutants: [["test/mutants/main.ts"]],
@@ -47,7 +48,7 @@ const VERIFY_TASKS = {
 };
 
 /** These tasks start sidecars, which run only on Linux. */
-const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos", "rollout"]);
+const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos", "bank", "rollout"]);
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 

@@ -51,6 +51,7 @@ export const LONGEST: readonly string[] = [
   "test/clients/pauses/pauses.test.ts",
   "test/cluster/upgrade.test.ts",
   "test/chaos/sample.test.ts",
+  "test/bank/bank.test.ts",
   "test/process/released.test.ts",
   "test/process/schedulers.test.ts",
 ];

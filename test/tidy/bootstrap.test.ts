@@ -124,7 +124,7 @@ describe("bootstrap", () => {
     expect(run("verify", "fuzz", "--seed", "3").stdout).toBe("fuzz --seed 3\n");
     expect(run("verify")).toMatchObject({
       status: 2,
-      stderr: expect.stringContaining("<simulate|chaos|fuzz|") as string,
+      stderr: expect.stringContaining("<simulate|chaos|bank|fuzz|") as string,
     });
   });
 

@@ -1,0 +1,83 @@
+/** A sample of the bank test: the fence loses no deposit, and each flawed design does. */
+import { afterAll, beforeAll, describe, expect, it, type TestContext } from "vitest";
+import { missingMariaDb } from "../process/support/mariadb.ts";
+import { missingPostgres } from "../process/support/postgres.ts";
+import { missingProgram } from "../support/example-worker.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { Bank, type BankOptions } from "./bank.ts";
+import { type Fault, faultAt, inject } from "./faults.ts";
+import { buildPrograms, type Programs } from "./programs.ts";
+import { type Database, DATABASES, startDatabase, startRedis } from "./servers.ts";
+import { POINTS } from "./worker-process.ts";
+
+const TIMEOUT_MS = 600_000;
+/** The two databases continue one schedule, so that each language is paused at every point. */
+const FAULTS_PER_DATABASE = 16;
+/** On a busy machine, a successor may start its transaction too late to overlap. */
+const MAX_OVERLAPS = 10;
+const OVERLAP: Fault = { kind: "pause", pod: 0, deposit: 2, point: "read", request: 0, overlaps: true };
+
+const missing =
+  missingPostgres() ?? missingMariaDb() ?? missingProgram(["go", "javac", "mvn", "python3", "redis-server"]);
+
+it("schedules every variant of a pause at every point, and every other fault, for every pod", () => {
+  const faults = Array.from({ length: 250 }, (_, index) => faultAt(index, 4));
+  const pauses = faults.filter(({ kind, request }) => kind === "pause" && request === 0);
+  expect(new Set(pauses.map((fault) => JSON.stringify(fault))).size).toBe(4 * POINTS.length * 2 * 2);
+  expect(new Set(faults.map(({ pod, kind }) => `${pod} ${kind}`)).size).toBe(4 * 4);
+  expect(new Set(faults.map(({ pod, request }) => `${pod} ${request}`)).size).toBe(4 * 7);
+});
+
+describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missing})`}`, { timeout: TIMEOUT_MS }, () => {
+  const databases = new Map<string, Database>();
+  let programs: Programs;
+
+  beforeAll(async () => {
+    const directory = await createTemporaryDirectory();
+    programs = await buildPrograms(directory.path);
+    await Promise.all(DATABASES.map(async (name) => databases.set(name, await startDatabase(name))));
+    return () => directory.remove();
+  }, TIMEOUT_MS);
+  afterAll(() => Promise.all([...databases.values()].map(({ server }) => server.stop())));
+
+  async function open(context: TestContext, on: string, options: Omit<BankOptions, "database">): Promise<Bank> {
+    const database = databases.get(on);
+    if (database === undefined) throw new Error(`${on} is not running`);
+    const bank = new Bank({ ...options, database });
+    context.onTestFinished(() => bank.close());
+    await bank.open();
+    return bank;
+  }
+
+  it.concurrent.for(DATABASES)("keeps every deposit with the fence on %s", async (database, context) => {
+    const bank = await open(context, database, { name: "fenced", design: "fence", programs: programs.all });
+    // Each language also gets the fault under which the flawed designs lose a deposit.
+    const first = DATABASES.indexOf(database) * FAULTS_PER_DATABASE;
+    const scheduled = Array.from({ length: FAULTS_PER_DATABASE }, (_, index) => faultAt(first + index, 4));
+    const overlaps = bank.pods.map((_, pod) => ({ ...OVERLAP, pod }));
+    for (const fault of [...overlaps, ...scheduled]) await inject(bank, fault);
+    const { acknowledged, lost } = await bank.audit();
+    expect(lost).toBe(0);
+    expect(acknowledged).toBeGreaterThan(4 * FAULTS_PER_DATABASE);
+  });
+
+  it.for(["no fence", "check at the write", "claim in the first transaction", "redis"] as const)(
+    "loses a deposit with the design: %s",
+    async (design, context) => {
+      const redis = design === "redis" ? await startRedis() : null;
+      context.onTestFinished(() => redis?.stop());
+      const bank = await open(context, "PostgreSQL", {
+        name: design.replaceAll(" ", "_"),
+        design,
+        programs: [programs.python, programs.python, programs.python],
+        ...(redis === null ? {} : { redisPort: redis.port }),
+      });
+      let lost = 0;
+      for (let count = 0; count < MAX_OVERLAPS && lost === 0; count += 1) {
+        await inject(bank, OVERLAP);
+        ({ lost } = await bank.audit());
+      }
+      expect(lost).toBeGreaterThan(0);
+    },
+  );
+});

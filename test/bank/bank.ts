@@ -1,0 +1,172 @@
+/** One bank: a ledger in a database, and a group of pods whose workers deposit into it. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { within } from "../chaos/wait.ts";
+import { freePort } from "../process/support/free-port.ts";
+import { LocalGroup } from "../support/local-group.ts";
+import { redirectEnv } from "../support/redirect-connections.ts";
+import { Cable } from "./cable.ts";
+import { Pod } from "./pod.ts";
+import type { Program } from "./programs.ts";
+import type { Database } from "./servers.ts";
+import { type Journal, WorkerProcess } from "./worker-process.ts";
+
+export const LEASE_MS = 600;
+/** As long as the failover of a named lock. */
+export const REDIS_TTL_MS = 2.5 * LEASE_MS;
+/** Longer than a failover, so that a successor finds the transaction of a paused holder still open. */
+export const IDLE_SECONDS = 3;
+/** Only a bank that is stuck reaches this limit, even on a busy machine. */
+const WAIT_MS = 90_000;
+
+/** How deposits are protected. Only the Python worker implements the designs other than `fence`. */
+export type Design = "fence" | "no fence" | "check at the write" | "claim in the first transaction" | "redis";
+
+export interface BankOptions {
+  /** The name of the ledger's table, and the scope of the fence. */
+  readonly name: string;
+  readonly design: Design;
+  readonly database: Database;
+  /** The worker of each pod. */
+  readonly programs: readonly Program[];
+  readonly redisPort?: number;
+}
+
+export interface Audit {
+  readonly acknowledged: number;
+  /** Acknowledged deposits without an entry, plus entries that did not raise the balance. */
+  readonly lost: number;
+}
+
+export class Bank {
+  readonly options: BankOptions;
+  readonly pods: Pod[] = [];
+  readonly journal: Journal = { lastId: 0, acknowledged: [], errors: [], violations: [] };
+  #group: LocalGroup | null = null;
+  readonly #cables: Cable[] = [];
+
+  constructor(options: BankOptions) {
+    this.options = options;
+  }
+
+  /** Resolves once every worker has made a deposit. */
+  async open(): Promise<void> {
+    const { name, design, database, programs, redisPort } = this.options;
+    await database.server.query(
+      `CREATE TABLE ${name} (id INT PRIMARY KEY, balance INT NOT NULL); CREATE INDEX ${name}_i ON ${name} (balance)`,
+    );
+    const peerCables = design === "redis" ? new Map<string, Cable[]>() : await this.#startGroup();
+    for (const [ordinal, program] of programs.entries()) {
+      const pod = `app-${ordinal}`;
+      const toDatabase = await this.#openCable(database.server.port);
+      const toRedis = redisPort === undefined ? [] : [await this.#openCable(redisPort)];
+      const env = {
+        BANK: name,
+        DESIGN: design,
+        DATABASE: database.name,
+        DATABASE_PORT: String(toDatabase.port),
+        IDLE_SECONDS: String(IDLE_SECONDS),
+        REDIS_PORT: String(toRedis[0]?.port ?? ""),
+        REDIS_TTL_MS: String(REDIS_TTL_MS),
+        TENURE_URL: `http://127.0.0.1:${this.#group?.member(pod).ports.api ?? 1}`,
+      };
+      const cables = [toDatabase, ...toRedis, ...(peerCables.get(pod) ?? [])];
+      const startWorker = (): WorkerProcess => new WorkerProcess(program.language, program.command, env, this.journal);
+      this.pods.push(new Pod({ name: pod, group: this.#group, database: toDatabase, cables, startWorker }));
+    }
+    await this.until("every worker to deposit", () => this.pods.every(({ worker }) => worker.acknowledged > 0));
+  }
+
+  /** Waits for the condition. Rejects after a timeout, or as soon as a worker has exited or misused the fence. */
+  async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    const { violations, errors } = this.journal;
+    const { name, database } = this.options;
+    const isMet = await within(WAIT_MS, () => violations.length > 0 || condition());
+    if (violations.length > 0) throw new Error(`${name} on ${database.name}: ${violations.join("\n")}`);
+    if (isMet) return;
+    const details = [...errors.slice(-10), this.#group?.logs() ?? ""].join("\n");
+    throw new Error(`${name} on ${database.name} timed out waiting for ${what}\n${details}`);
+  }
+
+  /** Waits until the group has all its members and voters, so that it survives the loss of any pod. */
+  async untilWhole(): Promise<void> {
+    const group = this.#group;
+    if (group === null) return;
+    await this.until("a group with three voters", async () => {
+      const views = await Promise.all(group.members.map((member) => member.cluster().catch(() => null)));
+      const leader = views.find((view) => view !== null && view.holder === view.self) ?? null;
+      if (leader?.members.length !== group.names.length || leader.commitIndex !== leader.lastIndex) return false;
+      return leader.members.filter(({ voter, connected }) => voter && connected).length === 3;
+    });
+  }
+
+  /** Compares the ledger with the deposits that were acknowledged before the call. Workers may keep running. */
+  async audit(): Promise<Audit> {
+    const { name, database } = this.options;
+    const acknowledged = [...this.journal.acknowledged];
+    const rows = await database.server.query(`SELECT id, balance FROM ${name}`);
+    const entries = rows.split("\n").map((row) => row.split("|").map(Number));
+    const ids = new Set(entries.map(([id]) => id));
+    const balance = entries.reduce((highest, [, each = 0]) => Math.max(highest, each), 0);
+    const missing = acknowledged.filter((id) => !ids.has(id)).length;
+    return { acknowledged: acknowledged.length, lost: missing + entries.length - balance };
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.pods.map(({ worker }) => worker.kill()));
+    await this.#group?.stop();
+    for (const cable of this.#cables) cable.close();
+  }
+
+  async #openCable(port: number): Promise<Cable> {
+    const cable = await Cable.open(port);
+    this.#cables.push(cable);
+    return cable;
+  }
+
+  /** Returns the cables between each pod and its peers. */
+  async #startGroup(): Promise<Map<string, Cable[]>> {
+    const environments = new Map<string, Record<string, string>>();
+    const group = await LocalGroup.create({
+      size: this.options.programs.length,
+      leaseDuration: `${LEASE_MS}ms`,
+      heartbeatInterval: `${LEASE_MS / 5}ms`,
+      env: (name) => environments.get(name) ?? {},
+    });
+    this.#group = group;
+    const members = await Promise.all(
+      group.names.map(async (name) => ({ name, api: await reservePort(), peers: await reservePort() })),
+    );
+    const cables = new Map<string, Cable[]>(group.names.map((name) => [name, []]));
+    for (const from of members) {
+      const redirects: Record<string, number> = {};
+      for (const to of members.filter((member) => member !== from)) {
+        const cable = await this.#openCable(to.peers);
+        redirects[`127.0.0.1:${to.peers}`] = cable.port;
+        for (const { name } of [from, to]) cables.get(name)?.push(cable);
+      }
+      const file = join(group.directory, `${from.name}.cables`);
+      writeFileSync(file, JSON.stringify(redirects));
+      environments.set(from.name, {
+        ...redirectEnv(file),
+        TENURE_HTTP_PORT: String(from.api),
+        TENURE_PEER_PORT: String(from.peers),
+        // The pauses would otherwise stretch the lease, until every failover took longer than the idle timeout.
+        TENURE_MAX_LEASE_STRETCH: "1",
+      });
+    }
+    await Promise.all(group.names.map((name) => group.startMember(name)));
+    await this.untilWhole();
+    return cables;
+  }
+}
+
+const reservedPorts = new Set<number>();
+
+/** A sidecar's ports are free while it is down, and no other bank may take them. */
+async function reservePort(): Promise<number> {
+  const port = await freePort();
+  if (reservedPorts.has(port)) return reservePort();
+  reservedPorts.add(port);
+  return port;
+}
