@@ -154,7 +154,7 @@ function clientFacts(tree: Tree): readonly Fact[] {
         methods.map(([, type, name]) => `${type}.${name}`),
       );
     } else if (/^clients\/java\/.*\.java$/u.test(path) && !/\/(?:internal|test)\//u.test(path)) {
-      const [type = ""] = namesOf(text, /^public (?:final )?(?:class|interface) (\w+)/gmu);
+      const [type = ""] = namesOf(text, /^public (?:final |sealed )?(?:class|interface) (\w+)/gmu);
       const names = type === "" ? [] : namesOf(text, /^ {4}public [^=(]*?(\w+)\(/gmu);
       add("Java", [type, ...new Set(names.map((name) => `${type}.${name}`))].filter(Boolean));
     }

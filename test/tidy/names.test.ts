@@ -6,6 +6,8 @@ import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 const PAGES = /\.md$|^examples\//u;
 /** Variables that applications read: the URL of the lock API, and the token and pod address of tenure-run. */
 const OWN_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN", "TENURE_POD_IP"]);
+/** The table of the SQL fence. */
+const FENCE_TABLE = "tenure_fence";
 /** The suffixes that Prometheus appends to a histogram's name. */
 const SERIES = /_(?:bucket|sum|count)$/u;
 
@@ -22,6 +24,7 @@ export function unknownNames(tree: Tree): readonly Finding[] {
   const codes = namesOfTable(tree, "docs/reference/errors.md");
   const isKnown = (name: string): boolean => {
     if (name.startsWith("TENURE_")) return settings.has(name) || OWN_VARIABLES.has(name);
+    if (name === FENCE_TABLE) return true;
     if (name.startsWith("tenure_")) return metrics.has(name) || metrics.has(name.replace(SERIES, ""));
     return codes.has(name);
   };
