@@ -6,7 +6,7 @@
 import { existsSync, globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { COMPUTING, EXTENDED, LONGEST } from "./test/short-run.ts";
+import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients,bank}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
@@ -23,12 +23,17 @@ const contracts = globSync("test/contract/**/*.contract.ts", { cwd: import.meta.
   (path) => !existsSync(`${import.meta.dirname}/${path.replace(/\.contract\.ts$/u, ".test.ts")}`),
 );
 
+const fastTests = globSync("test/**/*.test.ts", {
+  cwd: import.meta.dirname,
+  exclude: [...PROCESS_TESTS, CLUSTER_TESTS, ...EXTENDED, ...COMPUTING, "**/node_modules"],
+});
+
 /** Starts the slowest files first. Without cached timings, vitest would order files by size. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isShort = ({ moduleId }: TestSpecification): number =>
-      Number(!LONGEST.some((path) => moduleId.endsWith(path)));
-    return (await super.sort(files)).toSorted((a, b) => isShort(a) - isShort(b));
+    const rank = ({ moduleId }: TestSpecification): number =>
+      [...LONGEST, ""].findIndex((path) => moduleId.endsWith(path));
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
   }
 }
 
@@ -43,8 +48,25 @@ const SETTINGS = {
   sequence: { groupOrder: 0 },
 } as const;
 
-/** The simulator allocates many short-lived objects. */
-const LARGE_YOUNG_GENERATION = ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"];
+/** Files share a process, so that the sources are loaded and optimized only once. This halves the CPU time. */
+const SHARED_PROCESS = {
+  ...SETTINGS,
+  isolate: false,
+  setupFiles: ["test/support/property-seed.ts", "test/support/restore-mocks.ts"],
+  // Vite's module runner turns every use of an import into a property lookup, which slows the simulator down.
+  experimental: { viteModuleRunner: false },
+};
+
+/** CI runs these tests at the lowest priority, so they can take many times longer than on an idle machine. */
+const SIMULATED_TIMEOUT_MS = 1_800_000;
+
+const SIMULATED = {
+  ...SHARED_PROCESS,
+  testTimeout: SIMULATED_TIMEOUT_MS,
+  hookTimeout: SIMULATED_TIMEOUT_MS,
+  // The simulator allocates many short-lived objects.
+  execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"],
+};
 
 const CLUSTER = { pool: "forks", testTimeout: 400_000, hookTimeout: 300_000, sequence: { groupOrder: 2 } } as const;
 
@@ -55,10 +77,8 @@ export default defineConfig({
       {
         test: {
           name: "fast",
-          include: ["test/**/*.test.ts", ...contracts],
-          exclude: [...PROCESS_TESTS, CLUSTER_TESTS, ...EXTENDED, ...COMPUTING],
-          setupFiles: ["test/support/property-seed.ts"],
-          ...SETTINGS,
+          include: [...fastTests, ...QUICK_INTEGRATION, ...contracts],
+          ...SHARED_PROCESS,
         },
       },
       {
@@ -71,24 +91,15 @@ export default defineConfig({
           hookTimeout: 180_000,
         },
       },
-      {
-        test: {
-          name: "computing",
-          include: [...COMPUTING],
-          ...SETTINGS,
-          execArgv: LARGE_YOUNG_GENERATION,
-          // Vite's module runner turns every use of an import into a property lookup, which slows the simulator down.
-          experimental: { viteModuleRunner: false },
-        },
-      },
+      { test: { name: "computing", include: [...COMPUTING], exclude: [...QUICK_INTEGRATION], ...SIMULATED } },
       {
         test: {
           name: "process",
           include: PROCESS_TESTS,
           exclude: [...CAPACITY_TESTS, ...EXTENDED],
           pool: "forks",
-          // These tests mostly wait, but they also measure time. Three workers delay each other only briefly.
-          maxWorkers: 3,
+          // These tests mostly wait, but they also measure time. Four workers delay each other only briefly.
+          maxWorkers: 4,
           // The client scenarios spend nearly all of their time waiting for deadlines.
           maxConcurrency: 12,
           testTimeout: 90_000,
@@ -96,8 +107,8 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      // These tests mostly wait, so two can run concurrently even on two cores.
-      { test: { name: "cluster", include: [CLUSTER_TESTS], exclude: [...BREAK_NODES], maxWorkers: 2, ...CLUSTER } },
+      // These tests mostly wait, so three can run concurrently even on two cores.
+      { test: { name: "cluster", include: [CLUSTER_TESTS], exclude: [...BREAK_NODES], maxWorkers: 3, ...CLUSTER } },
       {
         test: {
           name: "nodes",

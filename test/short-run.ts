@@ -19,29 +19,40 @@ export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
   ["examples", "in python"],
 ];
 
-/** These keep every core busy with compilers, which would delay the tests that measure time. */
-const COMPILING = ["packages", "go", "go-static", "fence/go", "openapi-generator", "typescript-git"].map(
-  (name) => `test/clients/${name}.test.ts`,
+/** The integration tests of `npm test`: leadership, named locks and jobs in a simulated group. */
+export const QUICK_INTEGRATION: readonly string[] = ["application", "handover", "holder", "job-order", "shares"].map(
+  (name) => `test/integration/${name}.test.ts`,
 );
 
-/** The suites that need other tools, and the campaigns over many seeds. */
+/** These keep every core busy with compilers, which would delay the tests that measure time. */
+const COMPILING = [
+  "packages",
+  "go",
+  "go-static",
+  "fence/go",
+  "openapi-generator",
+  "python-checks",
+  "typescript-git",
+].map((name) => `test/clients/${name}.test.ts`);
+
+/** The suites that need other tools, and the slow tests of the project's own tooling. */
 export const EXTENDED: readonly string[] = [
   ...COMPILING,
   "test/chart/**/*.test.ts",
-  "test/integration/rolling-update.test.ts",
-  "test/simulation/recovery-times.test.ts",
+  "test/{fuzz,mutants,support,unit/playground}/**/*.test.ts",
+  "test/tidy/{bootstrap,build,closing-line,purity,retry,spawn}.test.ts",
+  // This test replaces a module, so it needs its own process.
+  "test/unit/group-lease-store/file-group-lease-pauses.test.ts",
 ];
 
-/** CPU-bound tests that run for minutes. */
-export const COMPUTING: readonly string[] = [
-  "test/model/model.test.ts",
-  "test/simulation/sample.test.ts",
-  "test/simulation/simulation.test.ts",
-];
+/** CPU-bound tests in simulated time. A slow or busy machine does not change their results. */
+export const COMPUTING: readonly string[] = ["test/{integration,model,simulation}/**/*.test.ts"];
 
 /** The slowest files. They start first, so that none of them runs alone at the end. */
 export const LONGEST: readonly string[] = [
-  ...COMPUTING,
+  "test/simulation/sample.test.ts",
+  "test/model/model.test.ts",
+  "test/simulation/simulation.test.ts",
   ...COMPILING,
   "test/integration/rolling-update.test.ts",
   "test/clients/real-sidecars.test.ts",
@@ -49,6 +60,7 @@ export const LONGEST: readonly string[] = [
   "test/clients/released.test.ts",
   "test/clients/released/suites.test.ts",
   "test/clients/pauses/pauses.test.ts",
+  "test/cluster/node-red.test.ts",
   "test/cluster/upgrade.test.ts",
   "test/chaos/sample.test.ts",
   "test/bank/bank.test.ts",

@@ -50,6 +50,9 @@ const SOURCES = "{src,test,bench,demo,playground,scripts,examples,clients}/**/*.
 const FORMAT: Step = { name: "format", program: join(BIN, "oxfmt"), args: ["--check", SOURCES] };
 const BUILD: Step = { name: "build", program: process.execPath, args: [join(ROOT, "scripts", "build.ts")] };
 const STALE_BUILD: Step = { ...BUILD, args: [...BUILD.args, "--if-stale"] };
+const LOWEST_PRIORITY = ["nice", "-n", "19"];
+/** Without this cache, every process that a test starts strips the types from its sources again. */
+const COMPILE_CACHE = join(ROOT, ".cache", "node");
 /** A command prefix that runs its arguments on a new cluster, or without one if the host cannot start it. */
 const ON_CLUSTER = [join(ROOT, "test", "cluster", "machine", "cluster"), "run", "--"];
 
@@ -106,6 +109,8 @@ interface Tests {
   readonly args: readonly string[];
   readonly wrapper?: readonly string[];
   readonly minTests?: number;
+  /** Prints a dot for each test instead of a line for each file. */
+  readonly isBrief?: boolean;
   /** Runs afterwards, without waiting for the other entries of the stage. */
   readonly next?: Tests;
 }
@@ -118,24 +123,26 @@ function shortRun(): Tests {
     name: "process",
     args: ["--project=process", ...files, `--testNamePattern=${titles}`],
     minTests: SHORT_RUN.length,
+    isBrief: true,
   };
 }
 
 /**
  * Stages run in order, and the entries of a stage run concurrently. The fast, process and capacity tests include real
- * timeouts of a second or less, so they share the machine with neither the cluster nor the CPU-bound tests.
+ * timeouts of a second or less, so they share the machine with neither the cluster nor the compilers. The process and
+ * cluster tests mostly wait, and the tests in simulated time use the CPU time that they leave.
  */
 function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
-  const fast: Tests = { name: "tests", args: ["--project=fast"] };
+  const fast: Tests = { name: "tests", args: ["--project=fast"], isBrief: true };
   if (options.includes("--all")) {
-    // The simulation sample uses one core and outlasts the cluster tests, so these tests use the other.
     const extended: Tests = { name: "extended", args: ["--project=extended"] };
+    const onCluster = ["--project=cluster", "--project=nodes"];
+    const cluster: Tests = { name: "cluster", args: onCluster, wrapper: ON_CLUSTER, next: extended };
     return [
       [fast],
-      [{ name: "process", args: ["--project=process"] }],
       [
-        { name: "compute", args: ["--project=computing"] },
-        { name: "cluster", args: ["--project=cluster", "--project=nodes"], wrapper: ON_CLUSTER, next: extended },
+        { name: "process", args: ["--project=process"], next: cluster },
+        { name: "compute", args: ["--project=computing"], wrapper: LOWEST_PRIORITY },
       ],
       [{ name: "capacity", args: ["--project=capacity"] }],
     ];
@@ -186,16 +193,19 @@ interface VitestRun extends ExitResult {
 }
 
 async function runVitest(
-  { name, wrapper = [] }: Tests,
+  { name, wrapper = [], isBrief = false }: Tests,
   filters: readonly string[],
   inheritsOutput = true,
 ): Promise<VitestRun> {
   const directory = mkdtempSync(join(tmpdir(), "tenure-test-"));
   const summaryFile = join(directory, "summary.json");
-  const reporters = ["--reporter=default", `--reporter=${join(ROOT, "scripts", "test", "reporter.ts")}`];
+  const reporters = [isBrief ? "dot" : "default", join(ROOT, "scripts", "test", "reporter.ts")].map(
+    (reporter) => `--reporter=${reporter}`,
+  );
   const vitest = [process.execPath, join(ROOT, "node_modules", "vitest", "vitest.mjs"), "run"];
   const command = [...wrapper, ...vitest, ...reporters, ...filters];
-  const result = await run({ name, command, env: { TEST_SUMMARY_FILE: summaryFile }, inheritsOutput });
+  const env = { TEST_SUMMARY_FILE: summaryFile, NODE_COMPILE_CACHE: COMPILE_CACHE };
+  const result = await run({ name, command, env, inheritsOutput });
   const summary = readSummary(summaryFile);
   rmSync(directory, { recursive: true });
   return { ...result, summary };

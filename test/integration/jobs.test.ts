@@ -112,7 +112,7 @@ describe("keep times", () => {
     expect(results.filter((result) => result === "started")).toHaveLength(1);
   });
 
-  it("of 23 hours never skip a daily job, even on slow clocks", { timeout: 600_000 }, async () => {
+  it("of 23 hours never skip a daily job, even on slow clocks", async () => {
     // Infrequent heartbeats make the days affordable.
     const timing = { leaseDurationMs: 10 * MINUTE_MS, heartbeatIntervalMs: 2 * MINUTE_MS, clockDrift: 0.1 };
     const pods = new JobPods(new NodeWorld());

@@ -12,7 +12,6 @@ import { CURRENT, releaseOfSeed, RELEASES } from "../simulation/upgrade/releases
 import { createWorld, runUntil, simulateUpgrade } from "../simulation/upgrade/simulate.ts";
 
 const SEEDS = 60;
-const TIMEOUT_MS = 300_000;
 
 describe.each(RELEASES)("a group that rolls from $version", (release) => {
   const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1).filter(
@@ -29,7 +28,7 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
       sizes.add(outcome.swarm.replicas);
       if (outcome.violation !== null) failures.push(`seed ${seed}: ${outcome.violation.message}`);
     }
-  }, TIMEOUT_MS);
+  });
 
   it("keeps locks exclusive and tokens rising, and recovers after the faults", () => {
     expect(failures).toEqual([]);

@@ -4,16 +4,13 @@ import type { Case } from "./case.ts";
 import { CASES } from "./cases.ts";
 import { check, missingTool, readReport } from "./spin.ts";
 
-/** The sample takes a minute on one core, but a busy machine may be many times slower. */
-const DEADLINE_MS = 1_200_000;
-
 const sampleOf = (expected: Case["expected"]): readonly Case[] =>
   CASES.filter((one) => one.sample === true && one.expected === expected);
 
 describe("the model", () => {
   const missing = missingTool();
 
-  it.for(sampleOf("holds"))("holds: $name", { timeout: DEADLINE_MS }, async (one, context) => {
+  it.for(sampleOf("holds"))("holds: $name", async (one, context) => {
     context.skip(missing !== null, missing ?? "");
     const { verdict, states, steps } = await check(one);
     expect({ verdict, steps }).toEqual({ verdict: "holds", steps: [] });
@@ -21,7 +18,7 @@ describe("the model", () => {
     expect(states).toBeGreaterThan(100_000);
   });
 
-  it.for(sampleOf("refuted"))("refutes: $name", { timeout: DEADLINE_MS }, async (one, context) => {
+  it.for(sampleOf("refuted"))("refutes: $name", async (one, context) => {
     context.skip(missing !== null, missing ?? "");
     const { verdict, steps } = await check(one);
     expect(verdict).toBe("refuted");

@@ -174,6 +174,7 @@ async function directedIn(root: string, { patches }: Mutant): Promise<readonly s
     "run",
     "--project=fast",
     "--project=extended",
+    "--project=computing",
     "--reporter=json",
     `--outputFile=${report}`,
     `--bail=${BAIL}`,

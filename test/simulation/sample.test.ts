@@ -7,12 +7,6 @@ import { type Alter, PROFILES, type ProfileName, withNodes } from "./profiles.ts
 import { type Outcome, simulate } from "./simulate.ts";
 import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 
-/**
- * The whole sample needs about 15 minutes of CPU time. Each seed has its own hook and timeout, so that a busy machine
- * does not fail the sample.
- */
-const SEED_TIMEOUT_MS = 600_000;
-
 /** Every profile runs this seed, except "years", which takes minutes when pods are unreachable for days. */
 const COMMON_SEED = 7;
 const { years: _, ...SHORT_PROFILES } = PROFILES;
@@ -53,6 +47,7 @@ describe("the simulation sample", () => {
     const totals = totalsByProfile.get(name) ?? newTotals();
     totalsByProfile.set(name, totals);
     const alter: Alter = (drawn) => PROFILES[name](nodes === null ? drawn : withNodes(drawn, nodes));
+    // Each seed has its own hook, and therefore its own timeout.
     for (let seed = 1; seed <= seeds; seed += 1) {
       beforeAll(async () => {
         const outcome = await run(name, seed, alter);
@@ -62,7 +57,7 @@ describe("the simulation sample", () => {
         const { replicas } = swarm;
         if (name === "swarm") lockMovesBySize.set(replicas, (lockMovesBySize.get(replicas) ?? 0) + outcome.lockMoves);
         if (seed === COMMON_SEED && nodes === null) commonFingerprints.add(fingerprint);
-      }, SEED_TIMEOUT_MS);
+      });
     }
   }
 
@@ -71,7 +66,7 @@ describe("the simulation sample", () => {
     beforeAll(async () => {
       const { fingerprint } = await run(name, COMMON_SEED, alter);
       commonFingerprints.add(fingerprint);
-    }, SEED_TIMEOUT_MS);
+    });
   }
 
   it("violates no invariant", () => {

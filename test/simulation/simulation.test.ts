@@ -5,14 +5,11 @@ import { type Alter, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
-/** These tests take seconds on one core, but a busy machine may be many times slower. */
-const TIMEOUT_MS = 1_200_000;
-
 function run(seed: number, alter?: Alter): Promise<Outcome> {
   return outsideMicrotasks(() => simulate(seed, alter));
 }
 
-describe("the simulator", { timeout: TIMEOUT_MS }, () => {
+describe("the simulator", () => {
   it.each([1, 4])("is deterministic with seed %i", async (seed) => {
     const [first, second] = [await run(seed), await run(seed)];
     expect(first.violation).toBeNull();

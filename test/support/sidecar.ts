@@ -94,7 +94,8 @@ export class Sidecar {
   ) {
     this.name = name;
     const [program, ...rest] = [...command, process.execPath, ...FLAGS, main];
-    const own = Object.fromEntries(Object.entries(process.env).filter(([key]) => !key.startsWith("TENURE_")));
+    const inherited = Object.entries(process.env).filter(([key]) => !/^(?:TENURE_|NODE_COMPILE_CACHE)/u.test(key));
+    const own = Object.fromEntries(inherited);
     this.child = spawn(program, rest, { env: { ...own, ...IMAGE_ENV, ...env }, stdio: ["ignore", "pipe", "pipe"] });
     children.add(this.child);
     this.exited = new Promise((resolve) => {
