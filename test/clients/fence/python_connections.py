@@ -12,9 +12,9 @@ import psycopg2
 import pymysql
 import sqlalchemy
 from django.conf import settings
-from django.db import connections
+from django.db import connections, models
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, registry
 
 pymysql.install_as_MySQLdb()
 settings.configure()
@@ -22,6 +22,23 @@ django.setup()
 LOOP = asyncio.new_event_loop()
 threading.Thread(target=LOOP.run_forever, daemon=True).start()
 ALIASES = count()
+
+
+class DjangoAccount(models.Model):
+    id = models.IntegerField(primary_key=True)
+
+    class Meta:
+        app_label = "bank"
+        db_table = "account"
+
+
+@registry().mapped
+class AlchemyAccount:
+    __tablename__ = "account"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True, autoincrement=False)
+
+    def __init__(self, id):
+        self.id = id
 
 
 def wait(awaitable):

@@ -7,9 +7,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 
+import sqlalchemy
 import tenure
+from django.db import IntegrityError
 from django.db.transaction import atomic
-from python_connections import mysql_kinds, postgres_kinds
+from python_connections import AlchemyAccount, DjangoAccount, mysql_kinds, postgres_kinds
 from tenure.testing import FakeSidecar
 
 URL = os.environ["DATABASE_URL"]
@@ -148,7 +150,44 @@ class Cases:
             self.db.query("TRUNCATE journal")
             ADMIN.query("UPDATE tenure_fence SET token = token + 1")
             self.db.query(DEPOSIT)
-        self.assertEqual(balance(), 1 if "autocommit" in self.kind else 0)
+        self.assertEqual(balance(), 0)
+
+    def test_does_not_report_success_for_a_failed_transaction(self):
+        if IS_MYSQL:
+            return  # MySQL undoes only the failed statement.
+        with lock() as hold:
+            with self.assertRaisesRegex(tenure.FenceError, "rolled back"), self.db.fenced(FENCE, hold):
+                self.db.query(DEPOSIT)
+                with suppress(Exception):
+                    self.db.query("INSERT INTO account VALUES (0, 0)")
+            self.deposit(hold)
+        self.assertEqual(balance(), 1)
+
+    def test_does_not_report_success_after_a_failure_in_the_orm(self):
+        if self.kind not in ("Django", "SQLAlchemy Session"):
+            return
+        with lock() as hold:
+            with self.assertRaisesRegex(tenure.FenceError, "rolled back"), self.db.fenced(FENCE, hold):
+                self.db.query(DEPOSIT)
+                with suppress(sqlalchemy.exc.IntegrityError, IntegrityError):
+                    self.create_account_again()
+            self.deposit(hold)
+        self.assertEqual(balance(), 1)
+
+    def create_account_again(self):
+        if self.kind == "Django":
+            DjangoAccount.objects.using(self.db.connection.alias).create(id=0)
+        else:
+            self.db.connection.add(AlchemyAccount(id=0))
+            self.db.connection.flush()
+
+    def test_keeps_autocommit_on(self):
+        if "autocommit" not in self.kind:
+            return
+        with lock() as hold, suppress(ZeroDivisionError), self.db.fenced(FENCE, hold):
+            raise ZeroDivisionError
+        self.db.query(DEPOSIT)
+        self.assertEqual(balance(), 1)
 
     def test_restores_the_idle_timeout(self):
         read = "SELECT @@session.wait_timeout" if IS_MYSQL else "SHOW idle_in_transaction_session_timeout"

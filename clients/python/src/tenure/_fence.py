@@ -136,6 +136,11 @@ class _Transaction:
                 stack.push_async_callback(self._restore_idle_time)
             await stack.enter_async_context(await self._begin())
             yield
+            if driver.has_failed():
+                raise FenceError(
+                    "the transaction was rolled back, because one of its statements had failed; let the error leave "
+                    "the block, or run the statement in a savepoint"
+                )
             # The row lock ends with its transaction, so the statements after that need their own check.
             if driver.may_have_restarted() and await self._check() != self._hold.token:
                 raise FenceError("the transaction ended inside the block, and the holder was superseded after that")

@@ -45,6 +45,11 @@ def _is_autocommit(connection: Any) -> bool:
     return bool(getter()) if getter else getattr(connection, "autocommit", None) is True
 
 
+def _is_aborted(connection: Any) -> bool:
+    """PostgreSQL answers the commit of such a transaction with a rollback, and its drivers report success."""
+    return getattr(getattr(connection, "info", None), "transaction_status", None) == _ABORTED
+
+
 def _dialect_of(name: str) -> Dialect:
     if name not in _DIALECTS:
         raise TypeError(f"the fence supports PostgreSQL, MySQL and MariaDB, not {name}")
@@ -70,6 +75,10 @@ class Driver(ABC):
         yield
 
     @abstractmethod
+    def has_failed(self) -> bool:
+        """Whether the transaction can only roll back, because of an error that the application has caught."""
+
+    @abstractmethod
     async def in_transaction(self) -> bool: ...
 
     @abstractmethod
@@ -87,6 +96,9 @@ class _DbApi(Driver):
         self.dialect = dialect
         self.is_async = iscoroutinefunction(connection.commit)
         self.is_autocommit = _is_autocommit(connection)
+
+    def has_failed(self) -> bool:
+        return _is_aborted(self._connection)
 
     async def in_transaction(self) -> bool:
         if self.dialect is POSTGRESQL:
@@ -114,7 +126,8 @@ class _DbApi(Driver):
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
         if self.is_autocommit:
-            await self.query("BEGIN", {})
+            # If MySQL ended a transaction that BEGIN had started, it would commit the remaining statements unfenced.
+            await self.query("SET autocommit = 0" if self.dialect is MYSQL else "BEGIN", {})
         try:
             yield
         except BaseException:
@@ -124,8 +137,13 @@ class _DbApi(Driver):
         await self._end("commit")
 
     async def _end(self, action: str) -> None:
-        # In autocommit mode, psycopg2 ignores commit() and rollback().
-        await _resolve(self.query(action, {}) if self.is_autocommit else getattr(self._connection, action)())
+        try:
+            # In autocommit mode, psycopg2 ignores commit() and rollback().
+            await _resolve(self.query(action, {}) if self.is_autocommit else getattr(self._connection, action)())
+        finally:
+            if self.is_autocommit and self.dialect is MYSQL:
+                with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.
+                    await self.query("SET autocommit = 1", {})
 
     def _cursor(self) -> Any:
         return self._connection.cursor()
@@ -143,15 +161,9 @@ class _Psycopg(_DbApi):
         if self.is_async:
             async with self._connection.transaction():
                 yield
-                self._reject_aborted()
         else:
             with self._connection.transaction():
                 yield
-                self._reject_aborted()
-
-    def _reject_aborted(self) -> None:
-        if self._connection.info.transaction_status == _ABORTED:
-            raise FenceError("the transaction was rolled back, because one of its statements had failed")
 
     def _cursor(self) -> Any:
         """The connection's own factories may use other placeholders and row types."""
@@ -168,7 +180,10 @@ class _Django(_DbApi):
         super().__init__(connection, _dialect_of(connection.vendor))
 
     def may_have_restarted(self) -> bool:
-        return self.dialect is MYSQL and not self._connection.needs_rollback
+        return self.dialect is MYSQL
+
+    def has_failed(self) -> bool:
+        return self._connection.needs_rollback or _is_aborted(self._connection.connection)
 
     async def in_transaction(self) -> bool:
         return not self.is_autocommit
@@ -191,7 +206,14 @@ class _SqlAlchemy(Driver):
         self._is_running = False
 
     def may_have_restarted(self) -> bool:
-        return self.dialect is MYSQL and self._connection.in_transaction()
+        # A driver that does not report an aborted transaction, such as asyncpg, fails the repeated check instead.
+        return self._connection.in_transaction() and (self.dialect is MYSQL or not hasattr(self._raw(), "info"))
+
+    def has_failed(self) -> bool:
+        return (self._is_session and not self._target.is_active) or _is_aborted(self._raw())
+
+    def _raw(self) -> Any:
+        return self._connection.connection.driver_connection
 
     @asynccontextmanager
     async def connect(self) -> AsyncIterator[None]:
@@ -243,6 +265,9 @@ class _AsyncSqlAlchemy(Driver):
 
     def may_have_restarted(self) -> bool:
         return self._inner.may_have_restarted()
+
+    def has_failed(self) -> bool:
+        return self._inner.has_failed()
 
     def connect(self) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
         return self._enter(self._inner.connect())
