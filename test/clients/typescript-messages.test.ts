@@ -22,8 +22,8 @@ afterEach(() => {
 
 it("every exported error has the common base class", () => {
   const errors = Object.entries(tenure).filter(([name]) => /.Error$/u.test(name) && name !== "TenureError");
-  expect(errors).toHaveLength(4);
-  for (const [, type] of errors) expect(Object.getPrototypeOf(type)).toBe(tenure.TenureError);
+  expect(errors).toHaveLength(6);
+  for (const [, type] of errors) expect(type).toHaveProperty("prototype", expect.any(tenure.TenureError));
 });
 
 describe("a lock that this process holds", () => {

@@ -4,7 +4,7 @@ export interface Exclusion {
   readonly versions: readonly string[];
   /** The path of a file, which is not run, or the name of a test, which is expected to fail. */
   readonly name: string;
-  readonly reason: `${"Uses internals" | "Corrected result"}: ${string}`;
+  readonly reason: `${"Uses internals" | "Corrected result" | "Counts exports"}: ${string}`;
 }
 
 export const EXCLUDED_FILES: readonly Exclusion[] = [
@@ -22,6 +22,13 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
 
 /** Keyed by the name of the runner. */
 export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
+  Vitest: [
+    {
+      versions: ["0.7.0"],
+      name: "every exported error has the common base class",
+      reason: "Counts exports: expects exactly four error classes, and the SQL fence adds two.",
+    },
+  ],
   Python: [
     {
       versions: ["0.6.0"],
