@@ -57,11 +57,12 @@ const SHARED_PROCESS = {
   experimental: { viteModuleRunner: false },
 };
 
-/** CI runs these tests at the lowest priority, so they can take many times longer than on an idle machine. */
+/** These tests run at the lowest priority, so they can take many times longer than on an idle machine. */
 const SIMULATED_TIMEOUT_MS = 1_800_000;
 
 const SIMULATED = {
   ...SHARED_PROCESS,
+  setupFiles: [...SHARED_PROCESS.setupFiles, "test/support/lowest-priority.ts"],
   testTimeout: SIMULATED_TIMEOUT_MS,
   hookTimeout: SIMULATED_TIMEOUT_MS,
   // The simulator allocates many short-lived objects.

@@ -50,7 +50,6 @@ const SOURCES = "{src,test,bench,demo,playground,scripts,examples,clients}/**/*.
 const FORMAT: Step = { name: "format", program: join(BIN, "oxfmt"), args: ["--check", SOURCES] };
 const BUILD: Step = { name: "build", program: process.execPath, args: [join(ROOT, "scripts", "build.ts")] };
 const STALE_BUILD: Step = { ...BUILD, args: [...BUILD.args, "--if-stale"] };
-const LOWEST_PRIORITY = ["nice", "-n", "19"];
 /** Without this cache, every process that a test starts strips the types from its sources again. */
 const COMPILE_CACHE = join(ROOT, ".cache", "node");
 /** A command prefix that runs its arguments on a new cluster, or without one if the host cannot start it. */
@@ -142,7 +141,7 @@ function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
       [fast],
       [
         { name: "process", args: ["--project=process"], next: cluster },
-        { name: "compute", args: ["--project=computing"], wrapper: LOWEST_PRIORITY },
+        { name: "compute", args: ["--project=computing"] },
       ],
       [{ name: "capacity", args: ["--project=capacity"] }],
     ];
