@@ -1,1 +1,5 @@
-# This chart has no values. Configure each group through the values of its own tenure release.
+# Configure each group through the values of its own tenure release.
+
+# Service accounts of the cluster's aggregated API servers, each as NAMESPACE/ACCOUNT. They may list and watch all
+# PodTemplates, without which such a server can become unready; see docs/install/sidecar-injection.md.
+extensionServers: []

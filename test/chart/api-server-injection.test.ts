@@ -99,7 +99,7 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
 
     it("is rejected without a command", async () => {
       for (const admit of [admitPod, admitDeployment]) {
-        expect((await admit({ singleton: "yes" })).body).toContain("the first container has no command");
+        expect((await admit({ singleton: "yes" })).body).toContain("the program's container has no command");
       }
     });
   });

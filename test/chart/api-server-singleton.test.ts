@@ -1,4 +1,4 @@
-/** Runs the injection policy in a real API server, and checks the probes, drain timeout and relay of a singleton. */
+/** Runs the injection policy in a real API server, and checks the pods of a singleton and the warnings about them. */
 import { spawnSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +9,8 @@ import { at, CHART, ROOT } from "./support/helm.ts";
 import { AWKWARD_TEXT, optionsOf, probesOf } from "./support/run-options.ts";
 
 const NAMESPACE = "shop";
+const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`;
+const POLICIES = join(ROOT, "charts", "tenure-inject");
 const FLAGS = [
   "--feature-gates=MutatingAdmissionPolicy=true",
   "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
@@ -20,6 +22,7 @@ const PORTS = [
   { name: "metrics", containerPort: 9090, protocol: "TCP" },
   { name: "gossip", containerPort: 7946, protocol: "UDP" },
 ];
+const HELPER = { name: "helper", image: "helper", command: ["helper"] };
 const LIVENESS = { livenessProbe: { tcpSocket: { port: "http" } } };
 /** What the API server adds to every probe. */
 const DEFAULTS = { periodSeconds: 10, timeoutSeconds: 1, successThreshold: 1, failureThreshold: 3 };
@@ -43,6 +46,13 @@ function podOf({ group = "lock", labels, annotations, container, spec }: Pod): o
   };
 }
 
+function workloadOf(pod: Pod, spec: object = {}): object {
+  return {
+    metadata: { name: "web" },
+    spec: { selector: { matchLabels: { app: "web" } }, template: podOf(pod), ...spec },
+  };
+}
+
 const containerOf = (pod: unknown): unknown => at(pod, "spec", "containers", 0);
 const relay = (ports: string, pod: Pod = {}): Pod => ({ ...pod, annotations: { "tenure/relay": ports } });
 const messageOf = ({ body }: ApiResponse): unknown => at(JSON.parse(body), "message");
@@ -55,10 +65,7 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
   const submit = (pod: Pod): Promise<ApiResponse> =>
     server.request("POST", `/api/v1/namespaces/${NAMESPACE}/pods?dryRun=All`, podOf(pod));
   const submitDeployment = (pod: Pod): Promise<ApiResponse> =>
-    server.request("POST", `/apis/apps/v1/namespaces/${NAMESPACE}/deployments?dryRun=All`, {
-      metadata: { name: "web" },
-      spec: { selector: { matchLabels: { app: "web" } }, template: podOf(pod) },
-    });
+    server.request("POST", `${APPS}/deployments?dryRun=All`, workloadOf(pod));
   const admit = async (pod: Pod): Promise<unknown> => {
     const { status, body } = await submit(pod);
     expect(status, body).toBe(201);
@@ -80,7 +87,8 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     const [archive = ""] = globSync(join(ROOT, "test/compat/released/0.6.0*/chart.tar.gz"));
     spawnSync("tar", ["-xzf", archive, "-C", server.directory]);
     releasedChart = join(server.directory, "tenure");
-    server.helm(NAMESPACE, "install", "tenure-inject", join(ROOT, "charts", "tenure-inject"));
+    server.helm(NAMESPACE, "install", "tenure-inject", POLICIES, "--set=extensionServers={metrics/server}");
+    server.helm(NAMESPACE, "install", "--no-hooks", "other", CHART, "--set=inject=true");
     await deploy("lock", CHART, "replicas=3");
     await vi.waitFor(async () => {
       for (const send of [submit, submitDeployment]) expect((await send(relay("unknown"))).status).toBe(422);
@@ -136,6 +144,114 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
   it("passes tenure/run-options to tenure-run", async () => {
     const pod = await admit({ annotations: { "tenure/run-options": " --then=exit\n--stop-time 2s " } });
     expect(optionsOf(containerOf(pod))).toEqual(["--then=exit", "--stop-time", "2s"]);
+  });
+
+  it.each([
+    [`--lock "a b" --client='c'`, ["--lock", "a b", "--client=c"]],
+    ['["--lock", "a b"]', ["--lock", "a b"]],
+    [`--liveness-probe='{"exec": {"command": ["a"]}}'`, ['--liveness-probe={"exec": {"command": ["a"]}}']],
+    ['--liveness-probe={"exec":{"command":["a"]}}', ['--liveness-probe={"exec":{"command":["a"]}}']],
+    ["--lock it's", ["--lock", "it's"]],
+  ])("splits the options %s", async (options, expected) => {
+    expect(optionsOf(containerOf(await admit({ annotations: { "tenure/run-options": options } })))).toEqual(expected);
+  });
+
+  describe("tenure/container", () => {
+    const program = { name: "web", image: "web", command: ["web"], ports: PORTS.slice(0, 2), ...LIVENESS };
+    const spec = { containers: [HELPER, program] };
+
+    it("selects the container that is wrapped, and may be quoted like any annotation", async () => {
+      const annotations = { "tenure/container": '"web"', "tenure/relay": "'http'", "tenure/probes": '"off"' };
+      const pod = await admit({ annotations, spec });
+      expect(containerOf(pod)).toMatchObject(HELPER);
+      const container = at(pod, "spec", "containers", 1);
+      expect(optionsOf(container)).toEqual(["--relay=17400:8080", "--relay-peer-port=7401"]);
+      expect(container).not.toHaveProperty("livenessProbe");
+      expect(await submitDeployment({ annotations, spec })).toMatchObject({ status: 201, warnings: [] });
+    });
+
+    it("must name a container", async () => {
+      for (const send of [submit, submitDeployment]) {
+        const response = await send({ annotations: { "tenure/container": "wbe" }, spec });
+        expect(messageOf(response)).toContain("expected one of these containers: [helper, web]");
+      }
+    });
+  });
+
+  describe("warnings", () => {
+    const PLAIN = { "tenure/inject": undefined, "tenure/singleton": undefined };
+    const RECREATE = { strategy: { type: "Recreate" } };
+    const SLOW = { readinessProbe: { tcpSocket: { port: 80 }, initialDelaySeconds: 60 }, ports: [] };
+
+    it.each<readonly [string, Pod]>([
+      ["without the label tenure/inject", { labels: { "tenure/inject": undefined } }],
+      ["unknown, and have no effect: tenure/singelton", { labels: { "tenure/singelton": "yes" } }],
+      ["unknown, and have no effect: tenure.io/inject", { labels: { ...PLAIN, "tenure.io/inject": "lock" } }],
+      ["tenure/inject. Set them as pod labels", { labels: PLAIN, annotations: { "tenure/inject": "lock" } }],
+      ["tenure/relay. Set them as pod annotations", { labels: { "tenure/relay": "http" } }],
+      ["every pod: tenure/command", { labels: PLAIN, annotations: { "tenure/command": "web" } }],
+      ["the probes stay on", { annotations: { "tenure/probes": "disabled" } }],
+      ["unbalanced quotes", { annotations: { "tenure/run-options": '--lock "a' } }],
+      ["No shell runs", { annotations: { "tenure/command": "migrate && web" } }],
+      ["PID 1", { annotations: { "tenure/command": "/init" } }],
+      ["Only the first container", { spec: { containers: [HELPER, { name: "web", image: "web" }] } }],
+      ["postStart hook", { container: { lifecycle: { postStart: { httpGet: { port: 80 } } } } }],
+      ["declares port 4040", { container: { ports: [{ containerPort: 4040 }] } }],
+      ["forwards only TCP", relay("http")],
+    ])("include %j", async (message, pod) => {
+      for (const send of [submit, submitDeployment]) {
+        expect(await send(pod)).toMatchObject({ status: 201, warnings: [expect.stringContaining(message)] });
+      }
+    });
+
+    it.each<Pod>([
+      {},
+      { labels: PLAIN },
+      { labels: { "tenure/singleton": "no" }, annotations: { "tenure/command": "web" } },
+      { annotations: { "tenure/command": 'sh -c "migrate && web"', "tenure/run-options": '--lock "a"' } },
+      { annotations: { "tenure/relay": "80", "tenure/run-options": "--relay-wait=2m" }, container: SLOW },
+      { labels: { "tenure/inject": undefined }, spec: { initContainers: [{ name: "tenure", image: "tenure" }] } },
+    ])("are absent for %j", async (pod) => {
+      for (const send of [submit, submitDeployment])
+        expect(await send(pod)).toMatchObject({ status: 201, warnings: [] });
+    });
+
+    it("cover a slow probe, per-pod storage and labels outside the pod template", async () => {
+      expect((await submitDeployment(relay("80", { container: SLOW }))).warnings.join()).toContain("--relay-wait");
+      const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+      const pod = { container: { volumeMounts: [{ name: "data", mountPath: "/data" }] } };
+      const { warnings } = await server.request("POST", `${APPS}/statefulsets?dryRun=All`, {
+        ...workloadOf(pod, { volumeClaimTemplates: [{ metadata: { name: "data" }, spec: claim }] }),
+        metadata: { name: "web", labels: { "tenure/priority": "1" } },
+      });
+      expect(warnings.join()).toContain("its own copy of the volume");
+      expect(warnings.join()).toContain("metadata of the workload: tenure/priority");
+    });
+
+    const [ON, OFF] = [{}, { labels: PLAIN }];
+    let count = 0;
+
+    it.each<readonly [string, string, Pod, number, Pod, number, object]>([
+      ["turns the singleton on", "deployments", OFF, 1, ON, 1, {}],
+      ["turns the singleton on", "deployments", OFF, 1, ON, 3, RECREATE],
+      ["turns the singleton on", "statefulsets", OFF, 1, ON, 3, {}],
+      ["turns the singleton off", "deployments", ON, 3, OFF, 1, {}],
+      ["turns the singleton off", "deployments", ON, 3, { labels: { "tenure/singleton": "no" } }, 3, RECREATE],
+      ["turns the singleton off", "deployments", ON, 0, OFF, 3, {}],
+      ["to another group", "deployments", ON, 3, { group: "other" }, 3, {}],
+      ["", "deployments", OFF, 1, ON, 1, RECREATE],
+      ["", "deployments", OFF, 0, ON, 3, {}],
+      ["", "statefulsets", OFF, 1, ON, 1, {}],
+      ["", "deployments", ON, 3, OFF, 0, {}],
+      ["", "deployments", ON, 0, OFF, 1, {}],
+      ["", "deployments", ON, 3, { container: { image: "web:2" } }, 3, {}],
+    ])("are %j if %s change from %j × %d to %j × %d with %j", async (message, kind, before, from, after, to, spec) => {
+      const metadata = { name: `switch-${++count}` };
+      const body = (pod: Pod, replicas: number): object => ({ ...workloadOf(pod, { ...spec, replicas }), metadata });
+      expect(await server.request("POST", `${APPS}/${kind}`, body(before, from))).toMatchObject({ status: 201 });
+      const response = await server.request("PUT", `${APPS}/${kind}/${metadata.name}`, body(after, to));
+      expect(response).toMatchObject({ status: 200, warnings: message ? [expect.stringContaining(message)] : [] });
+    });
   });
 
   it.each([
@@ -237,5 +353,21 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     it("rejects a pod that uses the relay's peer port", async () => {
       expect(messageOf(await submit(relay("7401")))).toContain("Set sidecar.ports.relay");
     });
+  });
+
+  // This test is last, because it removes some of the policies for a while.
+  it("is still injected after an uninstall, and follows its group after a reinstall", async () => {
+    server.helm(NAMESPACE, "uninstall", "tenure-inject");
+    await vi.waitFor(async () => expect((await submitDeployment({ group: "unknown" })).status).toBe(201), EVENTUALLY);
+    expect(optionsOf(containerOf(await admit({ container: LIVENESS })))).toHaveLength(1);
+    expect(await submit({ group: "unknown" })).toMatchObject({ status: 422 });
+    for (const verb of ["list", "watch"]) {
+      const review = await server.request("POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {
+        spec: { user: "system:serviceaccount:metrics:server", resourceAttributes: { verb, resource: "podtemplates" } },
+      });
+      expect(JSON.parse(review.body), "an extension server's access").toMatchObject({ status: { allowed: true } });
+    }
+    server.helm(NAMESPACE, "install", "tenure-inject", POLICIES);
+    await deploy("lock", CHART, "replicas=3");
   });
 });

@@ -1,5 +1,5 @@
 {{- define "tenure-inject.noCommand" -}}
-tenure/singleton is set, but the first container has no command, and an admission policy cannot read the image's.
+tenure/singleton is set, but the program's container has no command, and an admission policy cannot read the image's.
 Set the pod annotation tenure/command, for example to "redis-server --port 6379".
 Use the Entrypoint that `docker inspect` prints, followed by the Cmd unless the container sets args.
 {{- end -}}

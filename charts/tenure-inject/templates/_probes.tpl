@@ -1,5 +1,5 @@
 {{/*
-CEL variables that translate the probes of a singleton into options of tenure-run. They read `annotations`, `app` and
+CEL variables that translate the probes of a singleton into options of tenure-run. They read `words`, `app` and
 `features`. CEL has no JSON encoder, so the JSON is assembled as text.
 */}}
 {{- define "tenure-inject.probeVariables" -}}
@@ -13,7 +13,7 @@ CEL variables that translate the probes of a singleton into options of tenure-ru
 - name: translatedProbes
   expression: |-
     !('probes' in variables.features)
-    || {{ include "tenure-inject.isOff" "variables.annotations[?'tenure/probes'].orValue('on')" }} ? []
+    || {{ include "tenure-inject.isOff" "variables.words['probes'].join(' ')" }} ? []
     : variables.probes.filter(key, ['httpGet', 'tcpSocket'].all(handler, !(handler in variables.app[key])
       || type(variables.app[key][handler].port) != string || variables.app[key][handler].port in variables.portNumbers))
 - name: ignoredProbes

@@ -7,9 +7,9 @@ which the relay always listens. A number stays, and the relay listens on it when
 */}}
 {{- define "tenure-inject.relayVariables" -}}
 - name: relayText
-  expression: string(variables.pod.metadata.?annotations[?'tenure/relay'].orValue('off'))
+  expression: variables.words['relay'].join(' ')
 - name: tcpPorts
-  expression: variables.pod.spec.containers[0].?ports.orValue([]).filter(port, port.?protocol.orValue('TCP') == 'TCP')
+  expression: variables.app.?ports.orValue([]).filter(port, port.?protocol.orValue('TCP') == 'TCP')
 # An invalid entry has 0 in `from` or `to`.
 - name: routes
   expression: |-
@@ -29,11 +29,11 @@ which the relay always listens. A number stays, and the relay listens on it when
       .map(port, int(port.containerPort)))
 - name: relayProblems
   expression: |-
-    (size(variables.routes) == 0 || {{ include "tenure-inject.wantsSingleton" "variables.pod.metadata.labels" }} ? []
+    (size(variables.routes) == 0 || variables.wantsSingleton ? []
       : ['The annotation tenure/relay requires the label tenure/singleton, because the relay is part of tenure-run.'])
     + variables.routes.filter(route, [route.from, route.to].exists(port, port < 1 || port > 65535)).map(route,
       'The annotation tenure/relay contains "' + string(route.entry) + '": expected the targetPort of the Service, which is a '
-      + 'number or the name of a TCP port of the first container. The container has these names: ['
+      + 'number or the name of a TCP port of the container "' + string(variables.app.name) + '". The container has these names: ['
       + variables.tcpPorts.filter(port, has(port.name)).map(port, string(port.name)).join(', ') + '].')
     + variables.routes.filter(route, size(variables.routes.filter(other,
         other.from == route.from || (route.name != '' && other.name == route.name))) > 1
@@ -43,26 +43,26 @@ which the relay always listens. A number stays, and the relay listens on it when
 {{- end -}}
 
 {{/*
-The patches that add the relay to the first container. A lifecycle hook is meant for the program in its own pod, so it
+The patches that add the relay to the program's container. A lifecycle hook is meant for the program in its own pod, so it
 must not follow a port name to the relay. The startup probe keeps the pod out of its Services until the relay listens.
 The group's NetworkPolicy selects the label.
 */}}
 {{- define "tenure-inject.relayPatches" -}}
-(has(variables.app.ports) ? [] : [JSONPatch{op: 'add', path: '/spec/containers/0/ports', value: []}])
+(has(variables.app.ports) ? [] : [JSONPatch{op: 'add', path: variables.appPath + '/ports', value: []}])
 + variables.app.?ports.orValue([]).transformList(i, port,
   has(port.name) && variables.routes.exists(route, route.name == port.name && route.from != route.to),
-  JSONPatch{op: 'remove', path: '/spec/containers/0/ports/' + string(i) + '/name'})
+  JSONPatch{op: 'remove', path: variables.appPath + '/ports/' + string(i) + '/name'})
 + variables.routes.filter(route, route.from != route.to).map(route, JSONPatch{
-  op: 'add', path: '/spec/containers/0/ports/-', value: {'name': route.name, 'containerPort': route.from}
+  op: 'add', path: variables.appPath + '/ports/-', value: {'name': route.name, 'containerPort': route.from}
 })
 + ['postStart', 'preStop'].filter(hook, variables.app.?lifecycle[?hook].?httpGet.?port.orValue('') in variables.portNumbers)
   .map(hook, JSONPatch{
-    op: 'replace', path: '/spec/containers/0/lifecycle/' + hook + '/httpGet/port',
+    op: 'replace', path: variables.appPath + '/lifecycle/' + hook + '/httpGet/port',
     value: variables.portNumbers[variables.app.lifecycle[hook].httpGet.port]
   })
 + [
   JSONPatch{op: 'add', path: '/metadata/labels/tenure~1relay', value: 'true'},
-  JSONPatch{op: 'add', path: '/spec/containers/0/ports/-', value: variables.run.ports[0]},
-  JSONPatch{op: 'add', path: '/spec/containers/0/startupProbe', value: variables.run.startupProbe}
+  JSONPatch{op: 'add', path: variables.appPath + '/ports/-', value: variables.run.ports[0]},
+  JSONPatch{op: 'add', path: variables.appPath + '/startupProbe', value: variables.run.startupProbe}
 ]
 {{- end -}}

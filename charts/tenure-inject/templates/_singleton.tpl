@@ -51,3 +51,11 @@ backslash escapes only a quote, a space, a line break or another backslash, and 
           .map(text, {r'\"': '"', r'\\': '\\', '\\\n': ''}[?text].orValue(text)).join()
         : {r'\"': '"', r"\'": "'", r'\\': '\\', r'\ ': ' ', '\\\n': ''}[?part].orValue(part)).join()))
 {{- end -}}
+
+{{/*
+Takes an annotation. Quotes stay literal if they are unbalanced, or if an option has unquoted JSON, as in
+--liveness-probe={"exec":...}, because such pods ran under 0.7.0.
+*/}}
+{{- define "tenure-inject.hasUsableQuotes" -}}
+({{ include "tenure-inject.isValidCommand" . }} && !{{ . }}.matches(r'(^|\s)--?[a-z-]+(=|\s+)\{"'))
+{{- end -}}

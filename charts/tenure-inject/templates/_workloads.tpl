@@ -5,11 +5,6 @@
 (has({{ . }}.spec.jobTemplate) ? {{ . }}.spec.jobTemplate.spec.template : {{ . }}.spec.template)
 {{- end -}}
 
-{{/* Takes a singleton's annotations. Whether its program runs under a named lock, and so needs no leadership. */}}
-{{- define "tenure-inject.usesNamedLock" -}}
-string({{ . }}[?'tenure/run-options'].orValue('')).matches(r'(^|\s)--?lock[=\s]')
-{{- end -}}
-
 {{/*
 Takes a pod's labels. Rejects values with which the sidecar would not start or a singleton would never run, and
 annotations that would have no effect.
@@ -23,9 +18,13 @@ annotations that would have no effect.
     {{ . }}[?'tenure/priority'].orValue('').matches('^0*([0-9]{0,2}|100)$')
   message: "The label tenure/priority is invalid: expected a whole number from 0 to 100."
 - expression: >-
-    !variables.wantsSingleton || {{ include "tenure-inject.usesNamedLock" "variables.annotations" }}
+    !variables.wantsSingleton || variables.usesNamedLock
     || !({{ $locksOnly }} in ['true', 'yes', 'on', '1'])
   message: "tenure/singleton runs the program on the leader, but a pod with tenure/locks-only never leads. Remove one of the labels."
+- expression: "!variables.wantsSingleton || variables.isContainerKnown"
+  messageExpression: >-
+    'The annotation tenure/container is "' + variables.containerName + '": expected one of these containers: ['
+    + variables.pod.spec.containers.map(each, string(each.name)).join(', ') + '].'
 {{- range list "tenure/run-options" "tenure/probes" }}
 - expression: >-
     variables.wantsSingleton || string(variables.annotations[?'{{ . }}'].orValue('')).trim() == ''

@@ -13,6 +13,7 @@ apiVersion: admissionregistration.k8s.io/{{ $version }}
 kind: MutatingAdmissionPolicy
 metadata:
   name: tenure-inject
+  {{- include "tenure-inject.kept" . | nindent 2 }}
 spec:
   paramKind: { apiVersion: v1, kind: PodTemplate }
   matchConstraints:
@@ -30,29 +31,25 @@ spec:
   variables:
     - name: group
       expression: {{ include "tenure-inject.plain" (list "params.template" 11) | quote }}
-    - name: annotations
-      expression: object.metadata.?annotations.orValue({})
-    - name: app
-      expression: object.spec.containers[0]
-    - name: commandText
-      expression: string(variables.annotations['tenure/command'])
-    # The command of the first container. It is empty if the annotation is invalid, and validation.yaml rejects the pod.
+    - name: pod
+      expression: object
+    {{- include "tenure-inject.podVariables" . | nindent 4 }}
+    - name: appPath
+      expression: "'/spec/containers/' + string(variables.appIndex)"
+    # The program's command. It is empty if the annotation is invalid, and validation.yaml rejects the pod.
     - name: command
       expression: |-
         !('tenure/command' in variables.annotations) ? variables.app.?command.orValue([])
-        : !{{ include "tenure-inject.isValidCommand" "variables.commandText" | indent 8 | trim }} ? []
-        : {{ include "tenure-inject.parseCommand" "variables.commandText" | indent 8 | trim }}
+        : !{{ include "tenure-inject.isValidCommand" "variables.annotations['tenure/command']" | indent 8 | trim }} ? []
+        : variables.words['command']
     - name: isSingleton
-      expression: >-
-        {{ include "tenure-inject.wantsSingleton" "object.metadata.labels" }} && size(variables.command) > 0
+      expression: variables.wantsSingleton && variables.isContainerKnown && size(variables.command) > 0
     # The fields to add to a singleton's container.
     - name: run
       expression: variables.group.spec.containers[0]
     # An older tenure-run rejects the options that it does not know, so the group declares what its image supports.
     - name: features
       expression: string(params.metadata.?annotations[?'tenure/run-features'].orValue('')).split(',')
-    - name: pod
-      expression: object
     {{- include "tenure-inject.probeVariables" . | nindent 4 }}
     {{- include "tenure-inject.relayVariables" . | nindent 4 }}
     - name: relayErrors
@@ -70,13 +67,13 @@ spec:
         variables.probeOptions + (!variables.hasRelay ? []
           : variables.routes.map(route, '--relay=' + (route.from == route.to ? '' : string(route.from) + ':') + string(route.to))
             + ['--relay-peer-port=' + string(variables.run.ports[0].containerPort)])
-        + string(variables.annotations[?'tenure/run-options'].orValue('')).findAll(r'\S+')
+        + variables.words['run-options']
   mutations:
     # A Job's pod is locks-only by default, but a singleton would then never start its program.
     - patchType: JSONPatch
       jsonPatch:
         expression: |-
-          variables.isSingleton && !{{ include "tenure-inject.usesNamedLock" "variables.annotations" }}
+          variables.isSingleton && !variables.usesNamedLock
           && 'batch.kubernetes.io/job-name' in object.metadata.labels && !('tenure/locks-only' in object.metadata.labels)
             ? [JSONPatch{op: 'add', path: '/metadata/labels/tenure~1locks-only', value: 'false'}] : []
     - patchType: JSONPatch
@@ -113,14 +110,14 @@ spec:
             : [JSONPatch{op: 'add', path: '/metadata/annotations/tenure~1relay-error', value: variables.relayErrors[0]}])
           + (!variables.isSingleton ? [] : (
             [JSONPatch{
-              op: 'add', path: '/spec/containers/0/command',
+              op: 'add', path: variables.appPath + '/command',
               value: [string(variables.run.command[0])] + variables.options + ['--'] + variables.command
             }]
             + ['env', 'volumeMounts'].filter(key, !(key in variables.app))
-              .map(key, JSONPatch{op: 'add', path: '/spec/containers/0/' + key, value: []})
-            + variables.run.env.map(each, JSONPatch{op: 'add', path: '/spec/containers/0/env/-', value: each})
-            + variables.run.volumeMounts.map(each, JSONPatch{op: 'add', path: '/spec/containers/0/volumeMounts/-', value: each})
-            + variables.probes.map(key, JSONPatch{op: 'remove', path: '/spec/containers/0/' + key})
+              .map(key, JSONPatch{op: 'add', path: variables.appPath + '/' + key, value: []})
+            + variables.run.env.map(each, JSONPatch{op: 'add', path: variables.appPath + '/env/-', value: each})
+            + variables.run.volumeMounts.map(each, JSONPatch{op: 'add', path: variables.appPath + '/volumeMounts/-', value: each})
+            + variables.probes.map(key, JSONPatch{op: 'remove', path: variables.appPath + '/' + key})
             + (size(variables.ignoredProbes) == 0 ? [] : [JSONPatch{
               op: 'add', path: '/metadata/annotations/tenure~1ignored-probes', value: variables.ignoredProbes.join(',')
             }])
@@ -141,6 +138,7 @@ apiVersion: admissionregistration.k8s.io/{{ $version }}
 kind: MutatingAdmissionPolicyBinding
 metadata:
   name: tenure-inject
+  {{- include "tenure-inject.kept" . | nindent 2 }}
 spec:
   policyName: tenure-inject
   paramRef:

@@ -7,6 +7,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: tenure-inject-relay
+  {{- include "tenure-inject.kept" . | nindent 2 }}
 spec:
   matchConstraints:
     resourceRules:
@@ -22,6 +23,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: tenure-inject-relay
+  {{- include "tenure-inject.kept" . | nindent 2 }}
 spec:
   policyName: tenure-inject-relay
   validationActions: [Deny]
@@ -43,6 +45,7 @@ spec:
   variables:
     - name: pod
       expression: object.spec.template
+    {{- include "tenure-inject.podVariables" . | nindent 4 }}
     {{- include "tenure-inject.relayVariables" . | nindent 4 }}
   validations:
     - expression: size(variables.relayProblems) == 0

@@ -6,6 +6,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: tenure-inject
+  {{- include "tenure-inject.kept" . | nindent 2 }}
 spec:
   matchConstraints:
     resourceRules:
@@ -14,10 +15,9 @@ spec:
       matchExpressions: [{ key: tenure/inject, operator: Exists }]
   failurePolicy: Fail
   variables:
-    - name: annotations
-      expression: object.metadata.?annotations.orValue({})
-    - name: wantsSingleton
-      expression: {{ include "tenure-inject.wantsSingleton" "object.metadata.labels" | quote }}
+    - name: pod
+      expression: object
+    {{- include "tenure-inject.podVariables" . | nindent 4 }}
   validations:
     - expression: object.spec.?initContainers.orValue([]).exists(each, each.name == 'tenure')
       messageExpression: >-
@@ -31,13 +31,14 @@ spec:
       message: {{ include "tenure-inject.invalidCommand" . | replace "\n" " " | quote }}
     - expression: >-
         !variables.wantsSingleton
-        || object.spec.containers[0].?command.orValue(['']).exists(argument, argument == '/opt/tenure/tenure-run')
+        || variables.app.?command.orValue(['']).exists(argument, argument == '/opt/tenure/tenure-run')
       message: {{ include "tenure-inject.noCommand" . | replace "\n" " " | quote }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: tenure-inject
+  {{- include "tenure-inject.kept" . | nindent 2 }}
 spec:
   policyName: tenure-inject
   validationActions: [Deny]
@@ -65,12 +66,7 @@ spec:
   variables:
     - name: pod
       expression: {{ include "tenure-inject.podTemplate" "object" | quote }}
-    - name: labels
-      expression: variables.pod.metadata.labels
-    - name: annotations
-      expression: variables.pod.metadata.?annotations.orValue({})
-    - name: wantsSingleton
-      expression: {{ include "tenure-inject.wantsSingleton" "variables.labels" | quote }}
+    {{- include "tenure-inject.podVariables" . | nindent 4 }}
     - name: account
       expression: variables.pod.spec.?serviceAccountName.orValue('default')
     - name: release
@@ -95,7 +91,7 @@ spec:
         || {{ include "tenure-inject.isValidCommand" "variables.annotations['tenure/command']" | indent 8 | trim }}
       message: {{ include "tenure-inject.invalidCommand" . | replace "\n" " " | quote }}
     - expression: >-
-        !variables.wantsSingleton || has(variables.pod.spec.containers[0].command)
+        !variables.wantsSingleton || has(variables.app.command)
         || 'tenure/command' in variables.annotations
       message: {{ include "tenure-inject.noCommand" . | replace "\n" " " | quote }}
 ---

@@ -1,0 +1,11 @@
+{{/*
+The metadata of the objects that `helm uninstall` leaves in place: the policies for labeled pods, and what they require.
+Without them, a singleton's next pod would run a second copy. The API server also stops watching PodTemplates when their
+last policy is deleted, and does not resume until it restarts, so that a reinstallation would inject stale templates.
+*/}}
+{{- define "tenure-inject.kept" -}}
+labels:
+  app.kubernetes.io/name: tenure-inject
+annotations:
+  helm.sh/resource-policy: keep
+{{- end -}}
