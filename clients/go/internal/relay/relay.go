@@ -51,7 +51,8 @@ type Relay struct {
 
 	// program is the latest run of the program in this pod, or nil.
 	program atomic.Pointer[program]
-	held    atomic.Int64
+	// held and rejected are described by Counts.
+	held, rejected atomic.Int64
 	// lastSuccessor is when another pod last responded that it holds the lock.
 	lastAccept, lastBacklog, lastSuccessor instant
 }
@@ -151,6 +152,22 @@ func (r *Relay) LastBacklog() time.Time {
 	return r.lastBacklog.get()
 }
 
+// Counts describes the connections that this pod has accepted and could not deliver at once.
+type Counts struct {
+	// Held is the number of connections that are waiting for a program.
+	Held int64
+	// Rejected is the number of connections that were reset because of a limit since the relay started.
+	Rejected int64
+}
+
+// Counts returns the current counts, which are zero for a nil Relay.
+func (r *Relay) Counts() Counts {
+	if r == nil {
+		return Counts{}
+	}
+	return Counts{Held: min(r.held.Load(), int64(r.config.MaxHeld)), Rejected: r.rejected.Load()}
+}
+
 // Shutdown delivers the held connections to the next leader, and closes the relay. Call it after the lock has been
 // released. In a terminating pod, it first serves the connections that Services still send to the pod.
 func (r *Relay) Shutdown(ctx context.Context, isTerminating bool) {
@@ -207,6 +224,7 @@ func (r *Relay) admitClient(*net.TCPConn) bool {
 func (r *Relay) serveClient(client *net.TCPConn, e *entrance) *upstream {
 	server := r.connectOrHold(e)
 	if server == nil {
+		r.rejected.Add(1)
 		reset(client)
 	}
 	return server

@@ -182,6 +182,9 @@ func TestResetsConnectionsBeyondTheLimit(t *testing.T) {
 		expectReset(t, b.client())
 	}
 	b.waitForLog("3 are already held (--relay-max-held)")
+	if counts := b.Counts(); counts != (Counts{Held: 3, Rejected: 30}) {
+		t.Errorf("the counts are %+v", counts)
+	}
 	a.run(echo)
 	for _, client := range held {
 		expectEcho(t, client)

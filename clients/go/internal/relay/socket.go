@@ -130,6 +130,7 @@ func (l *listener) accept(socket *net.TCPListener) {
 			time.Sleep(retryInterval)
 		case !l.admit(conn):
 		case !open.add(conn):
+			l.relay.rejected.Add(1)
 			reset(conn)
 			log.printf("reset a connection because %d are open, which is all that the limit on open files allows", open.limit)
 		default:
