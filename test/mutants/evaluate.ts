@@ -3,18 +3,17 @@
  * is a separate process group, so that a mutant that loops forever can be killed.
  */
 import { spawn } from "node:child_process";
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Rule } from "../simulation/violation.ts";
-import type { SearchResult } from "./search.ts";
+import { describeKiller, type Killer, type TestKiller } from "./killers.ts";
+import type { Kill } from "./search.ts";
 import { apply, type Mutant, type Patch } from "./mutant.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..");
 
-/** The parts of the tree that the simulation needs, and the additional parts that the directed tests need. */
-const FOR_SIMULATION = ["src", "test/simulation", "test/mutants", "test/support", "package.json"] as const;
-const FOR_TESTS = ["test", "docs", "charts", "tsconfig.json", "vitest.config.ts"] as const;
+const COPIED = ["src", "test", "docs", "charts", "package.json", "tsconfig.json", "vitest.config.ts"] as const;
 /** The directed tests for each source directory. They are deterministic, so a failure is caused by the mutant. */
 const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
@@ -41,21 +40,12 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/api/": ["test/contract/api-locks"],
   "src/group-lease-store/": ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"],
 };
-/** One failing test is enough. */
-const BAIL = 1;
-/** The fraction of the simulation time that is spent before the directed tests. Most mutants are killed within it. */
-const FIRST_SEARCH_FRACTION = 0.4;
+/** The CPU time limit of one seed, several times that of the slowest. */
+const SEED_CPU_SECONDS = 120;
 /** The CPU time limit of Vitest and its workers, several times their normal usage. */
 const DIRECTED_CPU_SECONDS = 240;
 /** How many trailing characters of standard error a harness error quotes. */
 const STDERR_KEPT = 2_000;
-
-export interface Verdict {
-  readonly mutant: Mutant;
-  readonly search: SearchResult;
-  /** The names of the failed directed tests; null if they were not run. */
-  readonly directed: readonly string[] | null;
-}
 
 /** The mutant or its tests could not be run, so the mutant is neither killed nor a survivor. */
 export class HarnessError extends Error {
@@ -120,41 +110,60 @@ function run(cwd: string, args: readonly string[], cpuSeconds: number): Promise<
   });
 }
 
-/**
- * @param kills the number of seeds that must fail
- * @param seconds the CPU time allowed for finding them
- * @param only the only rule to check, in which case no directed tests are run
- */
-export async function evaluate(mutant: Mutant, kills: number, seconds: number, only?: Rule): Promise<Verdict> {
+/** Calls `use` with a temporary copy of the tree that has the patches. */
+async function inCopy<T>(patches: readonly Patch[], use: (root: string) => Promise<T>): Promise<T> {
   const root = mkdtempSync(join(tmpdir(), "tenure-mutant-"));
   try {
-    copy(FOR_SIMULATION, root);
+    for (const name of COPIED) cpSync(join(ROOT, name), join(root, name), { recursive: true });
     symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
-    apply(root, mutant);
-    if (only !== undefined) return { mutant, search: await searchIn(root, kills, seconds, only), directed: null };
-    const search = await searchIn(root, kills, FIRST_SEARCH_FRACTION * seconds);
-    if (search.kills.length >= kills) return { mutant, search, directed: null };
-    const directed = await directedIn(root, mutant);
-    return { mutant, search: directed.length > 0 ? search : await searchIn(root, kills, seconds), directed };
+    apply(root, { patches });
+    return await use(root);
   } finally {
     rmSync(root, { recursive: true, force: true });
   }
 }
 
-function copy(names: readonly string[], root: string): void {
-  for (const name of names) cpSync(join(ROOT, name), join(root, name), { recursive: true });
+/** Whether the killer's test or seed fails when the patches are applied. */
+export function failsWith(patches: readonly Patch[], killer: Killer): Promise<boolean> {
+  return inCopy(patches, async (root) => {
+    if ("seed" in killer) return (await searchIn(root, 0, killer.seed)) !== null;
+    const pattern = `^${killer.test.replaceAll(/[$()*+.?[\\\]^{|}]/gu, String.raw`\$&`)}$`;
+    return (await testIn(root, [killer.file, `--testNamePattern=${pattern}`])) !== null;
+  });
 }
 
-async function searchIn(root: string, kills: number, seconds: number, only?: Rule): Promise<SearchResult> {
-  const args = ["test/mutants/search.ts", String(seconds), String(kills), ...(only === undefined ? [] : [only])];
-  const { output, stderr, timedOut } = await run(root, args, 3 * seconds + 20);
+/**
+ * Returns a test or seed that fails with the mutant and passes without it, or null if the mutant survives. The cheapest
+ * candidates come first: the directed unit tests, then `seconds` of simulation, then the integration tests.
+ */
+export async function findKiller({ patches }: Mutant, seconds: number): Promise<Killer | null> {
+  const { quick = [], slow = [] } = Object.groupBy(new Set(patches.flatMap(testsOf)), (path) =>
+    path.startsWith("test/integration") ? "slow" : "quick",
+  );
+  const killer = await inCopy(patches, async (root) => {
+    const first = (await testIn(root, quick)) ?? (await searchIn(root, seconds, 1));
+    return first !== null && "seed" in first ? { seed: first.seed } : (first ?? testIn(root, slow));
+  });
+  if (killer !== null && (await failsWith([], killer))) {
+    throw new HarnessError(`this also fails on the unchanged source: ${describeKiller(killer)}`);
+  }
+  return killer;
+}
+
+/** Searches the simulation with all checks but one disabled. */
+export function findViolation({ patches }: Mutant, seconds: number, only: Rule): Promise<Kill | null> {
+  return inCopy(patches, (root) => searchIn(root, seconds, 1, only));
+}
+
+/** Runs the seed `first`, and the following ones for up to `seconds` of CPU time. */
+async function searchIn(root: string, seconds: number, first: number, only?: Rule): Promise<Kill | null> {
+  const args = ["test/mutants/search.ts", String(seconds), String(first), ...(only === undefined ? [] : [only])];
+  const { output, stderr, timedOut } = await run(root, args, seconds + SEED_CPU_SECONDS);
+  if (timedOut) throw new HarnessError("the simulation does not end");
   const line = output.trim().split("\n").at(-1) ?? "";
+  if (!line.startsWith("{")) throw new HarnessError(`the simulation exited without a result\n${stderr}`);
   // The line comes from search.ts in the copied tree.
-  if (!timedOut && line.startsWith("{")) return JSON.parse(line) as SearchResult;
-  if (!timedOut) throw new HarnessError(`the simulation exited without a result\n${stderr}`);
-  const kill = { seed: 0, profile: "", rule: "never ends", afterEvents: 0, afterSeconds: seconds };
-  // A seed that hangs does so deterministically, so it counts as the required number of kills.
-  return { seeds: 1, kills: Array.from({ length: kills }, () => kill) };
+  return (JSON.parse(line) as { kill: Kill | null }).kill;
 }
 
 /** Throws for an unknown directory, because running unrelated tests would make the mutant look like a survivor. */
@@ -164,36 +173,21 @@ export function testsOf({ file }: Pick<Patch, "file">): readonly string[] {
   throw new HarnessError(`no directed tests are known for ${file}; add its directory to DIRECTED_TESTS`);
 }
 
-async function directedIn(root: string, { patches }: Mutant): Promise<readonly string[]> {
-  // The unchanged source must pass all directed tests.
-  const tests = new Set(patches.length === 0 ? Object.values(DIRECTED_TESTS).flat() : patches.flatMap(testsOf));
-  copy(FOR_TESTS, root);
-  const report = join(root, "directed.json");
+/** Returns the first test that fails, or null if none does within the CPU time limit. */
+async function testIn(root: string, filters: readonly string[]): Promise<TestKiller | null> {
+  if (filters.length === 0) return null;
   const args = [
     "node_modules/vitest/vitest.mjs",
     "run",
-    "--project=fast",
-    "--project=extended",
-    "--project=computing",
-    "--reporter=json",
-    `--outputFile=${report}`,
-    `--bail=${BAIL}`,
+    ...["fast", "extended", "computing"].map((project) => `--project=${project}`),
+    "--reporter=./test/mutants/first-failure.ts",
+    "--bail=1",
+    "--maxWorkers=1",
   ];
-  const { stderr, succeeded, timedOut } = await run(root, [...args, ...tests], DIRECTED_CPU_SECONDS);
-  if (timedOut) return ["(the tests never end)"];
-  if (!existsSync(report)) throw new HarnessError(`the directed tests did not start\n${stderr}`);
-  // The format of Vitest's JSON reporter.
-  const { testResults } = JSON.parse(readFileSync(report, "utf8")) as {
-    testResults: { name: string; message: string; assertionResults: { status: string; fullName: string }[] }[];
-  };
-  const names = testResults.flatMap(({ assertionResults }) =>
-    assertionResults.filter(({ status }) => status === "failed").map(({ fullName }) => fullName),
-  );
-  const unloaded = testResults.find(({ message }) => message !== "");
-  if (names.length === 0 && unloaded !== undefined) {
-    throw new HarnessError(`${unloaded.name} failed outside of its tests: ${unloaded.message}`);
-  }
-  if (testResults.length === 0) throw new HarnessError(`no directed test was found\n${stderr}`);
-  // With --bail, Vitest may exit before the failure is written to the report.
-  return names.length === 0 && !succeeded ? ["(a test that is missing from the report)"] : names;
+  const { output, stderr, succeeded, timedOut } = await run(root, [...args, ...filters], DIRECTED_CPU_SECONDS);
+  const line = /^\{"file":.*$/mu.exec(output)?.[0];
+  // The line comes from first-failure.ts.
+  if (line !== undefined) return JSON.parse(line) as TestKiller;
+  if (succeeded || timedOut) return null;
+  throw new HarnessError(`the directed tests timed out, or failed outside of any test\n${stderr}`);
 }

@@ -62,7 +62,7 @@ export function patched(source: string, { find, replace }: Patch): string {
   return source.replace(find, () => replace);
 }
 
-export function apply(root: string, { patches }: Mutant): void {
+export function apply(root: string, { patches }: Pick<Mutant, "patches">): void {
   for (const patch of patches) {
     const path = join(root, patch.file);
     writeFileSync(path, patched(readFileSync(path, "utf8"), patch));

@@ -1,7 +1,7 @@
 /** Checks that every mutant still applies and compiles. `npm run verify -- mutants` checks that each is killed. */
 import { describe, expect, it } from "vitest";
 import { RULES } from "../simulation/violation.ts";
-import { HarnessError, evaluate, ROOT, testsOf } from "./evaluate.ts";
+import { failsWith, HarnessError, ROOT, testsOf } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";
 import { compileErrors } from "./compile.ts";
 import { allMutants, faultOf, type Mutant, parse } from "./mutant.ts";
@@ -50,7 +50,10 @@ describe("the mutants", () => {
   });
 
   it("are not counted as killed if they do not start", async () => {
-    await expect(evaluate(inserting('throw new Error("at load time");'), 1, 1)).rejects.toThrow(HarnessError);
+    const { patches } = inserting('throw new Error("at load time");');
+    await expect(failsWith(patches, { seed: 1 })).rejects.toThrow(HarnessError);
+    const test = { file: "test/unit/lease", test: "any" };
+    await expect(failsWith(patches, test)).rejects.toThrow(HarnessError);
   });
 
   it("have directed tests for every file that they patch", () => {

@@ -17,7 +17,7 @@ function run(program: string, ...args: readonly string[]): Ended {
 
 describe.each([
   ["fuzz", ["--target NAME", "--seconds S", "default: 30", "--replay FILE"], ["--target", "moon"]],
-  ["mutants", ["--kills N", "default: 3", "--checks"], ["--kills", "0.5"]],
+  ["mutants", ["--workers N", "default: 2", "--checks"], ["--workers", "0.5"]],
   ["simulation", ["--profile NAME", "default: swarm", "churn, processes"], ["--minutes", "ten"]],
 ])("test/%s/main.ts", (program, expected, invalidArgs) => {
   const help = run(program, "--help");
