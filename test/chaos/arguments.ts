@@ -20,7 +20,6 @@ export interface CampaignRequest {
   readonly bundle: string | null;
   /** The directory for the artifacts. If null, they are saved only after a failure, in a new directory. */
   readonly out: string | null;
-  readonly peer: "etcd" | null;
 }
 
 export type Request =
@@ -51,7 +50,6 @@ are reported as skipped.
                  use the default lock only, without named locks, shares and bursts
   --bundle FILE  the sidecar to test (default: dist/main.js, rebuilt if stale)
   --out DIR      save the records, logs and timeline in DIR; they are always saved after a failure
-  --peer etcd    compare tenure with etcdctl under the same kills and pauses
   --plan         print the first rounds of the schedule without running them
   --help         print this help
 
@@ -73,7 +71,6 @@ const OPTIONS = {
   "no-named-locks": { type: "boolean" },
   bundle: { type: "string" },
   out: { type: "string" },
-  peer: { type: "string" },
   plan: { type: "boolean" },
   help: { type: "boolean", short: "h" },
 } as const;
@@ -85,7 +82,6 @@ export function readArguments(args: readonly string[]): Request {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS, strict: true, allowPositionals: false });
     if (values.help === true) return { kind: "help" };
-    if (values.peer !== undefined && values.peer !== "etcd") throw new Error("--peer supports only etcd");
     return {
       kind: values.plan === true ? "plan" : "run",
       seed: numberOf("seed", values.seed, Math.floor(Math.random() * MAX_SEED), 0, 2 ** 52),
@@ -99,7 +95,6 @@ export function readArguments(args: readonly string[]): Request {
       slowRate: numberOf("slow", values.slow, SLOW, 0.1, 1, false),
       bundle: values.bundle ?? null,
       out: values.out ?? null,
-      peer: values.peer ?? null,
     };
   } catch (error) {
     return { kind: "error", message: messageOf(error) };

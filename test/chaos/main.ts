@@ -5,7 +5,6 @@ import { messageOf } from "../../src/base/errors.ts";
 import { buildDist, isStale } from "../../scripts/build.ts";
 import { type CampaignRequest, HELP, readArguments } from "./arguments.ts";
 import { runCampaign } from "./campaign.ts";
-import { missingEtcd, compareWithEtcd } from "./etcd-comparison.ts";
 import { describe, roundsOf } from "./schedule.ts";
 
 const EXIT_VIOLATION = 1;
@@ -60,11 +59,6 @@ async function main(): Promise<number> {
   const { seed, nodes, leaseMs, minutes } = request;
   print(`seed ${seed}, ${nodes} pods, lease ${leaseMs} ms, up to ${minutes} minutes`);
   const signal = abortOnSignals();
-  if (request.peer !== null) {
-    const skipCause = missingEtcd();
-    if (skipCause !== null) throw new Error(skipCause);
-    return (await compareWithEtcd(request, await bundleOf(request), signal, print)) ? 0 : EXIT_VIOLATION;
-  }
   const { passed, interrupted } = await runCampaign(request, await bundleOf(request), signal, print);
   if (!passed) return EXIT_VIOLATION;
   return interrupted ? 128 + constants.signals.SIGINT : 0;

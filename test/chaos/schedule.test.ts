@@ -74,7 +74,6 @@ describe("the command line", () => {
     [["--nodes", "0"], "--nodes must be an integer from 1 to 9, got 0"],
     [["--seed", "x"], "--seed must be"],
     [["--minutes", ""], "--minutes must be"],
-    [["--peer", "consul"], "--peer supports only etcd"],
     [["--wrong"], "Unknown option"],
     [["stray"], "Unexpected argument"],
   ])("rejects %j with an explanation", (args, expected) => {
