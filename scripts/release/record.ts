@@ -35,10 +35,10 @@ export function checksums(): Readonly<Record<string, string>> {
   );
 }
 
-/** Hashes the paths and contents of all files under a directory. */
+/** Hashes the paths and contents of all files under a directory. A file may link to an earlier release's. */
 export function checksumOf(folder: string): string {
   const hash = createHash("sha256");
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => !entry.isDirectory());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name).slice(folder.length + 1));
   for (const path of paths.toSorted()) {
     const bytes = readFileSync(join(folder, path));
