@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { importsOf } from "./support/imports.ts";
 import { FILL, mask } from "./support/mask.ts";
-import { CODE, filesOf, readTree } from "./support/tree.ts";
 
 /** Masks the text, and shows each fill character as `#`. */
 const shown = (text: string): string => mask(text).replaceAll(FILL, "#");
@@ -17,24 +16,15 @@ describe("mask", () => {
     ["a string that looks like a substitution", "'${a}' `\\${b}`", "'####' `#####`"],
     ["a regular expression with a slash in a class", String.raw`x = /[/"]\/a/u; "b"`, String.raw`x = /#######/u; "#"`],
     ["a division", "a / b / c; (d) / 2 // e", "a / b / c; (d) / 2     "],
-    ["a regular expression after return", "return /a'b/.test(c)", "return /###/.test(c)"],
+    ["a regular expression after return", "() => { return /a'b/; }", "() => { return /###/; }"],
     ["a character outside the basic plane", '"\u{1f511}" + a', '"##" + a'],
   ])("blanks %s", (_, text, expected) => {
     expect(shown(text)).toBe(expected);
     expect(mask(text)).toHaveLength(text.length);
   });
 
-  it("leaves the brackets balanced in every source file", () => {
-    for (const [path, text] of filesOf(readTree(), CODE)) {
-      const code = mask(text);
-      for (const [open, close] of [
-        ["(", ")"],
-        ["[", "]"],
-        ["{", "}"],
-      ] as const) {
-        expect.soft(code.split(open).length, `${open}${close} in ${path}`).toBe(code.split(close).length);
-      }
-    }
+  it("rejects invalid source", () => {
+    expect(() => mask("if (")).toThrow(SyntaxError);
   });
 });
 
@@ -48,7 +38,6 @@ describe("importsOf", () => {
       'import "./e.ts";',
       'const f = await import("./f.ts");',
       'type G = import("./g.ts").G;',
-      'const h = require("h");',
       "const i = await import(name);",
       '// import j from "./j.ts";',
       "const k = \"import k from './k.ts'\";",
@@ -63,7 +52,6 @@ describe("importsOf", () => {
       "./e.ts",
       "./f.ts",
       "./g.ts",
-      "h",
       null,
     ]);
   });

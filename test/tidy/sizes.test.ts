@@ -35,16 +35,16 @@ describe("line length", () => {
       "src/a.ts": `const ${long} = 1;`,
       "src/b.ts": `// ${long}`,
       "src/c.ts": `  f("${long}");`,
-      "src/d.ts": `  code: { status: 0, meaning: "${long}" },`,
-      "test/e.ts": `    ["${long}", 1],`,
-      "test/f.ts": `    [${long}, 1],`,
+      "src/d.ts": `f({\n  code: { status: 0, meaning: "${long}" },\n});`,
+      "test/e.ts": `f(\n  ["${long}", 1],\n);`,
+      "test/f.ts": `f(\n    [${long}, 1],\n);`,
       "test/g.ts": `// see https://example.org/${long}`,
     });
     expect(findLongLines(tree)).toEqual([
       "src/a.ts:1: 141 columns",
       "src/b.ts:1: 133 columns",
       "src/c.ts:1: 138 columns",
-      "test/f.ts:1: 140 columns",
+      "test/f.ts:2: 140 columns",
     ]);
   });
 });

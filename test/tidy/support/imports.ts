@@ -1,6 +1,7 @@
 /** Extracts a file's imports, including type imports, and computes the files reachable through them. */
 import { posix } from "node:path";
-import { mask } from "./mask.ts";
+import { type ESTree, Visitor } from "rolldown/utils";
+import { parse } from "./parse.ts";
 import type { Tree } from "./tree.ts";
 
 export interface Import {
@@ -9,24 +10,21 @@ export interface Import {
   readonly offset: number;
 }
 
-/** Matches static imports, re-exports, side-effect imports, dynamic imports, import types and `require`. */
-const IMPORT = new RegExp(
-  [
-    String.raw`\b(?:import|export)\b[^;"'\x60()]*?\bfrom\s*(?=["'])`,
-    String.raw`\bimport\s*(?=["'])`,
-    String.raw`(?<![.\w$])(?:import|require)\s*\(\s*`,
-  ].join("|"),
-  "gu",
-);
-
+/** Finds static imports, re-exports, dynamic imports and import types. */
 export function importsOf(text: string): readonly Import[] {
-  const code = mask(text);
-  return [...code.matchAll(IMPORT)].map((match) => {
-    const start = match.index + match[0].length;
-    const quote = code.charAt(start);
-    if (quote !== '"' && quote !== "'") return { specifier: null, offset: match.index };
-    return { specifier: text.slice(start + 1, code.indexOf(quote, start + 1)), offset: match.index };
-  });
+  const imports: Import[] = [];
+  const add = ({ source, start }: { readonly source: ESTree.Expression | null; readonly start: number }): void => {
+    if (source !== null)
+      imports.push({ specifier: source.type === "Literal" ? String(source.value) : null, offset: start });
+  };
+  new Visitor({
+    ImportDeclaration: add,
+    ImportExpression: add,
+    ExportAllDeclaration: add,
+    ExportNamedDeclaration: add,
+    TSImportType: add,
+  }).visit(parse(text).program);
+  return imports;
 }
 
 /** Resolves a relative specifier to a path in the tree. */
