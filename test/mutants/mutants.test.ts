@@ -1,4 +1,4 @@
-/** Checks that every mutant still applies and compiles. `npm run verify -- mutants` checks that each is killed. */
+/** Checks that every mutant still applies and compiles. */
 import { describe, expect, it } from "vitest";
 import { RULES } from "../simulation/violation.ts";
 import { failsWith, HarnessError, ROOT, testsOf } from "./evaluate.ts";
