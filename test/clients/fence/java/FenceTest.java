@@ -10,6 +10,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Savepoint;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -116,6 +117,30 @@ final class FenceTest extends DatabaseTest {
     void doesNotReportSuccessForATransactionThatHasEnded() throws Exception {
         assertRefused("failed or ended", () -> fence.transaction(connection, hold, this::spoilTransaction));
         assertEquals(0, deposits());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void doesNotCommitStatementsThatFollowTheEndOfItsTransaction(boolean commits) throws Exception {
+        deposit(fence, hold);
+        assertRefused("failed or ended", () -> fence.transaction(connection, hold, () -> {
+            if (commits) connection.commit();
+            else connection.rollback();
+            execute(observer, "UPDATE tenure_fence SET token = token + 1");
+            return execute(connection, DEPOSIT);
+        }));
+        assertEquals(1, deposits());
+    }
+
+    @Test
+    void canRollBackToASavepoint() throws Exception {
+        fence.transaction(connection, hold, () -> {
+            Savepoint savepoint = connection.setSavepoint();
+            assertThrows(SQLException.class, () -> execute(connection, "INSERT INTO deposits VALUES (NULL)"));
+            connection.rollback(savepoint);
+            return execute(connection, DEPOSIT);
+        });
+        assertEquals(1, deposits());
     }
 
     @Test

@@ -48,7 +48,8 @@ final class FencedTransaction implements AutoCloseable {
     void verify() throws SQLException {
         if (row.isIntact()) return;
         throw new FenceException("the fenced transaction failed or ended before its commit. "
-                + "Let SQL errors propagate, and do not commit, roll back or change the schema inside it");
+                + "Only what your own code has committed is saved. Let SQL errors propagate or use a savepoint, "
+                + "and do not commit, roll back or change the schema inside the transaction");
     }
 
     /** Rolls back anything uncommitted, and restores the session and the auto-commit mode. */

@@ -1,7 +1,9 @@
 package tenure;
 
 import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
 
 /** The fence's SQL for PostgreSQL. It leaves no state in the session, so it works through a transaction pooler. */
@@ -14,8 +16,10 @@ final class PostgresFenceRow extends FenceRow {
             INSERT INTO tenure_fence (scope, resource, token) SELECT ?, ?, ?
             WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = ? AND resource = ?) ON CONFLICT DO NOTHING""";
     private static final String LOCK = """
-            SELECT token, set_config('idle_in_transaction_session_timeout', ?, true)
+            SELECT token, set_config('idle_in_transaction_session_timeout', ?, true),
+                set_config('tenure.fenced', 'on', true)
             FROM tenure_fence WHERE scope = ? AND resource = ? FOR SHARE""";
+    private static final String IS_FENCED = "SELECT 1 WHERE current_setting('tenure.fenced', true) = 'on'";
     /** The driver's own interface, or null if this class cannot see it. */
     private static final Class<?> DRIVER_CONNECTION = findDriverConnection();
 
@@ -54,11 +58,19 @@ final class PostgresFenceRow extends FenceRow {
         return queryToken(LOCK, Long.toString(idleTimeout.toMillis()), scope, resource);
     }
 
-    /** PostgreSQL answers the commit of a failed transaction with a rollback, and the driver reports success. */
+    /**
+     * PostgreSQL answers the commit of a failed transaction with a rollback, and the driver reports success. After a
+     * commit or rollback, the driver begins a new transaction, which is not fenced. The setting is on only in the
+     * original one.
+     */
     @Override
     boolean isIntact() throws SQLException {
-        String state = driverState();
-        return state != null ? state.equals("OPEN") : !failsWith("SELECT 1", FAILED_TRANSACTION);
+        try (Statement statement = connection.createStatement(); ResultSet rows = statement.executeQuery(IS_FENCED)) {
+            return rows.next();
+        } catch (SQLException error) {
+            if (FAILED_TRANSACTION.equals(error.getSQLState())) return false;
+            throw error;
+        }
     }
 
     /** Returns IDLE, OPEN or FAILED without a round trip, or null if the driver does not tell. */
