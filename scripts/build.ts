@@ -1,6 +1,7 @@
 /**
- * Bundles src/main.ts and src/make-certificates.ts into dist/ (`npm run build`). With `--if-stale`, silently rebuilds
- * only outputs that are older than their sources. If Go is installed, also builds tenure-run and tenure.
+ * Bundles the sidecar, `tenure inject` and the certificate Job into dist/ (`npm run build`). With `--if-stale`,
+ * silently rebuilds only outputs that are older than their sources. If Go is installed, also builds tenure-run and
+ * tenure.
  *
  * A bundle starts faster than the same files in node_modules, and the image needs nothing else. The format is CommonJS
  * because a package's code then runs only when it is required: on Node 24, the sidecar responds 40 ms sooner and uses 5
@@ -61,10 +62,19 @@ const KUBE_CONFIG_ONLY: Plugin = {
   },
 };
 
+/** Node.js keeps the source of a bundle in memory, so `tenure inject` is loaded from a file of its own. */
+const SEPARATE_INJECT: Plugin = {
+  name: "separate-inject",
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/inject\/inject\.ts$/ }, () => ({ path: "./inject.js", external: true }));
+  },
+};
+
 function optionsFor(entryPoints: readonly string[], outdir: string, version: string) {
   return {
     entryPoints: [...entryPoints],
     outdir,
+    entryNames: "[name]",
     absWorkingDir: ROOT,
     nodePaths: [join(ROOT, "node_modules")],
     bundle: true,
@@ -72,7 +82,7 @@ function optionsFor(entryPoints: readonly string[], outdir: string, version: str
     target: "node24",
     format: "cjs",
     banner: { js: "#!/usr/bin/env node" },
-    plugins: [KUBE_CONFIG_ONLY],
+    plugins: [KUBE_CONFIG_ONLY, SEPARATE_INJECT],
     minifySyntax: true,
     sourcemap: "linked",
     sourcesContent: false,
@@ -161,7 +171,7 @@ export async function buildDist(): Promise<void> {
   const manifest: unknown = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
   const version = typeof manifest === "object" && manifest !== null && "version" in manifest ? manifest.version : null;
   if (typeof version !== "string") throw new Error("package.json has no version");
-  const entries = ["main.ts", "make-certificates.ts"].map((name) => join(ROOT, "src", name));
+  const entries = ["main.ts", "make-certificates.ts", "inject/inject.ts"].map((name) => join(ROOT, "src", name));
   await bundle({ entries, outDirectory: join(ROOT, "dist"), version });
 }
 

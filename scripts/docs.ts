@@ -3,10 +3,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import { renderChart } from "./docs/chart.ts";
 import { CONFIGURATION_PAGE, renderConfiguration } from "./docs/configuration.ts";
+import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "./docs/default-group.ts";
 import { UPGRADE_PAGE, withDeprecations } from "./docs/deprecations.ts";
 import { ERRORS_PAGE, renderErrors } from "./docs/errors.ts";
 import { LIMITS_PAGE, renderLimits } from "./docs/limits.ts";
 import { METRICS_PAGE, renderMetrics } from "./docs/metrics.ts";
+import { toolSkipReason } from "./tools.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
 
@@ -24,7 +26,11 @@ export function renderAll(): ReadonlyMap<string, string> {
 }
 
 if (import.meta.main) {
-  for (const [path, text] of renderAll()) {
+  const files = new Map(renderAll());
+  const group = relative(ROOT, DEFAULT_GROUP_FILE);
+  if (toolSkipReason("helm") === null) files.set(group, renderDefaultGroup());
+  else console.log(`skipped ${group}, which needs Helm: run \`npm run tools\` if you changed the chart`);
+  for (const [path, text] of files) {
     if (readFileSync(`${ROOT}${path}`, "utf8") === text) continue;
     writeFileSync(`${ROOT}${path}`, text);
     console.log(`wrote ${path}`);

@@ -51,6 +51,7 @@ export const ERRORS = {
   http_too_many: { status: 0, meaning: "The connection limit of an HTTP port was reached, so some connections were closed." },
   // Commands
   sidecar_unreachable: { status: 0, meaning: "The command could not reach a sidecar. Run it in the sidecar's container, or set TENURE_URL to the sidecar's address." },
+  manifest_invalid: { status: 0, meaning: "`tenure inject` cannot read its input or render the group. The message gives the position or the cause." },
   // API
   not_found: { status: 404, meaning: "The path does not exist." },
   method_not_allowed: { status: 405, meaning: "The path does not support this method. The Allow header lists the supported methods." },

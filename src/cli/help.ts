@@ -11,6 +11,7 @@ usage: tenure            run the sidecar with the settings below
        tenure <command>  call this pod's sidecar: kubectl exec <pod> -c tenure -- tenure <command>
        tenure dev [--replicas N] [--port PORT]
                          run a throwaway group for local development
+       tenure inject     add the sidecar to Kubernetes manifests; see tenure inject --help
 
 In a clone of the repository, run "node_modules/.bin/node dist/main.js" instead of "tenure".
 

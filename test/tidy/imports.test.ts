@@ -28,7 +28,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ],
   ["src/config"],
   ["src/cli"],
-  ["src/compat"],
+  ["src/compat", "src/inject"],
   ["src/page"],
   ["src/main.ts", "src/make-certificates.ts"],
 ];

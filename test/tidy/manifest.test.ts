@@ -12,6 +12,7 @@ const RUNTIME = [
   "prom-client",
   "reflect-metadata",
   "valibot",
+  "yaml",
 ];
 
 type Json = Readonly<Record<string, unknown>>;

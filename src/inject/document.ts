@@ -1,0 +1,229 @@
+/**
+ * One YAML or JSON document as plain values, which callers modify in place. A document that is not modified is printed
+ * byte for byte. A modified one keeps its comments and the spelling of its scalars. Its aliases are expanded, so that a
+ * change to a pod's labels cannot reach a selector that shares their anchor.
+ */
+import { isDeepStrictEqual } from "node:util";
+import * as yaml from "yaml";
+import { messageOf, TenureError } from "../base/errors.ts";
+import { isSafePlain, resolvePlain } from "./scalars.ts";
+
+/** Bounds the memory that nested aliases can use. The largest object that an API server accepts has fewer values. */
+const MAX_VALUES = 2_000_000;
+/** Ends the expansion of an alias that contains itself. Custom resource definitions reach a depth of about 40. */
+const MAX_DEPTH = 200;
+
+/** Characters that Kubernetes rejects or reads as line breaks, and that the `yaml` package does not escape. */
+const UNESCAPED = /[\u007F-\u009F\u2028\u2029\uFEFF]/gu;
+
+declare global {
+  interface JSON {
+    /** Node.js 24 has this function, but its types do not. */
+    rawJSON(text: string): unknown;
+  }
+}
+
+export interface Source {
+  readonly text: string;
+  /** The position of the document in the input, and of its first line, both from 1. */
+  readonly number: number;
+  readonly line: number;
+}
+
+export function invalidInput({ number, line }: Omit<Source, "text">, problem: string): TenureError {
+  return new TenureError("manifest_invalid", `document ${number}, line ${line}: ${problem}`);
+}
+
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function toJson(value: unknown): string {
+  return JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? JSON.rawJSON(`${each}`) : each), 2);
+}
+
+export function toYaml(value: unknown): string {
+  return print(new yaml.Document(nodeOf(value), { schema: "failsafe" }));
+}
+
+function print(document: yaml.Document): string {
+  return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true, directives: false });
+}
+
+function valueOfScalar(node: yaml.Scalar): unknown {
+  const text = typeof node.value === "string" ? node.value : "";
+  const isResolved = node.tag === undefined ? node.type === "PLAIN" : /:(?:int|float|bool|null)$/u.test(node.tag);
+  return isResolved ? resolvePlain(text) : text;
+}
+
+function nodeOf(value: unknown): yaml.Node {
+  if (Array.isArray(value)) return Object.assign(new yaml.YAMLSeq(), { items: value.map(nodeOf) });
+  if (isRecord(value)) {
+    const items = Object.entries(value).map(([key, each]) => new yaml.Pair(nodeOf(key), nodeOf(each)));
+    return Object.assign(new yaml.YAMLMap(), { items });
+  }
+  const quotes = typeof value === "string" && /^[ -~]*"[ -~]*$/u.test(value) ? "QUOTE_SINGLE" : "QUOTE_DOUBLE";
+  const type = typeof value !== "string" || isSafePlain(value) ? "PLAIN" : quotes;
+  return Object.assign(new yaml.Scalar(String(value)), { type });
+}
+
+function withComments(node: yaml.Node, original: unknown): yaml.Node {
+  if (!yaml.isNode(original)) return node;
+  const { comment, commentBefore, spaceBefore } = original;
+  return Object.assign(node, { comment, commentBefore, spaceBefore });
+}
+
+export class ManifestDocument {
+  readonly source: Source;
+  readonly value: unknown;
+  readonly #parsed: yaml.Document;
+  readonly #lines = new yaml.LineCounter();
+  readonly #aliases = new Map<yaml.Alias, yaml.Node>();
+  /** The node from which each object and array in `value` was read. */
+  readonly #origins = new WeakMap<object, yaml.YAMLMap | yaml.YAMLSeq>();
+  #steps = 0;
+
+  constructor(source: Source) {
+    this.source = source;
+    const text = source.text.replaceAll("\r\n", "\n");
+    try {
+      // The failsafe schema leaves every scalar as text. Like kubectl, it lets a repeated key replace the earlier one.
+      this.#parsed = yaml.parseDocument(text, {
+        schema: "failsafe",
+        resolveKnownTags: false,
+        uniqueKeys: false,
+        prettyErrors: false,
+        lineCounter: this.#lines,
+      });
+      const [error] = this.#parsed.errors;
+      if (error !== undefined) throw this.#invalidAt(error.pos[0], `invalid YAML: ${error.message}`);
+      this.#resolveAliases();
+    } catch (error) {
+      if (error instanceof RangeError) throw invalidInput(source, `nested too deeply: ${messageOf(error)}`);
+      throw error;
+    }
+    this.value = this.#read(this.#parsed.contents, 0);
+  }
+
+  /** An error that points to the value at `path` within `parent`, which is part of `value`. */
+  invalid(parent: unknown, path: readonly unknown[], problem: string): TenureError {
+    let node: unknown = typeof parent === "object" && parent !== null ? this.#origins.get(parent) : undefined;
+    for (const key of path) node = (yaml.isCollection(node) ? node.get(key, true) : undefined) ?? node;
+    return this.#invalid(node ?? this.#parsed.contents, problem);
+  }
+
+  isModified(): boolean {
+    this.#steps = 0;
+    return !isDeepStrictEqual(this.value, this.#read(this.#parsed.contents, 0));
+  }
+
+  /** Prints the current value as YAML, without a document marker. */
+  toYaml(): string {
+    this.#steps = 0;
+    const document = new yaml.Document(this.#write(this.value, this.#parsed.contents), { schema: "failsafe" });
+    document.commentBefore = this.#parsed.commentBefore;
+    document.comment = this.#parsed.comment;
+    // A character that the source does not contain came from an escape, and is therefore within double quotes.
+    const escape = (character: string): string =>
+      this.source.text.includes(character) ? character : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+    return print(document).replaceAll(UNESCAPED, escape);
+  }
+
+  #invalidAt(offset: number, problem: string): TenureError {
+    const line = this.source.line + Math.max(this.#lines.linePos(offset).line, 1) - 1;
+    return invalidInput({ number: this.source.number, line }, problem);
+  }
+
+  #invalid(node: unknown, problem: string): TenureError {
+    return this.#invalidAt(yaml.isNode(node) ? (node.range?.[0] ?? 0) : 0, problem);
+  }
+
+  #resolveAliases(): void {
+    const anchors = new Map<string, yaml.Node>();
+    yaml.visit(this.#parsed, {
+      Node: (_, node) => {
+        if (yaml.isAlias(node)) {
+          const target = anchors.get(node.source);
+          if (target === undefined) throw this.#invalid(node, `the alias *${node.source} has no anchor before it`);
+          this.#aliases.set(node, target);
+        } else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      },
+    });
+  }
+
+  #follow(node: unknown): unknown {
+    return yaml.isAlias(node) ? this.#aliases.get(node) : node;
+  }
+
+  #count(node: unknown, depth: number): void {
+    if (depth > MAX_DEPTH) throw this.#invalid(node, `nested more than ${MAX_DEPTH} levels deep`);
+    if (++this.#steps > MAX_VALUES) throw this.#invalid(node, `expands to more than ${MAX_VALUES} values`);
+  }
+
+  /** The entries of a mapping by key. As in Kubernetes, a merge key overrides the entries before it. */
+  #entries(map: yaml.YAMLMap, depth: number): Map<string, yaml.Pair> {
+    const entries = new Map<string, yaml.Pair>();
+    for (const pair of map.items) {
+      const key = this.#follow(pair.key);
+      this.#count(pair.key, depth);
+      if (!yaml.isScalar(key))
+        throw this.#invalid(key ?? map, "a key is not a string. Is this an unrendered template?");
+      if (key.value !== "<<" || key.type !== "PLAIN") {
+        entries.set(String(key.value), pair);
+        continue;
+      }
+      const merged = this.#follow(pair.value);
+      for (const item of yaml.isSeq(merged) ? merged.items.toReversed() : [merged]) {
+        const other = this.#follow(item);
+        if (!yaml.isMap(other)) throw this.#invalid(key, "expected a mapping, or a list of mappings, after <<");
+        for (const [name, entry] of this.#entries(other, depth + 1)) entries.set(name, entry);
+      }
+    }
+    return entries;
+  }
+
+  #read(nodeOrAlias: unknown, depth: number): unknown {
+    const node = this.#follow(nodeOrAlias);
+    this.#count(nodeOrAlias, depth);
+    if (yaml.isScalar(node)) return valueOfScalar(node);
+    if (!yaml.isMap(node) && !yaml.isSeq(node)) return null;
+    const value = yaml.isSeq(node)
+      ? node.items.map((item) => this.#read(item, depth + 1))
+      : Object.fromEntries(
+          [...this.#entries(node, depth)].map(([key, pair]) => [key, this.#read(pair.value, depth + 1)]),
+        );
+    this.#origins.set(value, node);
+    return value;
+  }
+
+  /** @param previous the node that was in this position */
+  #write(value: unknown, previous: unknown): yaml.Node {
+    if (typeof value !== "object" || value === null) {
+      const node = this.#follow(previous);
+      const isKept = yaml.isScalar(node) && node.value !== "" && Object.is(valueOfScalar(node), value);
+      if (!isKept) return withComments(nodeOf(value), previous);
+      return withComments(Object.assign(new yaml.Scalar(node.value), { type: node.type, tag: node.tag }), previous);
+    }
+    const origin = this.#origins.get(value);
+    const node = Array.isArray(value) ? this.#writeList(value, origin) : this.#writeMap(value, origin);
+    node.flow = origin?.flow === true && origin.items.length === node.items.length;
+    return withComments(node, previous);
+  }
+
+  #writeList(list: readonly unknown[], origin: unknown): yaml.YAMLSeq {
+    const items = yaml.isSeq(origin) ? origin.items : [];
+    return Object.assign(new yaml.YAMLSeq(), { items: list.map((item, index) => this.#write(item, items[index])) });
+  }
+
+  #writeMap(object: object, origin: unknown): yaml.YAMLMap {
+    const entries = yaml.isMap(origin) ? this.#entries(origin, 0) : undefined;
+    const map = new yaml.YAMLMap();
+    for (const [name, value] of Object.entries(object)) {
+      const pair = entries?.get(name);
+      const key = this.#follow(pair?.key);
+      const keyNode = this.#write(yaml.isScalar(key) ? valueOfScalar(key) : name, pair?.key);
+      map.items.push(new yaml.Pair(keyNode, this.#write(value, pair?.value)));
+    }
+    return map;
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * `tenure inject`, a filter for Kubernetes manifests. It is bundled separately, so that a running sidecar does not have
+ * it in memory. It writes either all manifests or none, because the next command in the pipeline applies them.
+ */
+import { realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Readable } from "node:stream";
+import { TenureError } from "../base/errors.ts";
+import { printable } from "../cli/format.ts";
+import type { Environment } from "../config/environment.ts";
+import { renderGroup } from "./chart.ts";
+import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
+import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
+import { type Options, parseOptions, USAGE } from "./options.ts";
+import { Report } from "./report.ts";
+import { transform } from "./transform.ts";
+
+const EXIT = { ok: 0, refused: 1, usage: 2 } as const;
+
+export interface Result {
+  readonly status: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export interface Host {
+  readonly stdin: Readable & { readonly isTTY?: boolean };
+  readonly env: Environment;
+  /** The path of the running program, dist/main.js or src/main.ts, or of a link to it. */
+  readonly program: string;
+}
+
+/** Stops reading after the limit, which `Manifests` reports. */
+async function readInput(stdin: Readable): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of stdin) {
+    if (!Buffer.isBuffer(chunk)) continue;
+    chunks.push(chunk);
+    size += chunk.length;
+    if (size > MAX_INPUT_BYTES) break;
+  }
+  return Buffer.concat(chunks);
+}
+
+function render({ valuesFile }: Options, { env, program }: Host): readonly unknown[] {
+  if (valuesFile === undefined) return DEFAULT_GROUP;
+  const chart = join(dirname(realpathSync(program)), "..", "charts", "tenure");
+  // Helm sets HELM_BIN for its plugins.
+  return renderGroup({ helm: env["HELM_BIN"] ?? "helm", chart, valuesFile, env });
+}
+
+function failure(status: number, message: string): Result {
+  return { status, stdout: "", stderr: `tenure inject: ${message}\n` };
+}
+
+export async function inject(args: readonly string[], host: Host): Promise<Result> {
+  const invocation = parseOptions(args);
+  if (invocation.kind === "help") return { status: EXIT.ok, stdout: `${USAGE}\n`, stderr: "" };
+  if (invocation.kind === "invalid") return failure(EXIT.usage, `${invocation.problem}\nSee tenure inject --help.`);
+  if (host.stdin.isTTY) return failure(EXIT.usage, "expected manifests on standard input, as from helm template");
+  const { options } = invocation;
+  try {
+    const manifests = new Manifests(await readInput(host.stdin));
+    const report = new Report(options.ignored);
+    const added = transform(manifests.objects, { options, rendered: render(options, host), env: host.env, report });
+    const lines = report.lines().map(printable);
+    if (options.isCheck && !report.isRefused) lines.push("The check found no errors.");
+    const stderr = lines.map((line) => `${line}\n`).join("");
+    if (report.isRefused) return { status: EXIT.refused, stdout: "", stderr };
+    return { status: EXIT.ok, stdout: options.isCheck ? "" : manifests.print(added), stderr };
+  } catch (error) {
+    if (error instanceof TenureError) return failure(EXIT.refused, error.message.split("\n").map(printable).join("\n"));
+    throw error;
+  }
+}

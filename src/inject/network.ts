@@ -1,0 +1,155 @@
+/** Checks that the NetworkPolicies in the input allow the traffic that tenure adds, and extends them on request. */
+import type { Group } from "./group.ts";
+import type { Route } from "./relay.ts";
+import type { Report } from "./report.ts";
+import { NetworkPolicy, type NetworkPolicySpec, type NetworkRule } from "./schemas.ts";
+import * as workloads from "./workload.ts";
+import type { Labels, Workload } from "./workload.ts";
+
+const DIRECTIONS = ["ingress", "egress"] as const;
+type Direction = (typeof DIRECTIONS)[number];
+
+/** The usual ports of the API server, of which a policy may see either. */
+const API_SERVER_PORTS = [443, 6443];
+const DNS_PORT = 53;
+
+/** A workload's pods, as they are after injection. */
+export interface Pods {
+  readonly workload: Workload;
+  readonly group: Group;
+  readonly labels: Labels;
+  readonly routes: readonly Route[];
+  /** The names of the pod's TCP ports. */
+  readonly portNames: ReadonlyMap<string, number>;
+}
+
+export function portNamesOf({ pod }: Workload): Map<string, number> {
+  const ports = workloads.runningContainers(pod).flatMap(workloads.tcpPortsOf);
+  return new Map(ports.flatMap(({ name, containerPort }) => (name ? [[name, containerPort] as const] : [])));
+}
+
+interface Policy {
+  readonly title: string;
+  readonly spec: NetworkPolicySpec;
+}
+
+function policiesOf({ workload, group }: Pods): Policy[] {
+  const own = group.objects.filter(({ kind }) => kind === "NetworkPolicy");
+  return [...workloads.neighborsOfKind(workload, "networking.k8s.io/NetworkPolicy"), ...own].map((manifest) => ({
+    title: workloads.titleOf(manifest),
+    spec: manifest.as(NetworkPolicy).spec,
+  }));
+}
+
+function restricts({ spec }: Policy, direction: Direction): boolean {
+  if (spec.policyTypes?.length) return spec.policyTypes.some((type) => type.toLowerCase() === direction);
+  return direction === "ingress" || (spec.egress ?? []).length > 0;
+}
+
+function isolating(pods: Pods, direction: Direction): Policy[] {
+  return policiesOf(pods).filter(
+    (policy) => restricts(policy, direction) && workloads.selects(policy.spec.podSelector ?? {}, pods.labels),
+  );
+}
+
+function rulesOf(policies: readonly Policy[], direction: Direction): NetworkRule[] {
+  return policies.flatMap(({ spec }) => spec[direction] ?? []).map((rule) => rule ?? {});
+}
+
+function matchesPods(rule: NetworkRule, { labels, group }: Pods): boolean {
+  const peers = rule.from ?? rule.to ?? [];
+  const namespace = { "kubernetes.io/metadata.name": group.namespace };
+  return (
+    peers.length === 0 ||
+    peers.some(({ podSelector, namespaceSelector, ipBlock }) =>
+      ipBlock
+        ? ipBlock.cidr.endsWith("/0") && !ipBlock.except?.length
+        : workloads.selects(podSelector ?? {}, labels) && workloads.selects(namespaceSelector ?? {}, namespace),
+    )
+  );
+}
+
+function matchesPort({ ports }: NetworkRule, wanted: number, names?: Pods["portNames"], protocol = "TCP"): boolean {
+  if (!ports?.length) return true;
+  return ports.some(({ port, endPort, protocol: actual }) => {
+    if ((actual || "TCP") !== protocol) return false;
+    if (typeof port === "string") return names?.get(port) === wanted;
+    return !port || (port <= wanted && wanted <= (endPort ?? port));
+  });
+}
+
+/** The sidecar and the certificate Job need the API server, whose address the input does not reveal. */
+function checkEgress(pods: Pods, report: Report): void {
+  const policies = isolating(pods, "egress");
+  const rules = rulesOf(policies, "egress");
+  const toAnywhere = rules.filter(({ to }) => !to?.length || to.some(({ ipBlock }) => ipBlock));
+  const reachesApi = API_SERVER_PORTS.every((port) => toAnywhere.some((rule) => matchesPort(rule, port)));
+  if (policies.length === 0 || (reachesApi && rules.some((rule) => matchesPort(rule, DNS_PORT, undefined, "UDP"))))
+    return;
+  const problem = `${policies.map(({ title }) => title).join(", ")} restricts egress.`;
+  report.found("egress", pods.workload.title, `${problem} Check that the pods can reach DNS and the API server.`);
+}
+
+/** A rule that allows clients to reach the program's port must also allow the relay's port. */
+function blockedRoutes(pods: Pods): { policy: Policy; rule: NetworkRule; route: Route }[] {
+  const incoming = isolating(pods, "ingress").flatMap((policy) =>
+    rulesOf([policy], "ingress").map((rule) => ({ policy, rule })),
+  );
+  const outgoing = policiesOf(pods)
+    .filter((policy) => restricts(policy, "egress"))
+    .flatMap((policy) => rulesOf([policy], "egress").map((rule) => ({ policy, rule })))
+    .filter(({ rule }) => matchesPods(rule, pods));
+  return [...incoming, ...outgoing].flatMap(({ policy, rule }) => {
+    const allows = (port: number): boolean => matchesPort(rule, port, pods.portNames);
+    return pods.routes.filter(({ from, to }) => allows(to) && !allows(from)).map((route) => ({ policy, rule, route }));
+  });
+}
+
+/** For each direction in which a policy blocks traffic between the pods, the rules that would allow it. */
+function missingPeerRules(pods: Pods): Map<Direction, NetworkRule[]> {
+  const { group, routes } = pods;
+  const needed = routes.length > 0 ? [group.ports.peer, group.ports.relay] : [group.ports.peer];
+  const missing = new Map<Direction, NetworkRule[]>();
+  for (const direction of DIRECTIONS) {
+    const policies = isolating(pods, direction);
+    const rules = rulesOf(policies, direction).filter((rule) => matchesPods(rule, pods));
+    const blocked = needed.filter((port) => !rules.some((rule) => matchesPort(rule, port, pods.portNames)));
+    if (policies.length === 0 || blocked.length === 0) continue;
+    const allow = (port: number): NetworkRule => ({
+      [direction === "ingress" ? "from" : "to"]: [{ podSelector: { matchLabels: { "tenure/group": group.name } } }],
+      ports: [{ protocol: "TCP", port }],
+    });
+    missing.set(direction, blocked.map(allow));
+  }
+  return missing;
+}
+
+/** @param remedy the advice for each finding */
+export function checkNetwork(pods: Pods, remedy: string, report: Report): void {
+  checkEgress(pods, report);
+  for (const [direction, rules] of missingPeerRules(pods)) {
+    const titles = isolating(pods, direction).map(({ title }) => title);
+    const ports = rules.map((rule) => rule.ports?.[0]?.port).join(" and ");
+    const problem = `${titles.join(", ")} blocks ${direction} between the pods on port ${ports}.`;
+    report.found("network-policy", pods.workload.title, `${problem} ${remedy}`);
+  }
+  for (const { policy, route } of blockedRoutes(pods)) {
+    const problem = `${policy.title} allows port ${route.to}, but not the relay's port ${route.from}.`;
+    report.found("network-policy", pods.workload.title, `${problem} ${remedy}`);
+  }
+}
+
+/** Extends the existing policies, because a new one could isolate pods that are not isolated yet. */
+export function openPorts(pods: Pods, report: Report): void {
+  for (const { policy, rule, route } of blockedRoutes(pods)) {
+    rule.ports?.push({ protocol: "TCP", port: route.from });
+    report.changed(policy.title, `rules that allow port ${route.to} now also allow the relay's port ${route.from}`);
+  }
+  for (const [direction, rules] of missingPeerRules(pods)) {
+    const [policy] = isolating(pods, direction);
+    if (policy === undefined) continue;
+    (policy.spec[direction] ??= []).push(...rules);
+    const ports = rules.map((rule) => rule.ports?.[0]?.port).join(" and ");
+    report.changed(policy.title, `allowed ${direction} between the group's pods on port ${ports}`);
+  }
+}

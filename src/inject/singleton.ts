@@ -1,0 +1,123 @@
+/** Turns a workload into a singleton, whose program runs under tenure-run in one pod at a time. */
+import { isRecord } from "./document.ts";
+import type { Group } from "./group.ts";
+import type { Options } from "./options.ts";
+import { escapeVariables, type Program } from "./program.ts";
+import { addRelay, type Route, type Target } from "./relay.ts";
+import type { Report } from "./report.ts";
+import type { Container, Handler } from "./schemas.ts";
+import { gracePeriodSecondsOf } from "./sidecar.ts";
+import type { Workload } from "./workload.ts";
+
+/** Three pods can fail over without the API server. */
+const DEFAULT_REPLICAS = 3;
+/** The largest value of TENURE_DRAIN_TIMEOUT. */
+const MAX_DRAIN_SECONDS = 3600;
+
+const PROBES = [
+  ["startupProbe", "--startup-probe"],
+  ["livenessProbe", "--liveness-probe"],
+  ["readinessProbe", "--readiness-probe"],
+] as const;
+const HOOKS = [
+  ["postStart", "--post-start-hook"],
+  ["preStop", "--pre-stop-hook"],
+] as const;
+
+/** Returns a probe or a hook as JSON with numeric ports, or undefined if the kubelet could not run it either. */
+function translate(original: Handler, container: Container, graceSeconds: number | undefined): string | undefined {
+  const handler = structuredClone(original);
+  const request = handler.httpGet ?? handler.tcpSocket ?? handler.grpc;
+  if (!request && !handler.exec && !handler.sleep) return undefined;
+  if (typeof request?.port === "string") {
+    const port = container.ports?.find(({ name }) => name === request.port)?.containerPort;
+    if (port === undefined) return undefined;
+    request.port = port;
+  }
+  handler.terminationGracePeriodSeconds ??= graceSeconds;
+  const withoutNulls = (_: string, value: unknown): unknown =>
+    isRecord(value) ? Object.fromEntries(Object.entries(value).filter(([, each]) => each !== null)) : value;
+  return escapeVariables(JSON.stringify(handler, withoutNulls));
+}
+
+/** The kubelet would run the probes and hooks in standby pods too. Returns the options that replace them. */
+function moveHandlers({ pod, title }: Workload, container: Container, report: Report): string[] {
+  const options: string[] = [];
+  const moved: string[] = [];
+  const move = (key: string, flag: string, handler: Handler | null | undefined): void => {
+    if (!handler) return;
+    const json = translate(handler, container, key === "readinessProbe" ? undefined : gracePeriodSecondsOf(pod));
+    if (json === undefined) return report.changed(title, `removed ${key}, which has no action or an unknown port name`);
+    options.push(`${flag}=${json}`);
+    moved.push(key);
+  };
+  for (const [key, flag] of PROBES) {
+    move(key, flag, container[key]);
+    delete container[key];
+  }
+  for (const [key, flag] of HOOKS) {
+    move(key, flag, container.lifecycle?.[key]);
+    delete container.lifecycle?.[key];
+  }
+  if (Object.keys(container.lifecycle ?? {}).length === 0) delete container.lifecycle;
+  if (moved.length > 0) report.changed(title, `moved ${moved.join(", ")} to tenure-run`);
+  return options;
+}
+
+/**
+ * A rollout that adds or removes tenure-run would run a pod that ignores the lock beside the leader. Even the Recreate
+ * strategy does, because a Deployment applies a new number of replicas to its old pods first. A selector is immutable,
+ * so with the group's label in it, Kubernetes rejects both rollouts until the old workload has been deleted.
+ */
+function setReplicas({ spec, manifest, title }: Workload, group: Group, options: Options, report: Report): void {
+  spec.replicas = options.replicas ?? (spec.replicas === 0 ? 0 : DEFAULT_REPLICAS);
+  report.changed(title, `set replicas to ${spec.replicas}`);
+  // Otherwise, one failed pod would keep the StatefulSet from replacing the pods after it.
+  if (manifest.kind === "StatefulSet" && spec.podManagementPolicy !== "Parallel") {
+    spec.podManagementPolicy = "Parallel";
+    report.changed(title, "set podManagementPolicy to Parallel");
+  }
+  Object.assign(((spec.selector ??= {}).matchLabels ??= {}), { "tenure/group": group.name });
+  const namespace = group.namespace === undefined ? "" : ` -n ${group.namespace}`;
+  report.changed(
+    title,
+    "added tenure/group to the selector, so that no rollout can mix pods with and without the lock. If it is already " +
+      `running without tenure, first run: kubectl delete ${title.toLowerCase()}${namespace} --cascade=foreground`,
+  );
+}
+
+export interface Singleton {
+  readonly workload: Workload;
+  readonly container: Container;
+  readonly program: Program;
+  readonly targets: readonly Target[];
+}
+
+/** The workload must already have the sidecar. Returns the routes of the relay. */
+export function makeSingleton(singleton: Singleton, group: Group, options: Options, report: Report): Route[] {
+  const { workload, container, program, targets } = singleton;
+  const { pod, title } = workload;
+  const stopping = program.stopSignal === undefined ? "" : `, and is stopped with ${program.stopSignal}`;
+  const shown = [...program.command, ...(container.args ?? [])][0];
+  report.changed(title, `${shown} in the container ${container.name} now runs only on the leader${stopping}`);
+  const flags = moveHandlers(workload, container, report);
+  if (program.stopSignal !== undefined) flags.push(`--stop-signal=${program.stopSignal}`);
+  const routes = addRelay(workload, container, targets, group, report);
+  flags.push(...routes.map(({ from, to }) => `--relay=${from === to ? "" : `${from}:`}${to}`));
+  if (routes.length > 0) flags.push(`--relay-peer-port=${group.ports.relay}`);
+  const wrapper = group.run.command ?? [];
+  container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];
+  const env = (container.env ??= []);
+  // Server-side apply rejects a repeated variable.
+  env.push(...(group.run.env ?? []).filter(({ name }) => !env.some((each) => each.name === name)));
+  (container.volumeMounts ??= []).push(...(group.run.volumeMounts ?? []));
+
+  // Unless the group sets a drain timeout, a transfer gives the program as much time to stop as a pod deletion does.
+  const variables = pod.spec.initContainers?.find(({ name }) => name === group.sidecar.name)?.env;
+  if (!variables?.some(({ name }) => name === "TENURE_DRAIN_TIMEOUT")) {
+    const value = `${Math.min(gracePeriodSecondsOf(pod), MAX_DRAIN_SECONDS)}s`;
+    variables?.push({ name: "TENURE_DRAIN_TIMEOUT", value });
+  }
+  setReplicas(workload, group, options, report);
+  return routes;
+}

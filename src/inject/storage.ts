@@ -1,0 +1,93 @@
+/** Checks that a singleton's program finds the same data in every pod. */
+import type { Report } from "./report.ts";
+import { Claim, type Container, type Volume } from "./schemas.ts";
+import { allContainers, neighborsOfKind, runningContainers, type Workload } from "./workload.ts";
+
+/** Volume types whose contents Kubernetes provides. */
+const PROVIDED = new Set(["configMap", "secret", "projected", "downwardAPI", "image", "gitRepo"]);
+/** Volume types that attach to one node at a time. */
+const DISKS = new Set([
+  "awsElasticBlockStore",
+  "azureDisk",
+  "cinder",
+  "fc",
+  "gcePersistentDisk",
+  "iscsi",
+  "rbd",
+  "vsphereVolume",
+]);
+const NETWORK_FILE_SYSTEMS = new Set(["nfs", "cephfs", "glusterfs", "azureFile"]);
+
+const REMEDY = "Keep important data in one ReadWriteMany claim, or in an external database.";
+
+function typeOf(volume: Volume): string {
+  return Object.keys(volume).find((key) => key !== "name" && volume[key] !== null) ?? "emptyDir";
+}
+
+function writes(container: Container, { name }: Volume): boolean {
+  return container.volumeMounts?.some((mount) => mount.name === name && !mount.readOnly) ?? false;
+}
+
+function isUsed({ pod }: Workload, name: string | null | undefined): boolean {
+  const uses = allContainers(pod).flatMap((each) => [...(each.volumeMounts ?? []), ...(each.volumeDevices ?? [])]);
+  return uses.some((use) => use.name === name);
+}
+
+function checkClaim(workload: Workload, name: string, report: Report): void {
+  const claim = neighborsOfKind(workload, "/PersistentVolumeClaim").find((each) => each.name === name);
+  const modes = claim?.as(Claim).spec.accessModes ?? [];
+  if (claim === undefined) {
+    const message = `The claim ${name} is not in the input. Check that it is ReadWriteMany.`;
+    report.found("unknown-claim", workload.title, message);
+  } else if (!modes.includes("ReadWriteMany") && modes.some((mode) => mode.startsWith("ReadWriteOnce"))) {
+    const problem = `The claim ${name} is ${modes.join(", ")}, so standby pods on other nodes could not start.`;
+    report.found("read-write-once", workload.title, `${problem} ${REMEDY}`);
+  }
+}
+
+/** Other containers run in the standby pods too, without the lock. */
+function checkOtherWriters({ pod, title }: Workload, program: Container, shared: Volume[], report: Report): void {
+  for (const container of allContainers(pod)) {
+    const volume = container === program ? undefined : shared.find((each) => writes(container, each));
+    if (volume === undefined) continue;
+    const when = runningContainers(pod).includes(container) ? "in every pod" : "whenever a pod starts";
+    const problem = `The container ${container.name} can write to the volume ${volume.name} ${when}, without the lock.`;
+    report.found("shared-data", title, `${problem} Check that this is harmless, or disable the container.`);
+  }
+}
+
+export function checkStorage(workload: Workload, program: Container, report: Report): void {
+  const { pod, spec, title } = workload;
+  const templates = (spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name);
+  for (const name of templates.filter((each) => isUsed(workload, each))) {
+    const problem = `volumeClaimTemplates gives each pod its own volume ${name}, so a failover changes the data.`;
+    report.found("per-pod-storage", title, `${problem} ${REMEDY}`);
+  }
+  const shared: Volume[] = [];
+  const local: string[] = [];
+  for (const volume of (pod.spec.volumes ?? []).filter(
+    ({ name }) => isUsed(workload, name) && !templates.includes(name),
+  )) {
+    const type = typeOf(volume);
+    if (volume.persistentVolumeClaim) checkClaim(workload, volume.persistentVolumeClaim.claimName, report);
+    if (DISKS.has(type)) {
+      report.found("read-write-once", title, `The ${type} volume ${volume.name} attaches to one node. ${REMEDY}`);
+    }
+    if (volume.persistentVolumeClaim || DISKS.has(type) || NETWORK_FILE_SYSTEMS.has(type)) shared.push(volume);
+    else if (!PROVIDED.has(type)) {
+      const mounts = (program.volumeMounts ?? []).filter(({ name, readOnly }) => name === volume.name && !readOnly);
+      const paths = mounts
+        .map(({ mountPath }) => mountPath)
+        .filter((path) => !/^\/(?:tmp|run|dev\/shm)\/?$/u.test(path));
+      if (paths.length > 0) local.push(`${paths.join(", ")} (${type})`);
+    }
+  }
+  checkOtherWriters(workload, program, shared, report);
+  if (local.length > 0) {
+    const problem = `The next leader does not see what the program writes to ${local.join(", ")}.`;
+    report.found("local-data", title, `${problem} ${REMEDY}`);
+  } else if (templates.length === 0 && !shared.some((volume) => writes(program, volume))) {
+    const problem = "The program has no shared volume, so the next leader does not see the files that it writes.";
+    report.found("local-data", title, `${problem} ${REMEDY}`);
+  }
+}

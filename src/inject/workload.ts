@@ -1,0 +1,79 @@
+/** The workloads in a stream of manifests, and the objects that apply to their pods. */
+import type { Manifest } from "./manifests.ts";
+import { type Container, Controller, type ControllerSpec, CronJob, type Pod, type Selector } from "./schemas.ts";
+
+export type Labels = Readonly<Record<string, unknown>>;
+
+export interface Workload {
+  readonly manifest: Manifest;
+  /** As in `Deployment/wiki`. */
+  readonly title: string;
+  readonly spec: ControllerSpec;
+  readonly pod: Pod;
+  /** The other objects in the workload's namespace. An object without a namespace may be in any. */
+  readonly neighbors: readonly Manifest[];
+}
+
+const WORKLOAD_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet", "batch/Job", "batch/CronJob"]);
+
+export function titleOf({ kind, name }: Manifest): string {
+  return `${kind}/${name}`;
+}
+
+export function workloadsIn(objects: readonly Manifest[]): Workload[] {
+  return objects
+    .filter(({ group, kind }) => WORKLOAD_KINDS.has(`${group}/${kind}`))
+    .map((manifest) => {
+      const { spec } = manifest.kind === "CronJob" ? manifest.as(CronJob).spec.jobTemplate : manifest.as(Controller);
+      const namespace = manifest.namespace;
+      const isNeighbor = (other: Manifest): boolean =>
+        other !== manifest && (namespace === undefined || (other.namespace ?? namespace) === namespace);
+      return { manifest, title: titleOf(manifest), spec, pod: spec.template, neighbors: objects.filter(isNeighbor) };
+    });
+}
+
+/** Whether the workload has a number of replicas. */
+export function isScalable({ manifest }: Workload): boolean {
+  return manifest.kind === "Deployment" || manifest.kind === "StatefulSet";
+}
+
+/** @param kind the API group and the kind, as in `policy/PodDisruptionBudget` or `/Service` */
+export function neighborsOfKind({ neighbors }: Workload, kind: string): Manifest[] {
+  return neighbors.filter((other) => `${other.group}/${other.kind}` === kind);
+}
+
+export function labelsOf({ pod }: Workload): Labels {
+  return pod.metadata?.labels ?? {};
+}
+
+export function annotationOf({ pod }: Workload, key: string): string | undefined {
+  const value = pod.metadata?.annotations?.[key];
+  return typeof value === "string" ? value : undefined;
+}
+
+export function allContainers({ spec }: Pod): Container[] {
+  return [...spec.containers, ...(spec.initContainers ?? [])];
+}
+
+/** The containers that run for as long as the pod, including native sidecars. */
+export function runningContainers(pod: Pod): Container[] {
+  return allContainers(pod).filter((each) => pod.spec.containers.includes(each) || each.restartPolicy === "Always");
+}
+
+export function isTcp({ protocol }: { readonly protocol?: string | null | undefined }): boolean {
+  return (protocol || "TCP") === "TCP";
+}
+
+export function tcpPortsOf(container: Container): NonNullable<Container["ports"]> {
+  return (container.ports ?? []).filter(isTcp);
+}
+
+export function selects({ matchLabels, matchExpressions }: Selector, labels: Labels): boolean {
+  return (
+    Object.entries(matchLabels ?? {}).every(([key, value]) => labels[key] === value) &&
+    (matchExpressions ?? []).every(({ key, operator, values }) => {
+      const matches = operator.endsWith("In") ? (values ?? []).includes(labels[key]) : Object.hasOwn(labels, key);
+      return matches === (operator === "In" || operator === "Exists");
+    })
+  );
+}
