@@ -336,6 +336,52 @@ paths:
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
         "503": { $ref: "#/components/responses/Unavailable" }
+  /program:
+    put:
+      operationId: reportProgram
+      tags: [lock]
+      summary: Report the state of the leader's program
+      description: |
+        `tenure-run` reports each change, and the exit before it releases the lock. The response is 409 unless this pod
+        has been the leader with the token. Added in 0.8.0.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/ProgramReport" }
+            example: { token: 251301442093057, state: ready }
+      responses:
+        "200": { $ref: "#/components/responses/Recorded" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "409":
+          description: This pod has not been the leader with the token (`not_holder`).
+          headers:
+            Cache-Control: { $ref: "#/components/headers/NoStore" }
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/ErrorResponse" }
+              example: { error: { code: not_holder, message: this pod has not been the leader with token 7 } }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
+  /relay:
+    put:
+      operationId: reportRelay
+      tags: [lock]
+      summary: Report the connection counts of this pod's relay
+      description: The counts appear in the metrics. Added in 0.8.0.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/RelayReport" }
+            example: { held: 12, rejected: 0 }
+      responses:
+        "200": { $ref: "#/components/responses/Recorded" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
   /locks/{lock}/leader:
     put:
       operationId: askForLock
@@ -1076,6 +1122,14 @@ components:
         application/json:
           schema: { $ref: "#/components/schemas/Priority" }
           example: { priority: 50 }
+    Recorded:
+      description: The report was recorded.
+      headers:
+        Cache-Control: { $ref: "#/components/headers/NoStore" }
+      content:
+        application/json:
+          schema: { $ref: "#/components/schemas/Recorded" }
+          example: { recorded: true }
     NoBody:
       description: The status and headers of GET, without the body.
       headers:
@@ -1621,6 +1675,57 @@ components:
       required: [priority]
       properties:
         priority: { type: [integer, "null"], format: int64, minimum: 0, maximum: 100 }
+    Recorded:
+      type: object
+      additionalProperties: false
+      required: [recorded]
+      properties:
+        recorded: { type: boolean }
+    ProgramExit:
+      type: [object, "null"]
+      description: Null while the program runs, and if `tenure-run` was killed before it could report the exit.
+      additionalProperties: false
+      required: [status, cause]
+      properties:
+        status: { type: integer, format: int64, minimum: 0, maximum: 255 }
+        cause:
+          type: string
+          enum: [self, probe, stop]
+          description: The program exited by itself, failed its startup or liveness probe, or was stopped.
+    ProgramReport:
+      type: object
+      additionalProperties: false
+      required: [token, state]
+      properties:
+        token: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
+        state: { type: string, enum: [starting, ready, not-ready, exited] }
+        status: { type: integer, format: int64, minimum: 0, maximum: 255, description: Required with `exited`. }
+        cause: { type: string, enum: [self, probe, stop], description: Required with `exited`. }
+    RelayReport:
+      type: object
+      additionalProperties: false
+      required: [held, rejected]
+      properties:
+        held: { type: integer, format: int64, minimum: 0 }
+        rejected: { type: integer, format: int64, minimum: 0, description: The total since the relay started. }
+    LeaderProgram:
+      type: [object, "null"]
+      description: |
+        The leader's program, or the last one to exit while no application leads. Null if the leader's application does
+        not report its state. Added in 0.8.0.
+      additionalProperties: false
+      required: [pod, token, state, exit, forMs, recentFailures]
+      properties:
+        pod: { type: string }
+        token: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
+        state: { type: string, enum: [starting, ready, not-ready, exited] }
+        exit: { $ref: "#/components/schemas/ProgramExit" }
+        forMs: { type: integer, format: int64, minimum: 0, description: The time spent in this state. }
+        recentFailures:
+          type: integer
+          format: int64
+          minimum: 0
+          description: The number of runs in all pods that have failed in the last ten minutes.
     Cluster:
       type: object
       additionalProperties: false
@@ -1653,6 +1758,7 @@ components:
         holder:
           type: [string, "null"]
           description: The leader (the holder of the default lock), or null if this pod knows of none.
+        program: { $ref: "#/components/schemas/LeaderProgram" }
         holderForMs:
           type: [integer, "null"]
           format: int64
@@ -1934,6 +2040,14 @@ components:
           description: |
             How this leadership ended according to the Raft log. `superseded` means that a later claim replaced it.
             `current` means that the log records no end, although the lease may have expired.
+        program:
+          type: object
+          description: The program that ran under this token, if `tenure-run` has reported one. Added in 0.8.0.
+          additionalProperties: false
+          required: [state, exit]
+          properties:
+            state: { type: string, enum: [starting, ready, not-ready, exited] }
+            exit: { $ref: "#/components/schemas/ProgramExit" }
         lapsed:
           type: boolean
           description: |

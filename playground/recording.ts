@@ -229,6 +229,7 @@ function categoryOf({ kind }: PeerMessage): MessageCategory | null {
     case "snapshotPartAck":
     case "operatorRequest":
     case "operatorResponse":
+    case "programRuns":
       return null;
   }
 }

@@ -172,7 +172,8 @@ async function startSidecar(
     extra: legacyMetrics(legacy?.replicas ?? null),
   });
   const peerFaults = createPeerFaults(() => clock.monotonic());
-  const observer = combineObservers([log, metrics, peerFaults]);
+  let announcer: Announcer | null = null;
+  const observer = combineObservers([log, metrics, peerFaults, { observe: (event) => announcer?.observe(event) }]);
   const discovery = createDnsDiscovery({
     service: settings.service,
     defaultPort: settings.peerPort,
@@ -197,7 +198,6 @@ async function startSidecar(
     // The node has already stopped sending messages.
     fatal: (error) => void exitAfterLogging(log, error),
   });
-  let announcer: Announcer | null = null;
   const application = new NodeApplication(node);
   const overview = new NodeOverview(node, application, () => announcer?.serviceError() ?? null, peerFaults.recent);
   const services = { application, overview, operator: new NodeOperator(node), locks: new NodeLocks(node) };
@@ -252,6 +252,7 @@ async function announceHolder(
     lease,
     marks: isMarked ? { label: leaderLabel, deletionCost: leaderDeletionCost, podUid, predecessor, holder } : undefined,
     pod: name,
+    podUid,
     token: () => application.status().token,
     isVacant: () => holder() === null,
     onError: ({ code, message }, where) => observer.observe({ kind: "fault", code, where, message }),

@@ -13,6 +13,8 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_PRIORITY, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
 import { isLockName } from "../lock-protocol/name.ts";
+import type { ProgramReport, RelayReport } from "../ports/program.ts";
+import { exitFields, programState } from "../schemas/program.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
 const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
@@ -34,6 +36,14 @@ const Eligibility = v.strictObject({ eligible: v.boolean() });
 const Priority = v.strictObject({
   priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))),
 });
+const Program = v.strictObject({
+  token: Token,
+  state: programState,
+  status: v.optional(exitFields.status),
+  cause: v.optional(exitFields.cause),
+});
+const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const Relay = v.strictObject({ held: Count, rejected: Count });
 
 /** The schema of each field, by the kind of body. */
 export const BODY_FIELDS = {
@@ -46,6 +56,8 @@ export const BODY_FIELDS = {
   jobName: JobName.entries,
   eligibility: Eligibility.entries,
   priority: Priority.entries,
+  program: Program.entries,
+  relay: Relay.entries,
 } as const;
 
 export function isJsonObject(value: unknown): value is object {
@@ -104,6 +116,23 @@ export function parseEligibility(body: unknown): boolean {
 export function parsePriority(body: unknown): number | null {
   const expected = `an object with "priority" (an integer from 0 to ${MAX_PRIORITY}, or null for TENURE_PRIORITY)`;
   return parse(Priority, body, expected).priority;
+}
+
+/** Throws `body_invalid`. */
+export function parseProgramReport(body: unknown): ProgramReport {
+  const expected =
+    'an object with "token", "state" (starting, ready, not-ready or exited) and, only if the program has exited, ' +
+    '"status" (0 to 255) and "cause" (self, probe or stop)';
+  const { token, state, status, cause } = parse(Program, body, expected);
+  if (state === "exited" && status !== undefined && cause !== undefined)
+    return { token, state, exit: { status, cause } };
+  if (state !== "exited" && status === undefined && cause === undefined) return { token, state, exit: null };
+  throw new TenureError("body_invalid", `invalid request body: expected ${expected}`);
+}
+
+/** Throws `body_invalid`. */
+export function parseRelayReport(body: unknown): RelayReport {
+  return parse(Relay, body, 'an object with "held" and "rejected" (integers, 0 or more)');
 }
 
 function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, expected: string): v.InferOutput<Schema> {

@@ -28,6 +28,8 @@ const ROUTES = {
   "/transfer": { query: [], body: BODY_FIELDS.transfer },
   "/eligibility": { query: [], body: BODY_FIELDS.eligibility },
   "/priority": { query: [], body: BODY_FIELDS.priority },
+  "/program": { query: [], body: BODY_FIELDS.program },
+  "/relay": { query: [], body: BODY_FIELDS.relay },
   "/locks/{lock}/leader": { query: ["client", "index", "wait", "try", "fifo"] },
   "/locks/{lock}/resign": { query: ["client"], body: BODY_FIELDS.lockResignation },
   "/locks/{lock}/extend": { query: ["client"], body: BODY_FIELDS.extension },
@@ -38,7 +40,16 @@ const ROUTES = {
   "/jobs/forget": { query: [], body: BODY_FIELDS.jobName },
 } as const satisfies Readonly<Record<string, RouteParameters>>;
 
-const INTEGERS: ReadonlySet<string> = new Set(["index", "token", "keepMs", "of", "priority"]);
+const INTEGERS: ReadonlySet<string> = new Set([
+  "index",
+  "token",
+  "keepMs",
+  "of",
+  "priority",
+  "status",
+  "held",
+  "rejected",
+]);
 const FLAGS: ReadonlySet<string> = new Set(["stretch", "continuous", "expiring", "fifo", "more", "eligible"]);
 const DURATIONS: ReadonlySet<string> = new Set(["wait", "try"]);
 

@@ -13,6 +13,8 @@ import {
   parseExtension,
   parseJobName,
   parsePriority,
+  parseProgramReport,
+  parseRelayReport,
   parseResignation,
   parseRevocation,
   parseTarget,
@@ -82,6 +84,7 @@ export function createRoutes(context: RouteContext): Express {
     sendJson(res, 200, { released: true });
   });
   addCandidacyRoutes(app, application);
+  addReportRoutes(app, application);
 
   // Legacy routes, kept to explain why they are no longer needed.
   route(app, "/init", "POST").post(() => {
@@ -131,6 +134,19 @@ function addCandidacyRoutes(app: Express, application: Application): void {
       application.setPriority(parsePriority(body));
       sendJson(res, 200, { priority: application.priority() });
     });
+}
+
+function addReportRoutes(app: Express, application: Application): void {
+  route(app, "/program", "PUT").put(async (req, res) => {
+    const { body } = await readParameters(req, "/program");
+    application.reportProgram(parseProgramReport(body));
+    sendJson(res, 200, { recorded: true });
+  });
+  route(app, "/relay", "PUT").put(async (req, res) => {
+    const { body } = await readParameters(req, "/relay");
+    application.reportRelay(parseRelayReport(body));
+    sendJson(res, 200, { recorded: true });
+  });
 }
 
 function addOperatorRoutes(app: Express, operator: Operator): void {

@@ -6,6 +6,7 @@
  * namespace.
  */
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
+import { describeProgramProblem } from "./program.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";
 
 export interface Diagnosis {
@@ -34,6 +35,7 @@ export function expectsConnection(member: ClusterMember, members: readonly Clust
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [
     checkPeers,
+    checkProgram,
     checkConnectivity,
     checkVacancy,
     checkIdleLeader,
@@ -66,6 +68,13 @@ function checkPeers({ faults = [] }: ClusterResponse): Diagnosis | null {
   const others = more.length === 0 ? "" : `; similar errors: ${more.map(({ peer }) => peer).join(", ")}`;
   const hints = [first.code === "tls_unusable" ? "kubectl get secrets" : "kubectl get pods -o wide"];
   return { kind: "trouble", text: `${first.peer}: ${first.message}${others}`, hints };
+}
+
+function checkProgram({ program }: ClusterResponse): Diagnosis | null {
+  const text = program ? describeProgramProblem(program) : null;
+  if (!program || text === null) return null;
+  const hints = [`kubectl logs ${program.pod} --all-containers --tail=20`, `kubectl describe pod ${program.pod}`];
+  return { kind: "trouble", text, hints };
 }
 
 /** No pod holds the default lock, and eligibility is or may be the cause. */

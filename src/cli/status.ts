@@ -11,6 +11,7 @@ import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
 import { diagnose, expectsConnection } from "./diagnose.ts";
+import { outcomeOf, programSummary } from "./program.ts";
 import { describeTickets } from "./tickets.ts";
 
 const LABEL_WIDTH = 10;
@@ -31,6 +32,7 @@ export function renderStatus(
     `${INDENT}${groupLeaseLine(cluster)}`,
     ...(tickets === null ? [] : [`${INDENT}recovery tickets: ${tickets}`]),
     `holder    ${holderLine(holder, cluster.self)}`,
+    ...(cluster.program ? [`program   ${programSummary(cluster.program)}`] : []),
     `this pod  ${cluster.self}: ${podStatusLine(cluster)}`,
     ...stretchLines(cluster),
     ...memberLines(cluster),
@@ -152,5 +154,5 @@ function tenureRow(tenure: PastTenure, isHeld: boolean): readonly string[] {
   // The Raft log does not record the expiry of a lease.
   const outcome = lapsed === true || (end === "current" && !isHeld) ? "lapsed" : end;
   const seen = isSeen ? [`${formatElapsed(firstSeenMs)} ago`, formatElapsed(firstSeenMs - lastSeenMs)] : ["-", "-"];
-  return [String(token), name, outcome, ...seen];
+  return [String(token), name, outcomeOf(tenure) ?? outcome, ...seen];
 }

@@ -4,10 +4,12 @@
  * components see.
  */
 import { messageOf, TenureError } from "../base/errors.ts";
+import type { Observer } from "../ports/observer.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents } from "./election-events.ts";
 import { LeaderMarks, type MarkSettings } from "./leader-marks.ts";
 import { updateLeaderService } from "./leader-service.ts";
+import { ProgramEvents } from "./program-events.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
 
 export interface AnnouncerOptions {
@@ -18,6 +20,7 @@ export interface AnnouncerOptions {
   /** How to mark the leader's pod. If absent, it is not marked. */
   readonly marks?: MarkSettings | undefined;
   readonly pod: string;
+  readonly podUid?: string | null;
   /** Returns the fencing token while this pod holds the lock, and null otherwise. */
   readonly token: () => number | null;
   /** Whether the lock is free, as far as this pod knows. */
@@ -27,7 +30,7 @@ export interface AnnouncerOptions {
   readonly root?: string;
 }
 
-export interface Announcer {
+export interface Announcer extends Observer {
   /** Call this whenever the holder may have changed. */
   readonly notifyChanged: () => void;
   /** Returns the reason why this pod's last update of the Service failed, or null. */
@@ -76,6 +79,8 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     const events = new ElectionEvents({ ...options, api, lease });
     loops.push(startLoop(`Events of Lease ${lease}`, () => events.update()));
   }
+  const problems = lease === null ? null : new ProgramEvents({ ...options, api, lease });
+  const problemsLoop = problems === null ? null : startLoop("Events of the leader's program", () => problems.update());
   const marks = options.marks === undefined ? null : new LeaderMarks({ ...options, ...options.marks, api });
   const marksLoop = marks === null ? null : startLoop("the leader's label and deletion cost", () => marks.update());
 
@@ -87,6 +92,9 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
   };
   reconcile();
   return {
+    observe: (event) => {
+      if (problems?.record(event) === true) problemsLoop?.schedule(0);
+    },
     notifyChanged: () => {
       marks?.trackHolder();
       const currentToken = token();
@@ -98,8 +106,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     },
     serviceError: () => trouble,
     stop: () => {
-      for (const loop of loops) loop.stop();
-      marksLoop?.stop();
+      for (const loop of [...loops, marksLoop, problemsLoop]) loop?.stop();
       return propagated;
     },
   };

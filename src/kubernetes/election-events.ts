@@ -2,10 +2,9 @@
  * Records leader changes as Events on the group's Lease, where `kubectl describe lease` shows them. A group creates at
  * most one Event per EVENT_INTERVAL_MS, so that a flapping lock cannot fill etcd.
  */
-import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
-import { EVENT_INTERVAL_MS } from "../base/limits.ts";
 import type { KubernetesApi } from "./api.ts";
+import { createEvent, leaseSubject } from "./create-event.ts";
 
 export interface ElectionEventsOptions {
   readonly api: () => Promise<KubernetesApi>;
@@ -17,8 +16,6 @@ export interface ElectionEventsOptions {
   /** Whether the lock is free, as far as this pod knows. */
   readonly isVacant: () => boolean;
 }
-
-const LeaseSchema = v.object({ metadata: v.object({ uid: v.string() }) });
 
 export class ElectionEvents {
   readonly #options: ElectionEventsOptions;
@@ -51,32 +48,7 @@ export class ElectionEvents {
   async #create(message: string): Promise<void> {
     const { lease, pod } = this.#options;
     const api = await this.#options.api();
-    const { namespace } = api;
-    const { metadata } = v.parse(
-      LeaseSchema,
-      await api.get(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${lease}`),
-    );
-    const now = new Date();
-    const time = `${now.toISOString().slice(0, 19)}Z`;
-    await api.create(`/api/v1/namespaces/${namespace}/events`, {
-      apiVersion: "v1",
-      kind: "Event",
-      // All pods of the group derive the same name, so a second Event in this interval is a conflict.
-      metadata: { name: `${lease}.${Math.floor(now.getTime() / EVENT_INTERVAL_MS)}` },
-      involvedObject: {
-        apiVersion: "coordination.k8s.io/v1",
-        kind: "Lease",
-        name: lease,
-        namespace,
-        uid: metadata.uid,
-      },
-      reason: "LeaderElection",
-      message,
-      type: "Normal",
-      source: { component: "tenure", host: pod },
-      firstTimestamp: time,
-      lastTimestamp: time,
-      count: 1,
-    });
+    const subject = await leaseSubject(api, lease);
+    await createEvent(api, { series: lease, subject, pod, type: "Normal", reason: "LeaderElection", message });
   }
 }

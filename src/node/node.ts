@@ -12,6 +12,7 @@ import type { BootstrapWait } from "../ports/application.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import { isOperatorMessage, type OperatorMessage } from "../ports/operator.ts";
+import type { ProgramRun } from "../ports/program.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import { isLockMessage } from "../lock-protocol/message.ts";
 import {
@@ -94,7 +95,7 @@ export class TenureNode {
       snapshots: this.#snapshots,
       publishedTickets: () => this.#leaseManager.observed?.object?.record?.tickets ?? [],
       supportsRevision: (revision, peer) => this.peers.supportsRevision(revision, peer),
-      observe: (event) => this.observe(event),
+      observe: (event) => this.#onReplicaEvent(event),
       afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
       changed: (now) => this.notifyChange(now),
       onGroupChanged: () => {
@@ -282,6 +283,22 @@ export class TenureNode {
     if (this.#hasNoLeader(now)) this.#search.start();
   }
 
+  #onReplicaEvent(event: NodeEvent): void {
+    this.observe(event);
+    if (event.kind === "released") this.announceProgram(this.pod.programs.onReleased(event.token));
+  }
+
+  /** Sends the state of this pod's program to every member. A disconnected one receives it when it connects. */
+  announceProgram(run: ProgramRun | null): void {
+    if (run === null) return;
+    for (const member of this.replica?.core.members ?? []) this.#sendProgramRuns(member, [run]);
+  }
+
+  #sendProgramRuns(to: Member, runs: readonly ProgramRun[]): void {
+    if (runs.length === 0 || this.replica === null || !this.peers.isConnected(to)) return;
+    this.options.transport.send(to, { kind: "programRuns", runs });
+  }
+
   /** Whether this pod is running without a group and is not about to enter one. */
   get #needsGroup(): boolean {
     return this.replicas.current === null && !this.replicas.isInTransition && !this.#leaving && !this.#failed;
@@ -322,6 +339,7 @@ export class TenureNode {
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
         if (this.#needsGroup) transport.sendTo(peer.name, this.replicas.joinRequest);
         this.replicas.current?.onConnected(peer);
+        this.#sendProgramRuns(peer, this.pod.programs.shareable);
       },
       disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
       error: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
@@ -377,6 +395,7 @@ export class TenureNode {
     this.peers.addTransient(from, this.options.clock.monotonic());
     if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
     if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
+    if (message.kind === "programRuns") return this.pod.programs.merge(message.runs);
     if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
     if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
     const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];

@@ -4,14 +4,19 @@
  *
  * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
  */
+import type { RelayReport } from "../ports/program.ts";
 import { ApplicationActivity } from "./client-liveness.ts";
 import { JobOperations } from "./jobs/operations.ts";
 import { LocalLocks, type LocalLocksOptions } from "./locks/local-locks.ts";
+import { ProgramRuns } from "./program-runs.ts";
 
 export class PodState {
   readonly activity: ApplicationActivity;
   readonly locks: LocalLocks;
   readonly jobs: JobOperations;
+  readonly programs: ProgramRuns;
+  /** The latest report of the relay in this pod. */
+  relay: (RelayReport & { readonly atMs: number }) | null = null;
   /** The priority that the application has set, or null for the configured one. */
   priorityOverride: number | null = null;
   /** The pod never holds the default lock. Unlike eligibility, this is fixed and does not affect named locks. */
@@ -25,6 +30,7 @@ export class PodState {
     this.locksOnly = options.locksOnly ?? false;
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
+    this.programs = new ProgramRuns(clock, options.podName, options.observe);
     this.locks = new LocalLocks({ ...options, jobs: this.jobs });
   }
 

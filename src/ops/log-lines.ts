@@ -48,6 +48,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   drained: { level: "info", text: "drain complete: the application has stopped" },
   clientTimedOut: { level: "warn", text: "taking a lock from a client that is frozen or has stopped renewing it" },
   leadershipRefused: { level: "warn", text: "this pod cannot become the leader because TENURE_LOCKS_ONLY is true" },
+  programChanged: { level: "info", text: "the state of the leader's program has changed" },
   eligibilityChanged: { level: "info", text: "eligibility changed by the application" },
   priorityChanged: { level: "info", text: "priority changed by the application" },
   configurationChanged: { level: "info", text: "group membership changed" },
@@ -81,6 +82,9 @@ export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): L
     return { level: "warn", text: "skipped a scheduled job" };
   if (event.kind === "jobEnded" && (event.outcome === "failed" || event.outcome === "interrupted")) {
     return { level: "warn", text: "a scheduled job has failed or was interrupted" };
+  }
+  if (event.kind === "programChanged" && (event.failed || event.state === "not-ready")) {
+    return { level: "warn", text: "the leader's program has failed or is not ready" };
   }
   if (event.kind === "electionEnded" && event.outcome === "won") return { level: "info", text };
   return { level: isRepetition(event, previous) ? "debug" : level, text };

@@ -9,6 +9,7 @@ import { createEventMetrics } from "./event-metrics.ts";
 import { MetricFactory } from "./metric-factory.ts";
 import { createNodeMetrics } from "./node-metrics.ts";
 import { createProcessMetrics } from "./process-metrics.ts";
+import { createProgramMetrics } from "./program-metrics.ts";
 import { Registry } from "prom-client";
 import { createAlertMetrics, type AlertMetricsOptions } from "./alert-metrics.ts";
 
@@ -44,17 +45,20 @@ export function createMetrics({ sample, ready, version, alerting: watch, extra: 
   const updateNode = createNodeMetrics(factory);
   const events = createEventMetrics(factory);
   const alerting = createAlertMetrics(factory, watch);
+  const programs = createProgramMetrics(factory);
   const updateProcess = createProcessMetrics(factory, version);
   const updateExtra = more?.(factory);
   return {
     observe(event) {
       events.observe(event);
       alerting.observe(event);
+      programs.observe(event);
     },
     async render() {
       const current = sample();
       updateNode(current, ready());
       alerting.set(current);
+      programs.set(current);
       events.keepPeers(current.peers.map((peer) => peer.name));
       updateProcess();
       updateExtra?.(current);

@@ -6,6 +6,7 @@ import { holderOf } from "../cli/holder.ts";
 import { jobRows } from "../cli/jobs.ts";
 import { formatElapsed, printable } from "../cli/format.ts";
 import { diagnose, expectsConnection } from "../cli/diagnose.ts";
+import { describeProgramProblem, programSummary } from "../cli/program.ts";
 import { describeTickets } from "../cli/tickets.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse, JobListResponse } from "../ports/application.ts";
 import type { ClusterLocksResponse } from "../ports/operator.ts";
@@ -46,9 +47,8 @@ async function pollCluster(): Promise<void> {
       const response = await fetchJson<ClusterResponse>("cluster");
       const atMs = performance.now();
       const cluster = { ...response, members: response.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
-      // The history changes only when the index of this pod's leader status does.
       const last = latest;
-      const isUnchanged = last?.cluster.self === cluster.self && last.cluster.standing.index === cluster.standing.index;
+      const isUnchanged = last !== null && historyVersionOf(last.cluster) === historyVersionOf(cluster);
       const historyAtMs = isUnchanged ? last.historyAtMs : atMs;
       const history = isUnchanged ? last.history : await fetchJson<HistoryResponse>("history");
       latest = { cluster, atMs, history, historyAtMs };
@@ -61,13 +61,22 @@ async function pollCluster(): Promise<void> {
   setTimeout(() => void pollCluster(), POLL_INTERVAL_MS);
 }
 
+/** The history changes only with this pod's leader status, or with the state of a program. */
+function historyVersionOf({ self, standing, program }: ClusterResponse): string {
+  return JSON.stringify([self, standing.index, program?.state, program?.exit, program?.recentFailures]);
+}
+
 function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
   const holder = holderOf(cluster, history);
-  document.title = `${cluster.group}: ${holder?.name ?? "no leader"}`;
+  const isDown = isProgramDown(cluster);
+  const suffix = isDown && holder !== null ? ", but the program is down" : "";
+  document.title = `${cluster.group}: ${isDown ? "program down" : (holder?.name ?? "no leader")}`;
   setText(byId("group"), cluster.group);
   setText(byId("self"), `as seen by ${cluster.self}, term ${cluster.term}`);
-  setText(byId("holder"), `${holder?.name ?? "No pod"} holds the lock`);
-  setAttributes(byId("holder"), { class: holder === null ? "trouble" : "" });
+  setText(byId("holder"), `${holder?.name ?? "No pod"} holds the lock${suffix}`);
+  setAttributes(byId("holder"), { class: holder === null || isDown ? "trouble" : "" });
+  byId("program-line").hidden = !cluster.program;
+  setText(byId("program"), cluster.program ? programSummary(cluster.program) : "");
   const since = typeof holder?.forMs === "number" ? [`for ${formatElapsed(holder.forMs)}`] : [];
   setText(
     byId("since"),
@@ -85,6 +94,22 @@ function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
     byId("members"),
     cluster.members.map((member) => memberRow(member, cluster)),
   );
+}
+
+function isProgramDown({ program }: ClusterResponse): boolean {
+  return program ? describeProgramProblem(program) !== null : false;
+}
+
+/** The remaining group lease or, while this pod waits for a lost group, the time until it bootstraps a new one. */
+function drawGroupLease({ groupLease: { leftMs, wholeMs, bootstrap } }: ClusterResponse, elapsedMs: number): Dial {
+  const remainingMs = Math.max(0, (bootstrap?.leftMs ?? leftMs ?? 0) - elapsedMs);
+  const fraction = Math.min(1, remainingMs / (wholeMs ?? Infinity));
+  const detail = bootstrap || remainingMs > 0 ? formatElapsed(remainingMs) : leftMs === null ? "none yet" : "expired";
+  setText(byId("group-label"), bootstrap ? "New group in" : "Group lease");
+  setText(byId("group-left"), detail);
+  byId("group-lease").style.width = `${100 * fraction}%`;
+  const tone = bootstrap || remainingMs === 0 ? "trouble" : "calm";
+  return { name: bootstrap ? "new group" : "group lease", note: "", detail, tone, lease: 0, promise: fraction };
 }
 
 function memberRow(member: ClusterMember, { holder, members }: ClusterResponse): HTMLElement {
@@ -112,18 +137,12 @@ function drawLeases({ cluster, atMs }: Snapshot): void {
     contactAgoMs === null ? 0 : Math.max(0, leaseDurationMs - contactAgoMs - elapsedMs);
   const holderPromiseMs = holder === null ? 0 : promiseLeftMs(leader?.lastContactMs);
   const lockMs = standing.isLeader ? Math.max(0, standing.remainingMs - elapsedMs) : holderPromiseMs;
-  const groupMs = Math.max(0, (cluster.groupLease.leftMs ?? 0) - elapsedMs);
-  const [lockFraction, groupFraction] = [
-    lockMs / leaseDurationMs,
-    Math.min(1, groupMs / (cluster.groupLease.wholeMs ?? Infinity)),
-  ];
-  const groupLeft = groupMs === 0 ? "expired" : formatElapsed(groupMs);
+  const lockFraction = lockMs / leaseDurationMs;
   byId("lock").style.width = `${100 * lockFraction}%`;
-  byId("group-lease").style.width = `${100 * groupFraction}%`;
   setText(byId("lock-left"), lockMs === 0 ? "expired" : `${(lockMs / 1_000).toFixed(1)} s`);
-  setText(byId("group-left"), groupLeft);
   const voters = members.filter(({ voter }) => voter).slice(0, MAX_IN_RING);
   if (ring?.pods.length !== voters.length) ring = new Ring(byId("ring"), voters.length);
+  const holderTone = isProgramDown(cluster) ? "trouble" : "acts";
   const dials = voters.map(({ name, role, self, connected, lastContactMs }): Dial => {
     const isHolder = name === holder;
     // The Raft leader knows every member's promise. A follower knows only its own.
@@ -133,13 +152,12 @@ function drawLeases({ cluster, atMs }: Snapshot): void {
       name: name.length > 14 ? `…${name.slice(name.lastIndexOf("-"))}` : name,
       note: connected ? (ROLE_LABELS[role] ?? "unknown") : "not connected",
       detail: isHolder ? "holder" : self ? "this pod" : "",
-      tone: isHolder ? "acts" : connected ? "calm" : "off",
+      tone: isHolder ? holderTone : connected ? "calm" : "off",
       lease: isHolder ? lockFraction : 0,
       promise: promiseLeftMs(contactAgoMs) / leaseDurationMs,
     };
   });
-  const tone = groupMs === 0 ? "trouble" : "calm";
-  ring.draw(dials, { name: "group lease", note: "", detail: groupLeft, tone, lease: 0, promise: groupFraction });
+  ring.draw(dials, drawGroupLease(cluster, elapsedMs));
   const isDisconnected = (position: number): boolean => voters[position]?.connected === false;
   ring.drawLinks((from, to) => (to >= 0 && (isDisconnected(from) || isDisconnected(to)) ? "cut" : "open"));
 }
@@ -167,10 +185,12 @@ function drawJobs(response: JobListResponse): void {
   setChildren(byId("jobs"), cells);
 }
 
+/** A pod without a group cannot list locks. */
+async function refreshLocks(): Promise<void> {
+  if (latest?.cluster.groupId !== null) lockTable.update(await fetchJson<ClusterLocksResponse>("cluster/locks"));
+}
+
 const lockTable = new LockTable();
-void pollCluster();
-void pollTable(LOCKS_POLL_INTERVAL_MS, async () =>
-  lockTable.update(await fetchJson<ClusterLocksResponse>("cluster/locks")),
-);
+void pollCluster().then(() => pollTable(LOCKS_POLL_INTERVAL_MS, refreshLocks));
 void pollTable(JOBS_POLL_INTERVAL_MS, async () => drawJobs(await fetchJson<JobListResponse>("jobs")));
 frame();

@@ -2,10 +2,18 @@
  * Draws past tenures on a timeline. The Raft log has no timestamps, so only tenures that this pod observed have a bar.
  */
 import { formatElapsed } from "../cli/format.ts";
-import type { HistoryResponse } from "../ports/application.ts";
+import { outcomeOf } from "../cli/program.ts";
+import type { HistoryResponse, PastTenure } from "../ports/application.ts";
+import { hasFailed } from "../ports/program.ts";
 import { element } from "./dom.ts";
 
 const MAX_ROWS = 16;
+
+/** The sidecar also releases the lock of an application that has crashed, so a release alone proves no handover. */
+function endOf({ end, lapsed, program }: PastTenure): string {
+  if (end !== "released" || lapsed === true) return "ended";
+  return program?.exit?.cause === "stop" ? "handed over" : "released";
+}
 
 /** @param elapsedMs the time since the response was received */
 export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapsedMs: number): readonly HTMLElement[] {
@@ -15,7 +23,7 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
   return shown.map((tenure) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
     const isCurrent = isHeld && end === "current";
-    const outcome = end === "released" && tenure.lapsed !== true ? "handed over" : "ended";
+    const outcome = outcomeOf(tenure) ?? endOf(tenure);
     const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
     const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
     const bar = element("i");
@@ -29,6 +37,11 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
       isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not observed by this pod",
       String(token),
     ];
-    return element("tr", isCurrent ? "current" : "", ...cells.map((cell) => element("td", "", cell)));
+    const isFailure = tenure.program !== undefined && hasFailed(tenure.program);
+    return element(
+      "tr",
+      isFailure ? "trouble" : isCurrent ? "current" : "",
+      ...cells.map((cell) => element("td", "", cell)),
+    );
   });
 }

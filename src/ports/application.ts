@@ -7,6 +7,7 @@
 import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
+import type { ProgramReport, ProgramRun, RelayReport } from "./program.ts";
 
 /** The reasons that apply to the default lock and to named locks alike. */
 export const COMMON_REASONS = [
@@ -167,6 +168,16 @@ export interface ClusterResponse {
   readonly members: readonly ClusterMember[];
   /** Newest first. */
   readonly faults?: readonly PeerError[];
+  /**
+   * The leader's program, or the last one to exit while no application leads. Null if the leader's application does not
+   * report its state. Versions before 0.8.0 omit the field.
+   */
+  readonly program?: LeaderProgram | null;
+}
+
+export interface LeaderProgram extends ProgramRun {
+  /** The number of runs in all pods that have failed in the last ten minutes. */
+  readonly recentFailures: number;
 }
 
 export interface PastTenure {
@@ -178,6 +189,8 @@ export interface PastTenure {
   readonly end: "released" | "superseded" | "current";
   /** This pod held the lock, and its lease expired or its client stopped just before that, whatever `end` is. */
   readonly lapsed?: true;
+  /** The program that ran under this token, if `tenure-run` has reported one. */
+  readonly program?: Pick<ProgramReport, "state" | "exit">;
   /** Time since this node first and last saw the tenure as current. Null if it has not since joining the group. */
   readonly firstSeenMs: number | null;
   readonly lastSeenMs: number | null;
@@ -227,6 +240,9 @@ export interface Application {
   /** Sets this pod's priority until the sidecar exits. Null restores the configured priority. */
   setPriority(priority: number | null): void;
   priority(): number;
+  /** Records the program's state and sends it to the group. Throws `not_holder` unless this pod has held the token. */
+  reportProgram(report: ProgramReport): void;
+  reportRelay(report: RelayReport): void;
   /** Returns the status without recording application activity, for display and monitoring. */
   status(now?: Now): LeaderResponse;
   /** Returns the current holder, without recording application activity. */

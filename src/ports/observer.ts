@@ -8,6 +8,7 @@ import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
 import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
 import type { ListedOutcome } from "./application.ts";
+import type { ProgramExit, ProgramState, RelayReport } from "./program.ts";
 
 export { ROLES, type Role };
 
@@ -86,6 +87,13 @@ export type NodeEvent =
     }
   /** The first request for leadership with a client ID in a locks-only pod. */
   | { readonly kind: "leadershipRefused"; readonly client: string }
+  /** The state of the leader's program in this pod has changed. `failed` is true at most once per token. */
+  | ({
+      readonly kind: "programChanged";
+      readonly token: FencingToken;
+      readonly state: ProgramState;
+      readonly failed: boolean;
+    } & Partial<ProgramExit>)
   | { readonly kind: "eligibilityChanged"; readonly eligible: boolean }
   | { readonly kind: "priorityChanged"; readonly priority: number }
   | { readonly kind: "configurationChanged"; readonly voters: readonly string[]; readonly learners: readonly string[] }
@@ -149,6 +157,10 @@ export interface NodeSample {
   /** Whether the application requests leadership, and this pod may become the leader. */
   readonly wantsLeadership: boolean;
   readonly draining: boolean;
+  /** The state of the program that last ran as the leader in this pod, or null if there is none to report. */
+  readonly program: ProgramState | null;
+  /** Null if no relay has reported to this sidecar. */
+  readonly relay: RelayReport | null;
   /** Time since the application's last request, or 0 while it has a long poll pending. */
   readonly applicationIdleMs: number;
   /** The number of named locks that clients in this pod hold. */

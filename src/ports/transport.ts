@@ -13,6 +13,7 @@ import type { Message } from "../raft/message.ts";
 import type { PeerAddress } from "./discovery.ts";
 import type { JobMessage, JobReply, JobRequest, SnapshotPart, SnapshotPartAck } from "./job-messages.ts";
 import type { OperatorMessage } from "./operator.ts";
+import type { ProgramRunsMessage } from "./program.ts";
 import type { Snapshot } from "./storage.ts";
 
 /**
@@ -29,7 +30,7 @@ export type MembershipMessage =
   /** A notice from any member that a committed configuration of the group has removed this incarnation. */
   | { readonly kind: "removed"; readonly groupId: string; readonly member: MemberId };
 
-export type PeerMessage = Message | LockMessage | JobMessage | OperatorMessage | MembershipMessage;
+export type PeerMessage = Message | LockMessage | JobMessage | OperatorMessage | ProgramRunsMessage | MembershipMessage;
 
 /** The identity that this node presents in handshakes. */
 export interface LocalPeer {
@@ -128,7 +129,10 @@ export interface Transport {
    * Sends only if the connected peer is that exact incarnation. Returns false if the message was dropped. A named-lock
    * message is also dropped if the peer does not support it or has a long send queue.
    */
-  send(to: Member, message: Message | LockMessage | JobRequest | JobReply | OperatorMessage): boolean;
+  send(
+    to: Member,
+    message: Message | LockMessage | JobRequest | JobReply | OperatorMessage | ProgramRunsMessage,
+  ): boolean;
   /** The incarnation connected under that name, or null. */
   connectedId(name: string): MemberId | null;
   /** The IP address of the named pod, which may be this one, or null if it is unknown. */

@@ -7,6 +7,7 @@ import { MAX_VERSION_LENGTH } from "../base/limits.ts";
 import { isLockMessage, withoutRevision5, withoutShares } from "../lock-protocol/message.ts";
 import { isJobMessage, withJobs } from "../ports/job-messages.ts";
 import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../ports/operator.ts";
+import { MIN_REVISION_PROGRAMS } from "../ports/program.ts";
 import {
   MIN_REVISION_FAIRNESS,
   MIN_REVISION_JOB_OUTCOMES,
@@ -83,6 +84,7 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
   if (revision < MIN_REVISION_OPERATOR && isOperatorMessage(message)) return null;
+  if (revision < MIN_REVISION_PROGRAMS && message.kind === "programRuns") return null;
   const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
   const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
   if (known === null) return null;

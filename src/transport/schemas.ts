@@ -3,10 +3,17 @@
  * an append are contiguous, and their terms never decrease. State shared with the disk format is in src/schemas.
  */
 import * as v from "valibot";
-import { MAX_APPEND_ENTRIES, MAX_GROUP_LEASE_DURATION_MS, MAX_LEASE_DURATION_MS, MAX_MEMBERS } from "../base/limits.ts";
+import {
+  MAX_APPEND_ENTRIES,
+  MAX_GROUP_LEASE_DURATION_MS,
+  MAX_HISTORY,
+  MAX_LEASE_DURATION_MS,
+  MAX_MEMBERS,
+} from "../base/limits.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/message.ts";
+import { exitFields, programState } from "../schemas/program.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
 import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "./job-schemas.ts";
@@ -97,6 +104,14 @@ const installSnapshot: Schema<InstallSnapshot> = v.pipe(
 
 const joinAccepted = v.object({ kind: v.literal("joinAccepted"), snapshot });
 
+const programRun = v.object({
+  pod: state.nameSchema,
+  token: state.token,
+  state: programState,
+  exit: v.nullable(v.object(exitFields)),
+  forMs: count,
+});
+
 /** The mapped type makes it a compile error to add a message kind without a schema. */
 export const MESSAGE_SCHEMAS: {
   readonly [Kind in PeerMessage["kind"]]: Schema<Extract<PeerMessage, { readonly kind: Kind }>>;
@@ -132,6 +147,7 @@ export const MESSAGE_SCHEMAS: {
   snapshotPartAck,
   operatorRequest,
   operatorResponse,
+  programRuns: v.object({ kind: v.literal("programRuns"), runs: list(programRun, 1, MAX_HISTORY) }),
   joinRequest: v.object({ kind: v.literal("joinRequest"), withoutTickets: v.exactOptional(v.literal(true)) }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted,

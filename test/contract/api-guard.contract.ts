@@ -88,6 +88,8 @@ describe("paths and methods", () => {
     ["/resign", "POST"],
     ["/eligibility", "GET, HEAD, PUT"],
     ["/priority", "GET, HEAD, PUT"],
+    ["/program", "PUT"],
+    ["/relay", "PUT"],
   ])("%s accepts %s and responds with 405 to any other method", async (path, allowed) => {
     const { application, request: send } = await startApiFixture();
     application.hold(7);

@@ -35,6 +35,11 @@ const VALUES: Readonly<Record<string, readonly (string | number | boolean)[]>> =
   more: [false, true],
   eligible: [false, true],
   priority: [50, 60],
+  state: ["exited", "ready"],
+  status: [1, 2],
+  cause: ["self", "stop"],
+  held: [1, 2],
+  rejected: [3, 4],
   name: ["report", "other"],
 };
 

@@ -163,6 +163,8 @@ function cases(): Case[] {
     [200, "POST", "/jobs/forget", '{"name":"nightly-report"}'],
     [200, "PUT", "/eligibility", '{"eligible":false}'],
     [200, "PUT", "/priority", '{"priority":50}'],
+    [200, "PUT", "/program", '{"token":251301442093057,"state":"exited","status":1,"cause":"self"}'],
+    [200, "PUT", "/relay", '{"held":12,"rejected":0}'],
     [200, "PUT", "/shares/orders", '{"of":64}'],
   ] as const) {
     const request = { method, path, headers: asJson };
@@ -173,8 +175,10 @@ function cases(): Case[] {
       { status: 403, request: { ...request, headers: { ...asJson, ...foreignHost }, body: good } },
       { status: 413, request: { ...request, body: " ".repeat(MAX_BODY_BYTES + 1) } },
       { status: 500, request: { ...request, body: good }, prepare: failInternally },
-      { status: 503, request: { ...request, body: good }, prepare: shutDown },
     );
+    // A report is also accepted during a shutdown.
+    if (path !== "/program" && path !== "/relay")
+      list.push({ status: 503, request: { ...request, body: good }, prepare: shutDown });
   }
   for (const method of ["GET", "HEAD", "PUT"]) {
     const path = "/locks/report/leader";
@@ -191,6 +195,10 @@ function cases(): Case[] {
   list.push({ status: 409, request: { method: "POST", path: "/cluster/revoke", body: '{"name":"report"}' } });
   for (const path of ["/extend", "/locks/report/extend"]) {
     list.push({ status: 409, request: { method: "POST", path, body: '{"token":7}' } });
+  }
+  list.push({ status: 409, request: { method: "PUT", path: "/program", body: '{"token":7,"state":"ready"}' } });
+  for (const body of ['{"token":7,"state":"exited"}', '{"token":7,"state":"ready","status":1}']) {
+    list.push({ status: 400, request: { method: "PUT", path: "/program", body } });
   }
   list.push({ status: 404, request: { method: "POST", path: "/jobs/forget", body: '{"name":"report"}' } });
   for (const path of ["/init", "/rescue"]) {

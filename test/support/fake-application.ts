@@ -155,6 +155,15 @@ export function createFakeApplication(): FakeApplication {
       check();
       return priority;
     },
+    reportProgram(report) {
+      check();
+      if (report.token !== token) throw new TenureError("not_holder", `${SELF} has not held token ${report.token}`);
+      calls.push(`reports ${JSON.stringify(report)}`);
+    },
+    reportRelay(report) {
+      check();
+      calls.push(`reports ${JSON.stringify(report)}`);
+    },
     eligible() {
       check();
       return eligible;

@@ -23,6 +23,8 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     eligible: true,
     locksOnly: false,
     wantsLeadership: true,
+    program: null,
+    relay: null,
     draining: false,
     applicationIdleMs: 1_500,
     locksHeld: 2,

@@ -36,7 +36,16 @@ const LAYERS: readonly (readonly string[])[] = [
 /** The files and directories of src/node, from the bottom up, under the same rules. */
 const NODE_LAYERS: readonly (readonly string[])[] = [
   ["write-queue.ts", "held-messages.ts", "connection-pacer.ts", "unsent-messages.ts"],
-  ["options.ts", "event.ts", "timers.ts", "runner.ts", "peers.ts", "client-liveness.ts", "holder-watch.ts"],
+  [
+    "options.ts",
+    "event.ts",
+    "timers.ts",
+    "runner.ts",
+    "peers.ts",
+    "client-liveness.ts",
+    "holder-watch.ts",
+    "program-runs.ts",
+  ],
   ["cluster-view.ts", "snapshot-transfer.ts"],
   ["group-lease"],
   ["membership"],

@@ -96,6 +96,38 @@ groups:
             For 2 minutes, the application in the leader of {{ $labels.namespace }}/{{ $labels.group }} has not
             requested leadership, while that of another pod has. Work that runs only on the leader has stopped.
 
+      # A slow start is normal unless it follows a failure. A leader without the metric runs a library or an older
+      # version, unless it is idle. The last condition detects a program that is ready between its crashes.
+      - alert: TenureProgramDown
+        expr: |-
+          (
+            max by (namespace, group) (tenure_program_state{group!="",state="ready"}) == 0
+            unless (
+              max by (namespace, group) (tenure_program_state{group!="",state="starting"}) == 1
+              unless sum by (namespace, group) (increase(tenure_program_failures_total{group!=""}[15m])) > 0
+            )
+            unless on (namespace, group) (
+              tenure_is_leader{group!=""} == 1
+              unless on (namespace, group, pod) tenure_program_state{group!=""}
+              unless on (namespace, group, pod) tenure_wants_leadership{group!=""} == 0
+            )
+          )
+          or
+          (
+            sum by (namespace, group) (
+              max by (namespace, group, pod) (increase(tenure_program_failures_total{group!=""}[10m]))
+            ) > 2.5
+            and group:tenure_is_leader:sum{group!=""}
+          )
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/TenureProgramDown.md
+          summary: The program of group {{ $labels.group }} is not working.
+          description: >-
+            For 2 minutes, the program that tenure-run starts in the leader of {{ $labels.namespace }}/{{ $labels.group }}
+            has not been ready, or has been crashing repeatedly.
+
       # Detects an old token reported after a newer one, or the same token on two pods. Handovers cause neither, however
       # frequent they are, because the old leader stops reporting its token before the new leader starts.
       - alert: TenureTwoHolders

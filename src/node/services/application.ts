@@ -7,6 +7,7 @@
  * - The index starts at the milliseconds since 2025-01-01, so it keeps rising across restarts unless the wall clock is
  *   set back.
  */
+import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type Now, term } from "../../base/types.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
 import type {
@@ -16,6 +17,7 @@ import type {
   LeaderResponse,
   PollTerms,
 } from "../../ports/application.ts";
+import type { ProgramReport, RelayReport } from "../../ports/program.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
@@ -191,6 +193,22 @@ export class NodeApplication implements Application {
   priority(): number {
     const { pod, options } = this.#node;
     return pod.priorityOverride ?? options.priority;
+  }
+
+  reportProgram(report: ProgramReport): void {
+    const { replica, pod, options } = this.#node;
+    const { token } = report;
+    const isOwn =
+      pod.programs.own?.token === token ||
+      replica?.history(options.clock.now()).some((tenure) => tenure.token === token && tenure.name === options.name);
+    if (isOwn !== true) throw new TenureError("not_holder", `this pod has not been the leader with token ${token}`);
+    pod.programs.report(report);
+    // A repeated report is sent too, which replaces a message that was dropped.
+    this.#node.announceProgram(pod.programs.runOf(token));
+  }
+
+  reportRelay(report: RelayReport): void {
+    this.#node.pod.relay = { ...report, atMs: this.#node.options.clock.monotonic() };
   }
 
   #currentStatus(now?: Now): LeaderStatus {

@@ -3,26 +3,33 @@
  *
  * Invariant: these reads neither count as application activity nor issue a deadline.
  */
-import { type Now, term } from "../../base/types.ts";
+import { type FencingToken, type Now, term } from "../../base/types.ts";
 import { maxStretchOf } from "../../lease/stretch.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
 import type { JobRecord } from "../../job-records/table.ts";
 import type {
   Application,
+  ClusterMember,
   ClusterResponse,
   HistoryResponse,
   JobListResponse,
+  LeaderProgram,
   Overview,
+  PastTenure,
   PeerError,
 } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
 import { allMembers } from "../../raft/entry.ts";
+import type { CoreView } from "../../raft/view.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
 import { countJobs, listJobs } from "../jobs/listing.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
 import type { LocalLocks } from "../locks/local-locks.ts";
 import type { TenureNode } from "../node.ts";
 import type { PodState } from "../pod-state.ts";
+
+/** `tenure-run` reports every two seconds. A relay that has stopped reporting has exited, and holds nothing. */
+const RELAY_REPORT_TTL_MS = 10_000;
 
 export class NodeOverview implements Overview {
   readonly #node: TenureNode;
@@ -72,7 +79,7 @@ export class NodeOverview implements Overview {
     };
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };
-      return { ...base, ...noGroup, groupLease, term: term(0), trouble: this.#node.joinWaitReason };
+      return { ...base, ...noGroup, groupLease, program: null, term: term(0), trouble: this.#node.joinWaitReason };
     }
     const view = replica.core.view(now);
     const priority = this.#application.priority();
@@ -93,12 +100,17 @@ export class NodeOverview implements Overview {
         (usesNamedLocks(pod, now) ? null : describeIdleApplication(pod.activity, status.isLeader, now)) ??
         this.#externalProblem(),
       members,
+      program: leaderProgramOf(pod, view, members),
     };
   }
 
   history(): HistoryResponse {
-    const { options, replica } = this.#node;
-    return { group: options.group, tenures: replica?.history(options.clock.now()) ?? [] };
+    const { options, replica, pod } = this.#node;
+    const tenures = (replica?.history(options.clock.now()) ?? []).map((tenure): PastTenure => {
+      const run = pod.programs.runOf(tenure.token);
+      return run === null ? tenure : { ...tenure, program: { state: run.state, exit: run.exit } };
+    });
+    return { group: options.group, tenures };
   }
 
   jobs(): JobListResponse {
@@ -140,6 +152,7 @@ export class NodeOverview implements Overview {
       ...sampleCandidacy(pod, now),
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
+      ...sampleProgram(pod, status.token, now),
       ...sampleJobs(this.#jobRecords),
       ...sampleNamedLocks(pod.locks, now),
     };
@@ -167,6 +180,31 @@ function usesNamedLocks({ activity, locks, locksOnly }: PodState, now: Now): boo
 function sampleCandidacy(pod: PodState, now: Now): Pick<NodeSample, "eligible" | "locksOnly" | "wantsLeadership"> {
   const { eligible, locksOnly, mayHold, activity } = pod;
   return { eligible, locksOnly, wantsLeadership: mayHold && !locksOnly && activity.wantsLock(now.monotonicMs) };
+}
+
+function leaderProgramOf(
+  { programs }: PodState,
+  { current }: CoreView,
+  members: readonly ClusterMember[],
+): LeaderProgram | null {
+  const { latest, recentFailures } = programs;
+  if (latest === null) return null;
+  const token = current?.token ?? null;
+  // While every container waits for its restart, a sidecar holds the lock without an application.
+  const isIdle =
+    token === null || members.some(({ role, wantsLeadership }) => role === "leader" && wantsLeadership === false);
+  return latest.token === token || (latest.state === "exited" && isIdle) ? { ...latest, recentFailures } : null;
+}
+
+/** @param token the token with which this pod leads */
+function sampleProgram(pod: PodState, token: FencingToken | null, now: Now): Pick<NodeSample, "program" | "relay"> {
+  const { own } = pod.programs;
+  const isCurrent = own?.token === token;
+  const hasOtherApplication = token !== null && !isCurrent && pod.activity.wantsLock(now.monotonicMs);
+  const program = own === null || hasOtherApplication ? null : isCurrent ? own.state : "exited";
+  if (pod.relay === null) return { program, relay: null };
+  const { held, rejected, atMs } = pod.relay;
+  return { program, relay: { held: now.monotonicMs - atMs < RELAY_REPORT_TTL_MS ? held : 0, rejected } };
 }
 
 function sampleJobs(records: readonly JobRecord[]): Pick<NodeSample, "jobs" | "jobRecords"> {

@@ -39,7 +39,7 @@ describe("dfe0d0e", () => {
 
   const isSent = (frame: GoldenFrame): boolean => downgradeMessage(0, messageOf(frame)) !== null;
 
-  it("is sent no named-lock, job or operator messages", () => {
+  it("is sent no named-lock, job, operator or program messages", () => {
     const withheld = goldenFrames().filter((frame) => !isSent(frame));
     const expected = [
       "lockAsk",
@@ -51,6 +51,7 @@ describe("dfe0d0e", () => {
       "snapshotPartAck",
       "operatorRequest",
       "operatorResponse",
+      "programRuns",
     ];
     expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(expected));
     for (const frame of withheld) expect(downgradeMessage(1, messageOf(frame))).toBeNull();

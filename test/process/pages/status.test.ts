@@ -68,6 +68,19 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     await takePicture(page, "status");
   });
 
+  it("counts down the wait for a lost group", async () => {
+    const group = await startGroup({ size: 1, defaultTiming: true });
+    const lost = await group.holder();
+    await lost.crash();
+    await group.emptyDirectory(lost.name);
+    const { ports } = await group.startMember(lost.name);
+    const page = await openPage(browser, `http://localhost:${ports.api}/`);
+    await page.locator("#group-label", { hasText: "New group in" }).waitFor();
+    const left = (await page.locator("#group-left").textContent()) ?? "";
+    expect(left).toMatch(/^\d+ (s|min)/u);
+    await page.locator("#group-left", { hasNotText: left }).waitFor();
+  });
+
   it("is served only to browsers, while other clients get the leader's name as JSON", async () => {
     const group = await startGroup({ size: 1 });
     const { name, ports } = await group.holder();

@@ -161,6 +161,7 @@ export class InvariantChecker {
       case "snapshotPartAck":
       case "operatorRequest":
       case "operatorResponse":
+      case "programRuns":
         return;
       default:
         this.votes.onSend(sidecar, to, message);

@@ -1,6 +1,7 @@
 /** Tests the leader Service and Events with a healthy and with a failing API server. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { fencingToken } from "../../../src/base/types.ts";
 import { type Announcer, startAnnouncer } from "../../../src/kubernetes/announcer.ts";
 import type { MarkSettings } from "../../../src/kubernetes/leader-marks.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
@@ -32,6 +33,7 @@ describe("Announcer", () => {
       lease: "app-tenure",
       marks,
       pod,
+      podUid: `uid-${pod}`,
       token: () => held,
       isVacant: () => isVacant,
       onError: ({ code }, where) => failures.push(`${where}: ${code}`),
@@ -95,6 +97,26 @@ describe("Announcer", () => {
     await expectSelected("app-1");
     await eventuallyAdvancing(() => expect(messages()).toHaveLength(2));
     expect(messages()).toContain("app-1 became leader, with token 6");
+    expect(failures).toEqual([]);
+  });
+
+  it("creates a warning on the pod for each problem of its program, at most one per interval", async () => {
+    start("app-0");
+    const [announcer] = announcers;
+    const run = { kind: "programChanged", token: fencingToken(5), failed: false } as const;
+    announcer?.observe({ ...run, state: "not-ready" });
+    announcer?.observe({ ...run, state: "ready" });
+    await eventually(() => expect(messages()).toEqual(["The leader's program in app-0 is not ready"]));
+    announcer?.observe({ ...run, state: "exited", status: 2, cause: "self", failed: true });
+    announcer?.observe({ ...run, state: "exited", status: 143, cause: "stop" });
+    await eventuallyAdvancing(() => expect(messages()).toHaveLength(2));
+    expect(Date.now()).toBeGreaterThanOrEqual(1_800_000_010_000);
+    expect([...server.objects.values()].at(-1)).toMatchObject({
+      involvedObject: { kind: "Pod", name: "app-0", uid: "uid-app-0" },
+      type: "Warning",
+      reason: "ProgramFailed",
+      message: "The leader's program in app-0 exited with status 2",
+    });
     expect(failures).toEqual([]);
   });
 

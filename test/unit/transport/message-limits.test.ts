@@ -175,6 +175,16 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
     id: MAX,
     command: { kind: "transfer", token: fencingToken(MAX), to: "n".repeat(MAX_NAME_LENGTH) },
   },
+  programRuns: {
+    kind: "programRuns",
+    runs: Array.from({ length: MAX_HISTORY }, () => ({
+      pod: "n".repeat(MAX_NAME_LENGTH),
+      token: fencingToken(MAX),
+      state: "exited",
+      exit: { status: 255, cause: "probe" },
+      forMs: MAX,
+    })),
+  },
   operatorResponse: {
     kind: "operatorResponse",
     id: MAX,

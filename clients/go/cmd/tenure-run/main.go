@@ -122,6 +122,9 @@ func run(args []string) int {
 		say("%v", err)
 		return fault
 	}
+	if o.lock == "" {
+		s.reporter = startReporter(o.relay.SidecarURL, s.relay)
+	}
 	lingering, stopLingering := context.WithCancel(context.Background())
 	defer stopLingering()
 	signals := make(chan os.Signal, 64)
@@ -154,7 +157,7 @@ func (s *supervisor) supervise(ctx context.Context, o *options) int {
 	if o.isTry {
 		err = s.runJob(ctx, lock)
 	} else {
-		err = lock.Run(ctx, s.hold)
+		err = lock.Run(ctx, s.holdAndReport)
 	}
 	switch {
 	case errors.Is(err, tenure.ErrUnknown):
@@ -180,6 +183,7 @@ type supervisor struct {
 	once     bool
 	isJob    bool
 	stopTime time.Duration
+	reporter *reporter
 	probes   map[string]*probe
 	relay    *relay.Relay
 	// end ends Run. The status is final then.

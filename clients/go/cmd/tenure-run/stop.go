@@ -90,7 +90,7 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 	h := &health{
 		probes: s.probes, startedAt: time.Now(), log: say,
 		check:       func(ctx context.Context, each *probe) error { return each.check(ctx, p) },
-		setReady:    s.relay.SetReady,
+		setReady:    s.setReady,
 		lastBacklog: s.relay.LastBacklog,
 	}
 	failure := h.watch(ctx)

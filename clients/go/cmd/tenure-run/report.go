@@ -1,0 +1,160 @@
+package main
+
+// This file reports the state of the leader's program, and the relay's counts, to the sidecar. A report that fails is
+// not logged: the client library logs an outage, and a sidecar older than 0.8.0 has no use for reports.
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	tenure "example.com/tenure/clients/go"
+	"example.com/tenure/clients/go/internal/backend"
+	"example.com/tenure/clients/go/internal/relay"
+	"example.com/tenure/clients/go/internal/sidecar"
+)
+
+const (
+	// reportInterval is how often reports are repeated, which makes up for any that were lost.
+	reportInterval = 2 * time.Second
+	// reportTimeout is short, because the release of the lock waits for the report of an exit.
+	reportTimeout = 500 * time.Millisecond
+)
+
+// exitCause is the reason for a program's exit, as the sidecar names it.
+type exitCause string
+
+const (
+	exitedBySelf  exitCause = "self"
+	exitedByProbe exitCause = "probe"
+	exitedByStop  exitCause = "stop"
+)
+
+type programReport struct {
+	Token int64  `json:"token"`
+	State string `json:"state"`
+	// programExit is nil while the program runs.
+	*programExit
+}
+
+type programExit struct {
+	Status int       `json:"status"`
+	Cause  exitCause `json:"cause"`
+}
+
+// holdAndReport is hold, with reports if the lock is the default lock.
+func (s *supervisor) holdAndReport(ctx context.Context, hold *tenure.Hold) error {
+	if s.reporter == nil {
+		return s.hold(ctx, hold)
+	}
+	s.reporter.starting(hold.Token())
+	err := s.hold(ctx, hold)
+	// When the program exits by itself, tenure-run cancels the context. Any other cause is a loss of the lock.
+	isLost := ctx.Err() != nil && !errors.Is(context.Cause(ctx), context.Canceled)
+	s.mu.Lock()
+	exit := programExit{Status: s.status, Cause: exitedBySelf}
+	if s.isUnhealthy {
+		exit.Cause = exitedByProbe
+	} else if s.wasSignalled || isLost {
+		exit.Cause = exitedByStop
+	}
+	s.mu.Unlock()
+	s.reporter.exited(exit)
+	return err
+}
+
+func (s *supervisor) setReady(isReady bool) {
+	s.relay.SetReady(isReady)
+	if s.reporter != nil {
+		s.reporter.setReady(isReady)
+	}
+}
+
+// reporter is safe for concurrent use.
+type reporter struct {
+	sidecar *sidecar.Client
+	relay   *relay.Relay
+	changed chan struct{}
+
+	mu sync.Mutex
+	// pending is the report to repeat. Its token is 0 before the first run, and once an exit has been delivered.
+	pending programReport
+}
+
+// startReporter reports until the process exits. connections is nil if there is no relay.
+func startReporter(sidecarURL string, connections *relay.Relay) *reporter {
+	r := &reporter{sidecar: sidecar.At(sidecarURL), relay: connections, changed: make(chan struct{}, 1)}
+	go r.run()
+	return r
+}
+
+func (r *reporter) run() {
+	ticker := time.NewTicker(reportInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-r.changed:
+		case <-ticker.C:
+		}
+		r.sendProgram()
+		if r.relay != nil {
+			counts := r.relay.Counts()
+			_ = r.sidecar.Report("/relay", map[string]int64{"held": counts.Held, "rejected": counts.Rejected}, reportTimeout)
+		}
+	}
+}
+
+// starting begins the run under this token.
+func (r *reporter) starting(token int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending = programReport{Token: token, State: "starting"}
+	r.wake()
+}
+
+// setReady has no effect after exited.
+func (r *reporter) setReady(isReady bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.pending.Token == 0 || r.pending.programExit != nil {
+		return
+	}
+	r.pending.State = "not-ready"
+	if isReady {
+		r.pending.State = "ready"
+	}
+	r.wake()
+}
+
+// exited waits for the sidecar's response. Call it before the lock is released, because the sidecar takes a release
+// without this report for a crash of tenure-run.
+func (r *reporter) exited(exit programExit) {
+	r.mu.Lock()
+	r.pending.State, r.pending.programExit = "exited", &exit
+	r.mu.Unlock()
+	r.sendProgram()
+}
+
+func (r *reporter) wake() {
+	select {
+	case r.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (r *reporter) sendProgram() {
+	r.mu.Lock()
+	report := r.pending
+	r.mu.Unlock()
+	if report.Token == 0 {
+		return
+	}
+	err := r.sidecar.Report("/program", report, reportTimeout)
+	isAnswered := err == nil || backend.CodeOf(err) != ""
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if isAnswered && report.programExit != nil && r.pending == report {
+		r.pending = programReport{}
+	}
+}

@@ -1,0 +1,12 @@
+/** The fields of a program's report, which arrives both from `tenure-run` and from peers. */
+import * as v from "valibot";
+import { EXIT_CAUSES, PROGRAM_STATES } from "../ports/program.ts";
+
+const MAX_EXIT_STATUS = 255;
+
+export const programState = v.picklist(PROGRAM_STATES);
+
+export const exitFields = {
+  status: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_EXIT_STATUS)),
+  cause: v.picklist(EXIT_CAUSES),
+};
