@@ -39,7 +39,7 @@ func Elect(ctx context.Context, callbacks Callbacks) (*Election, error) {
 // Elect campaigns for the lock in the background until ctx is done or the election is closed. It returns immediately,
 // and never exits the process. Two elections of one process for the same lock compete with each other.
 func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error) {
-	_, source, err := l.prepare()
+	_, source, err := l.prepare(ctx)
 	if err != nil {
 		return nil, err
 	}

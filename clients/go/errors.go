@@ -46,6 +46,14 @@ func (e lossError) Error() string        { return string(e) }
 func (e lossError) Is(target error) bool { return target == ErrLost }
 func (e lossError) isTenureError()       {}
 
+// classifiedLoss is a lossError whose cause backend.CauseOf can read.
+type classifiedLoss struct {
+	lossError
+	cause backend.Cause
+}
+
+func (e classifiedLoss) LossCause() backend.Cause { return e.cause }
+
 // detailedError matches its kinds without repeating their text.
 type detailedError struct {
 	message string

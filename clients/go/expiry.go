@@ -9,10 +9,13 @@ import (
 )
 
 const (
-	errNotRenewed = lossError(backend.NotRenewed)
-	errMaxHold    = lossError(backend.MaxHoldElapsed)
-	errStopping   = lossError("this process is stopping")
-	errReleased   = lossError("the lock was released")
+	errStopping = lossError("this process is stopping")
+	errReleased = lossError("the lock was released")
+)
+
+var (
+	errNotRenewed error = classifiedLoss{"the lock was not renewed in time", backend.NotRenewed}
+	errMaxHold    error = classifiedLoss{"the maximum hold time has elapsed", backend.MaxHoldElapsed}
 )
 
 // isHeld neither waits nor takes h.mu. It is false while the hold waits for a renewal after a pause.

@@ -46,7 +46,7 @@ func DueTime(calledAt time.Time, period time.Duration) time.Time {
 // unreachable, and then returns [ErrUnknown]. It returns the same error for an occurrence that is too old for the group
 // to remember. If the lock is lost, the context of work is cancelled, and the process continues.
 func (l *Lock) TryRun(ctx context.Context, work Work) (bool, error) {
-	_, source, err := l.prepare()
+	_, source, err := l.prepare(ctx)
 	if err != nil {
 		return false, err
 	}

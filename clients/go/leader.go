@@ -28,7 +28,7 @@ func WatchLeader(ctx context.Context, onChange func(Leader)) error {
 // returns nil. It passes the zero [Leader] when the group has no leader or the sidecar is unreachable. Watching does
 // not request leadership, so it works in any pod.
 func (l *Lock) WatchLeader(ctx context.Context, onChange func(Leader)) error {
-	source, err := l.prepareDefaultLock("WatchLeader")
+	source, err := l.prepareDefaultLock(ctx, "WatchLeader")
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func SetPriority(ctx context.Context, priority int) error {
 // returns [ErrUnknown] if the sidecar is older than 0.7.0, or is unreachable for 10 s or until ctx is done. If the
 // sidecar restarts while [Run] or [Elect] is active for the default lock, the client sets the priority again.
 func (l *Lock) SetPriority(ctx context.Context, priority int) error {
-	source, err := l.prepareDefaultLock("SetPriority")
+	source, err := l.prepareDefaultLock(ctx, "SetPriority")
 	if err != nil {
 		return err
 	}
@@ -64,10 +64,10 @@ func (l *Lock) SetPriority(ctx context.Context, priority int) error {
 	return nil
 }
 
-func (l *Lock) prepareDefaultLock(call string) (backend.Backend, error) {
+func (l *Lock) prepareDefaultLock(ctx context.Context, call string) (backend.Backend, error) {
 	if l.Name != "" || l.Set != "" {
 		return nil, errorOf(ErrInvalid, "%s applies only to the default lock, so it does not accept Name or Set", call)
 	}
-	_, source, err := l.prepare()
+	_, source, err := l.prepare(ctx)
 	return source, err
 }

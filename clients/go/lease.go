@@ -30,7 +30,8 @@ func (h *Hold) apply(event backend.Event) {
 			}
 		}
 		h.isFinal = true
-		h.signalLoss(lossError("the sidecar no longer renews the lock (" + event.Reason + ")"))
+		message := lossError("the sidecar no longer renews the lock (" + event.Reason + ")")
+		h.signalLoss(classifiedLoss{message, backend.CauseOfReason(event.Reason)})
 		if h.extending != nil {
 			go h.extendDrain(h.extending)
 			h.extending = nil
@@ -91,6 +92,6 @@ func (h *Hold) checkLease(needed time.Duration) error {
 }
 
 func (h *Hold) stopTimeError() error {
-	const format = "tenure: the lease is too short: it lasts %v, but must exceed twice the stop time of %v"
-	return &detailedError{message: fmt.Sprintf(format, cmp.Or(h.lease, h.longest), h.stopTime())}
+	short := backend.ShortLeaseError{Lease: cmp.Or(h.lease, h.longest)}
+	return errorOf(short, "%v, but must exceed twice the stop time of %v", short, h.stopTime())
 }

@@ -35,7 +35,7 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 	h.ticket, h.onOverrun = ticket, options.onOverrun
 	h.ctx, h.cancel = context.WithCancelCause(context.WithValue(context.WithoutCancel(parent), holdMarker{h}, true))
 	localHolds.Store(lockKey{h.source, h.grant.Name}, h)
-	if pauses, ok := h.source.(backend.PauseDetector); ok && backend.RenewAfterPause {
+	if pauses, ok := h.source.(backend.PauseDetector); ok {
 		h.pauses = pauses
 		pauses.StartHeartbeat()
 	}

@@ -64,7 +64,7 @@ type Lock struct {
 }
 
 // prepare validates the options that all calls share, and returns the sidecar's address and its backend.
-func (l *Lock) prepare() (string, backend.Backend, error) {
+func (l *Lock) prepare(ctx context.Context) (string, backend.Backend, error) {
 	address, err := l.address()
 	if err != nil {
 		return "", nil, err
@@ -80,7 +80,7 @@ func (l *Lock) prepare() (string, backend.Backend, error) {
 	if fake, ok := backend.Fakes.Load(address); ok {
 		return address, fake.(backend.Backend), nil
 	}
-	return address, sidecar.At(address), nil
+	return address, sidecar.For(ctx, address), nil
 }
 
 func validateName(name string) error {
@@ -104,7 +104,7 @@ func (l *Lock) requireSingleLock(call string) error {
 // LeaseDuration returns the lease duration of the sidecar's group. It retries until ctx is done, and then returns
 // [ErrUnknown].
 func (l *Lock) LeaseDuration(ctx context.Context) (time.Duration, error) {
-	_, source, err := l.prepare()
+	_, source, err := l.prepare(ctx)
 	if err != nil {
 		return 0, err
 	}

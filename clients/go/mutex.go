@@ -52,7 +52,7 @@ func (l *Lock) TryAcquire(ctx context.Context) (*Hold, error) {
 
 // acquire queues if tryUntil is zero.
 func (l *Lock) acquire(ctx context.Context, call string, tryUntil time.Time) (*Hold, error) {
-	source, err := l.prepareMutex()
+	source, err := l.prepareMutex(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -84,8 +84,8 @@ func (l *Lock) acquire(ctx context.Context, call string, tryUntil time.Time) (*H
 	return hold, err
 }
 
-func (l *Lock) prepareMutex() (backend.Backend, error) {
-	_, source, err := l.prepare()
+func (l *Lock) prepareMutex(ctx context.Context) (backend.Backend, error) {
+	_, source, err := l.prepare(ctx)
 	switch {
 	case err != nil:
 		return nil, err

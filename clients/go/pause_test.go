@@ -227,10 +227,11 @@ func TestSurvivedPauseDoesNotExplainALaterLoss(t *testing.T) {
 }
 
 func TestPausePostponesAnOverrunExceptInASupervisor(t *testing.T) {
-	defer func() { backend.RenewAfterPause = true }()
 	for renews, delay := range map[bool]time.Duration{true: 2000 * ms, false: 0} {
-		backend.RenewAfterPause = renews
 		withPauses(t, func(t *testing.T, b *pausedBackend) {
+			if !renews {
+				backend.Fakes.Store(pausedURL, struct{ backend.Backend }{b}) // A supervisor detects no pauses.
+			}
 			overrun := make(chan struct{})
 			hold, start := acquirePaused(t, Lock{OnOverrun: func() { close(overrun) }}), time.Now()
 			b.pause(hold, 3000*ms)

@@ -30,7 +30,7 @@ func Run(ctx context.Context, work Work) error { return new(Lock).Run(ctx, work)
 // Run returns the result of work if work returns while the lock is held, and nil when ctx is done. Cancel ctx on
 // SIGTERM, for example with [os/signal.NotifyContext], so that the next holder does not have to wait for the lease.
 func (l *Lock) Run(ctx context.Context, work Work) error {
-	address, source, err := l.prepare()
+	address, source, err := l.prepare(ctx)
 	if err != nil {
 		return err
 	}

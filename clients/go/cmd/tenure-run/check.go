@@ -26,6 +26,11 @@ const (
 // errNotRun marks an attempt that says nothing about the program. Like the kubelet, tenure-run does not count it.
 var errNotRun = errors.New("the command cannot be run")
 
+// statusError is an HTTP status that fails a probe.
+type statusError string
+
+func (e statusError) Error() string { return "HTTP status " + string(e) }
+
 // check makes one attempt. It returns at the timeout even if a system call hangs, as it can on a network volume.
 func (p *probe) check(ctx context.Context, target *program) error {
 	timeout := seconds(p.TimeoutSeconds)
@@ -106,7 +111,7 @@ func (a *httpAction) check(ctx context.Context) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusBadRequest {
-		return errors.New("HTTP status " + response.Status)
+		return statusError(response.Status)
 	}
 	_, err = io.Copy(io.Discard, io.LimitReader(response.Body, maxProbeOutput))
 	return err

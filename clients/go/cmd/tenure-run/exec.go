@@ -20,11 +20,19 @@ const (
 	maxLoggedOutput = 200
 )
 
-// probeProcesses are the running commands of exec probes, each in its own process group. Package os/exec cannot run
-// them, because program.reap collects the status of every child.
+// probeProcesses are the running commands of probes and hooks, each in its own process group. Package os/exec cannot
+// run them, because program.reap collects the status of every child.
 type probeProcesses struct {
 	mu       sync.Mutex
 	statuses map[int]chan syscall.WaitStatus
+	isClosed bool
+}
+
+// close prevents further commands, which could otherwise start after the last child has been reaped.
+func (p *probeProcesses) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isClosed = true
 }
 
 func (p *probeProcesses) start(path string, command []string, attributes *syscall.ProcAttr) (
@@ -32,6 +40,9 @@ func (p *probeProcesses) start(path string, command []string, attributes *syscal
 ) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.isClosed {
+		return 0, nil, context.Canceled
+	}
 	pid, err := syscall.ForkExec(path, command, attributes)
 	if err != nil {
 		return 0, nil, err
@@ -65,6 +76,10 @@ func (a *execAction) check(ctx context.Context, target *program) error {
 	for i, argument := range a.Command {
 		command[i] = expand(argument)
 	}
+	return runCommand(ctx, target, command)
+}
+
+func runCommand(ctx context.Context, target *program, command []string) error {
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotRun, err)
@@ -97,7 +112,7 @@ func (a *execAction) check(ctx context.Context, target *program) error {
 		if text != "" {
 			text = ": " + text
 		}
-		return fmt.Errorf("%s exited with status %d%s", a.Command[0], exitStatus(status), text)
+		return fmt.Errorf("%s exited with status %d%s", command[0], exitStatus(status), text)
 	}
 }
 
@@ -114,8 +129,8 @@ func (p *program) startProbe(ctx context.Context, command []string, output *os.F
 		return 0, nil, err
 	}
 	defer input.Close()
-	if ctx.Err() != nil {
-		return 0, nil, ctx.Err()
+	if ctx.Err() != nil || !time.Now().Before(p.deadline()) {
+		return 0, nil, context.Canceled
 	}
 	return p.probes.start(path, command, &syscall.ProcAttr{
 		Env: p.env, Files: []uintptr{input.Fd(), output.Fd(), output.Fd()}, Sys: &syscall.SysProcAttr{Setpgid: true},

@@ -168,7 +168,7 @@ func (s *schedule) next(ctx context.Context) (bool, error) {
 	if !errors.Is(err, errNotRun) {
 		return isRegular, err
 	}
-	if !s.hasWarned && ctx.Err() == nil {
+	if !s.hasWarned && ctx.Err() == nil && !errors.Is(err, context.Canceled) {
 		s.hasWarned = true
 		s.log("warning: the %s probe neither passes nor fails, because %v", s.kind, err)
 	}

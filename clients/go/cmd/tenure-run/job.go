@@ -47,7 +47,7 @@ func withRetryHint(warning string) string {
 func (s *supervisor) reportCutOff(cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isUnfinished := s.isJob || s.once && cause.Error() == backend.MaxHoldElapsed
+	isUnfinished := s.isJob || s.once && backend.CauseOf(cause) == backend.MaxHoldElapsed
 	if isUnfinished && s.status == 0 {
 		say("exiting with status %d, because %s was stopped before it had finished", cutOff, s.path)
 		s.status = cutOff

@@ -30,8 +30,8 @@ const usage = `Runs a program only while holding a tenure lock, so that one inst
 
   tenure-run [OPTION]... -- PROGRAM [ARGUMENT]...
 
-The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program and its descendants
-receive SIGTERM, and then SIGKILL before another pod can acquire the lock. In a planned handover, they have the
+The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program receives its stop signal,
+and all of its processes are killed before another pod can acquire the lock. In a planned handover, they have the
 sidecar's drain timeout to stop, or with --try only the rest of the lease. The exit status is that of the program, or
 124 if it was cut off or failed a probe but exited with 0, 125 if tenure-run itself fails, 126 if the program cannot be
 executed, and 127 if it is not found.
@@ -49,14 +49,21 @@ executed, and 127 if it is not found.
   --retry-failed    with --try: run an occurrence again if its last run exited with a status other than 0
   --max-hold 10m    stop the program and release the lock after this time, as if the lock had been lost
   --then wait|exit  after losing the lock, reacquire it and restart the program (default), or exit
-  --stop-time 2s    the time between SIGTERM and SIGKILL after losing the lock (default: a tenth of the lease, or a
+  --stop-signal SIGQUIT
+                    the image's STOPSIGNAL. tenure-run stops when it receives this signal or SIGTERM, and stops the
+                    program by sending this signal to its main process only. By default, the signal is SIGTERM, and a
+                    handover also sends it to the other programs that the main process has started
+  --stop-time 2s    the time between that signal and SIGKILL after losing the lock (default: a tenth of the lease, or a
                     quarter with --lock). The lease must be at least five times as long: see TENURE_LEASE_DURATION, or
                     lease.duration in the chart
   --startup-probe JSON, --liveness-probe JSON, --readiness-probe JSON
                     a Kubernetes probe, such as {"httpGet":{"path":"/healthz","port":8080}}, which runs only while the
                     program does. If the startup or liveness probe fails, stop the program, release the lock and exit
+  --post-start-hook JSON, --pre-stop-hook JSON
+                    a Kubernetes lifecycle hook, such as {"exec":{"command":["nginx","-s","quit"]}}, which runs after
+                    each start of the program, or before each planned stop
   --named-port NAME=PORT
-                    the number of a port that a probe refers to by name. May be repeated
+                    the number of a port that a probe or hook refers to by name. May be repeated
 ` + relay.Usage + `
 A duration is written like 90s, 1h30m, 1d or 2w. A number without a unit is in seconds.
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
@@ -75,7 +82,7 @@ const (
 func main() {
 	// Programs are started on this thread, which lives as long as the process.
 	runtime.LockOSThread()
-	status := run(os.Args[1:])
+	status := run(copyArguments())
 	awaitLog(exitFlushTime)
 	os.Exit(status)
 }
@@ -108,11 +115,17 @@ func run(args []string) int {
 		say("cannot supervise the program's child processes: %v", err)
 		return fault
 	}
+	// A stop signal that arrives during the setup must not be lost.
+	signals := make(chan os.Signal, 256)
+	signal.Notify(signals)
+	o.hideArguments()
+	skipPIDs()
 	warnOfPermissions(path)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	s := &supervisor{path: path, command: o.command, once: o.then == "exit" || o.isTry, isJob: o.isTry, end: cancel}
 	s.stopTime, s.probes = o.stopTime, o.probes
+	s.stopSignal, s.postStart, s.preStop = o.stopSignal, o.postStart, o.preStop
 	if o.relay.SidecarURL, err = sidecar.ConfiguredAddress(); err != nil {
 		say("TENURE_URL: %s", words(err.Error()))
 		return fault
@@ -127,8 +140,6 @@ func run(args []string) int {
 	}
 	lingering, stopLingering := context.WithCancel(context.Background())
 	defer stopLingering()
-	signals := make(chan os.Signal, 64)
-	signal.Notify(signals)
 	mindTerminal()
 	go s.pass(signals, stopLingering)
 	status := s.supervise(ctx, o)
@@ -147,13 +158,13 @@ func (s *supervisor) supervise(ctx context.Context, o *options) int {
 		say("waiting for the lock")
 	}
 	slog.SetDefault(slog.New(operator{}))
-	os.Args = o.command // by which the client names itself to others: they want to know what runs
+	ctx = sidecar.Supervise(ctx, o.relay.SidecarURL, o.command[0])
 	// The second half of the time is for the kernel: it has to end what does not stop, on a node that may be busy.
 	lock := tenure.Lock{Name: o.lock, Keep: o.keepTime(), StopTime: 2 * o.stopTime}
 	lock.OnOverrun = func() {} // The default would exit before a program that was frozen can be killed: see abortOnOverrun.
 	lock.Due, lock.Period, lock.MaxHold, lock.RetryFailed = o.due, o.period, o.maxHold, o.retryFailed
-	backend.RenewAfterPause = false
 	var err error
+	var short backend.ShortLeaseError
 	if o.isTry {
 		err = s.runJob(ctx, lock)
 	} else {
@@ -164,11 +175,9 @@ func (s *supervisor) supervise(ctx context.Context, o *options) int {
 		say("not running %s: %s", path, words(err.Error()))
 		return fault
 	case errors.Is(err, context.Canceled): // stopped while it tried
-	case err != nil && o.stopTime != 0 && strings.Contains(err.Error(), "the lease is too short"):
-		// The rest of the library's message refers to its own stop time, which is twice the option.
-		problem, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "tenure: "), ", but ")
+	case o.stopTime != 0 && errors.As(err, &short):
 		say("--stop-time %v needs a lease of %v or more, so %s. Reduce --stop-time, or increase TENURE_LEASE_DURATION",
-			o.stopTime, 5*o.stopTime, problem)
+			o.stopTime, 5*o.stopTime, short)
 		return fault
 	case err != nil:
 		say("%s", words(err.Error()))
@@ -186,6 +195,9 @@ type supervisor struct {
 	reporter *reporter
 	probes   map[string]*probe
 	relay    *relay.Relay
+	// stopSignal is 0 without --stop-signal.
+	stopSignal         syscall.Signal
+	postStart, preStop *hook
 	// end ends Run. The status is final then.
 	end    context.CancelFunc
 	status int
@@ -201,49 +213,6 @@ type supervisor struct {
 	wasHungUp bool
 	// isUnhealthy is true once a startup or liveness probe has failed.
 	isUnhealthy bool
-	// endProbes ends the probes of the running program.
-	endProbes func()
-}
-
-// pass hands signals on to the program. While there is none, those that stop a program end the waiting.
-// A second SIGTERM or SIGINT calls onRepeat.
-func (s *supervisor) pass(signals <-chan os.Signal, onRepeat func()) {
-	hasTerminated, wasAskedToExit := false, false
-	for each := range signals {
-		signal, _ := each.(syscall.Signal)
-		if signal == syscall.SIGCHLD || signal == syscall.SIGURG || signal == syscall.SIGPIPE {
-			continue // about this process alone
-		}
-		s.mu.Lock()
-		p := s.running
-		s.wasHungUp = s.wasHungUp || p != nil && signal == syscall.SIGHUP
-		if signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGQUIT {
-			if p == nil && !s.stopped {
-				s.status = bySignal + int(signal)
-				s.end()
-			}
-			s.stopped, s.wasSignalled = true, true
-		}
-		s.mu.Unlock()
-		// SIGQUIT is excluded, because a JVM only prints its threads and keeps running.
-		asksToExit := signal == syscall.SIGTERM || signal == syscall.SIGINT
-		if asksToExit && wasAskedToExit {
-			onRepeat()
-		}
-		wasAskedToExit = wasAskedToExit || asksToExit
-		if p == nil {
-			continue
-		}
-		if asksToExit {
-			<-s.withdraw()
-		}
-		if signal == syscall.SIGTERM && !hasTerminated {
-			hasTerminated = true
-			p.terminate()
-		} else {
-			p.signal(signal)
-		}
-	}
 }
 
 // hold runs the program once. Nothing of it is left when it returns.
@@ -280,7 +249,7 @@ func (s *supervisor) letRun(ctx context.Context, p *program) bool {
 	left := namesOf(p.probes.exclude(descendants()))
 	s.withdraw()
 	if s.isStopped(p.status) {
-		return p.stopOrphans(ctx.Done())
+		return p.stopOrphans(ctx.Done(), nil)
 	}
 	if left != "" && p.status == 0 {
 		say("%s has exited; killing the processes that it left behind: %s. If the program daemonizes, "+
@@ -315,7 +284,8 @@ func (s *supervisor) start(hold *tenure.Hold, killTime time.Duration, endProbes 
 		return nil
 	}
 	say("acquired the lock with token %d and started %s", token, s.path)
-	s.running, s.endProbes = p, endProbes
+	p.stopSignal, p.endProbes = s.stopSignal, endProbes
+	s.running = p
 	return p
 }
 

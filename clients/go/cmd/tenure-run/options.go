@@ -8,6 +8,7 @@ import (
 	"io"
 	"regexp"
 	"strings"
+	"syscall"
 	"time"
 
 	"example.com/tenure/clients/go/internal/relay"
@@ -30,7 +31,10 @@ type options struct {
 	command                         []string
 	// probes contains the probes by kind.
 	probes map[string]*probe
-	relay  relay.Config
+	// stopSignal is 0 unless it is given.
+	stopSignal         syscall.Signal
+	postStart, preStop *hook
+	relay              relay.Config
 	// given contains the names of the options that the command line sets.
 	given map[string]bool
 }
@@ -55,6 +59,10 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 		o.due, err = parseDue(text, now)
 		return err
 	})
+	flags.Func("stop-signal", "", func(text string) (err error) {
+		o.stopSignal, err = parseStopSignal(text)
+		return err
+	})
 	o.relay.RegisterFlags(flags, parseDuration)
 	parseProbes := o.registerProbes(flags)
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
@@ -67,11 +75,16 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 	return o, cmp.Or(o.validate(), parseProbes())
 }
 
-// registerProbes defines the options for probes. The returned function parses them once all named ports are known.
+// registerProbes defines the options for probes and hooks. The returned function parses them once all named ports are
+// known.
 func (o *options) registerProbes(flags *flag.FlagSet) func() error {
 	texts, namedPorts := map[string]*string{}, map[string]string{}
 	for _, kind := range probeKinds {
 		texts[kind] = flags.String(kind+"-probe", "", "")
+	}
+	hooks := map[string]**hook{"post-start-hook": &o.postStart, "pre-stop-hook": &o.preStop}
+	for name := range hooks {
+		texts[name] = flags.String(name, "", "")
 	}
 	flags.Func("named-port", "", func(text string) error {
 		name, number, _ := strings.Cut(text, "=")
@@ -82,6 +95,15 @@ func (o *options) registerProbes(flags *flag.FlagSet) func() error {
 		return nil
 	})
 	return func() error {
+		for name, target := range hooks {
+			if !o.given[name] {
+				continue
+			}
+			var err error
+			if *target, err = parseHook(*texts[name], namedPorts); err != nil {
+				return fmt.Errorf("--%s: %w", name, err)
+			}
+		}
 		o.probes = map[string]*probe{}
 		for _, kind := range probeKinds {
 			if !o.given[kind+"-probe"] {

@@ -92,3 +92,18 @@ func TestOptionsWithoutEffectAreReported(t *testing.T) {
 		}
 	}
 }
+
+func TestHooksThatCannotRunAreRejected(t *testing.T) {
+	for text, want := range map[string]string{
+		`{}`:                          "exactly one of exec, httpGet and sleep",
+		`{"tcpSocket":{"port":80}}`:   "expected JSON with exec, httpGet or sleep",
+		`{"exec":{}}`:                 "exec.command is empty",
+		`{"httpGet":{"port":"http"}}`: "no port is named",
+		`{"sleep":{"seconds":-1}}`:    "must not be negative",
+	} {
+		_, err := parseOptions([]string{"--pre-stop-hook", text, "true"}, testNow)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want the error %q", text, err, want)
+		}
+	}
+}

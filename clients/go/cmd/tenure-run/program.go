@@ -26,7 +26,13 @@ type program struct {
 	// deadline returns the current deadline of the lock. The program is killed killTime before it.
 	deadline func() time.Time
 	killTime time.Duration
-	probes   probeProcesses
+	// stopSignal is 0 without --stop-signal.
+	stopSignal syscall.Signal
+	probes     probeProcesses
+	endProbes  func()
+	// preStopped is closed when the preStop hook has ended.
+	preStopped  chan struct{}
+	preStopOnce sync.Once
 	// ended is closed when the command itself has ended, with this status.
 	ended  chan struct{}
 	status syscall.WaitStatus
@@ -68,7 +74,7 @@ func start(path string, command, env []string, deadline func() time.Time, killTi
 	if err != nil {
 		return nil, err
 	}
-	p := &program{pid: pid, env: env, deadline: deadline, killTime: killTime}
+	p := &program{pid: pid, env: env, deadline: deadline, killTime: killTime, preStopped: make(chan struct{})}
 	p.told, p.readers = make(map[int]bool), make(map[int]time.Time)
 	p.ended, p.reaped, p.gone = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
 	go p.reap()
@@ -91,6 +97,7 @@ func (p *program) reap() {
 		case pid == p.pid && !p.hasEnded(): // An orphan may reuse the ID.
 			p.status = status
 			close(p.ended)
+			p.probes.close()
 		default:
 			p.probes.exited(pid, status)
 		}
@@ -114,7 +121,7 @@ func (p *program) hasEnded() bool {
 func (p *program) signal(signal syscall.Signal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.told[p.pid] = p.told[p.pid] || signal == syscall.SIGTERM
+	p.told[p.pid] = p.told[p.pid] || signal == p.signalFor(p.pid)
 	select {
 	case <-p.ended:
 		for _, each := range orphans(p.processes()) {
@@ -125,7 +132,7 @@ func (p *program) signal(signal syscall.Signal) {
 	}
 }
 
-// terminate sends SIGTERM to the program alone, unless a drain or a failed probe has already done so.
+// terminate sends the stop signal to the program alone, unless a drain or a failed probe has already done so.
 func (p *program) terminate() {
 	select {
 	case <-p.ended:
@@ -155,24 +162,29 @@ func (p *program) killGroup() {
 	}
 }
 
-// tell sends SIGTERM to all of these that have not had it.
+// tell sends the stop signal to all of these that have not had it.
 func (p *program) tell(processes []process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, each := range processes {
 		if !p.told[each.pid] {
 			p.told[each.pid] = true
-			p.send(each.pid, syscall.SIGTERM)
+			p.send(each.pid, p.signalFor(each.pid))
 		}
 	}
 }
 
 // stopOrphans returns true when nothing is left, and false when done is closed before. A shell dies of SIGTERM and passes
-// none on, so what it has started gets one now, each when it has lost its parent.
-func (p *program) stopOrphans(done <-chan struct{}) bool {
+// none on, so what it has started gets one now, each when it has lost its parent. The processes in early are signalled
+// without waiting for that.
+func (p *program) stopOrphans(done <-chan struct{}, early []process) bool {
 	for {
 		all := p.processes()
-		p.tell(slices.DeleteFunc(orphans(all), func(each process) bool { return p.isReader(each, all) }))
+		p.tell(slices.DeleteFunc(slices.Clone(all), func(each process) bool {
+			isEarly := slices.ContainsFunc(early, func(other process) bool { return other.pid == each.pid })
+			isOrphan := each.parent == os.Getpid() && p.hasEnded()
+			return !isEarly && !isOrphan || p.isReader(each, all)
+		}))
 		select {
 		case <-p.gone:
 			return true
@@ -204,6 +216,8 @@ type process struct {
 	pid, parent, group int
 	name               string
 	isZombie           bool
+	// isFork is true if the process runs the same program as the one that created it.
+	isFork bool
 }
 
 // orphans are those among all descendants that have no parent but this process.
@@ -252,10 +266,11 @@ func descendants() []process {
 		stat := string(text)
 		first, last := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
 		fields := strings.Fields(stat[last+1:])
-		if len(fields) > 2 {
+		if len(fields) > 6 {
 			parent, _ := strconv.Atoi(fields[1])
 			group, _ := strconv.Atoi(fields[2])
-			child := process{pid, parent, group, stat[first+1 : last], fields[0] == "Z"}
+			flags, _ := strconv.ParseUint(fields[6], 10, 64)
+			child := process{pid, parent, group, stat[first+1 : last], fields[0] == "Z", flags&forkedWithoutExec != 0}
 			children[parent] = append(children[parent], child)
 		}
 	}

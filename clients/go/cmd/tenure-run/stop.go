@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
@@ -22,7 +21,9 @@ func (s *supervisor) killTime(hold *tenure.Hold) time.Duration {
 func (s *supervisor) withdraw() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.endProbes()
+	if s.running != nil {
+		s.running.endProbes()
+	}
 	return s.relay.Stopping()
 }
 
@@ -51,23 +52,53 @@ func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 			"To tolerate longer pauses, raise TENURE_LEASE_DURATION in the sidecar", -left.Seconds())
 		return
 	}
-	settled := s.withdraw()
+	kind := backend.CauseOf(cause)
 	killAt := func() time.Time { return hold.Deadline().Add(-min(left/2, p.killTime)) }
-	if cause.Error() == backend.NotRenewed {
-		// Renewals may resume, and no drain timeout would then end a program that ignores SIGTERM.
+	if kind == backend.HandedOver {
+		// A hook that outlasts the drain leaves the program the last part of the lease.
+		limit := func() time.Time { return hold.Deadline().Add(-min(left*2/3, 3*p.killTime)) }
+		if !awaitUntil(s.runPreStop(p), limit) && s.preStop != nil {
+			say("warning: the preStop hook has not finished in time: %s", s.handoverLimit())
+		}
+	}
+	settled := s.withdraw()
+	if kind == backend.NotRenewed {
+		// Renewals may resume, and no drain timeout would then end a program that ignores its stop signal.
 		fixed := time.Now().Add(left / 2)
 		killAt = func() time.Time { return fixed }
-	} else if !strings.Contains(cause.Error(), backend.Refused) {
+	} else if kind != backend.SidecarExited {
 		awaitUntil(settled, func() time.Time { return hold.Deadline().Add(-left * 2 / 3) })
 	}
 	say("stopping %s because %v", s.path, cause)
-	p.tell(p.processes())
+	// Reading /proc can block, which must not delay the kill. The goroutine must not live to see the next program.
+	signalled := make(chan struct{})
+	defer func() { <-signalled }()
+	go func() {
+		defer close(signalled)
+		p.stop(kind == backend.HandedOver)
+	}()
 	if !awaitUntil(p.gone, killAt) {
 		s.killRemaining(p)
-		if text := cause.Error(); strings.Contains(text, "draining") || strings.Contains(text, "revoked") {
+		if kind == backend.HandedOver {
 			say("%s", s.handoverLimit())
 		}
 	}
+}
+
+// stop signals the program after the loss of the lock. With --stop-signal, it does exactly what a pod deletion does.
+func (p *program) stop(isPlanned bool) {
+	var early []process
+	switch {
+	case p.stopSignal != 0:
+	case isPlanned:
+		early = launched(p.probes.exclude(p.processes()))
+	default:
+		// No worker has the time to finish its task, but each may be able to clean up.
+		p.tell(p.processes())
+		return
+	}
+	p.terminate()
+	p.stopOrphans(p.gone, early)
 }
 
 // handoverLimit explains why a program was killed in a planned handover. A job does not extend its deadline.
@@ -84,8 +115,8 @@ func (s *supervisor) killRemaining(p *program) {
 	p.killAll()
 }
 
-// watchHealth runs the probes until ctx is done. After a failure, it stops the program as the kubelet would. tenure-run
-// then exits, so that the kubelet counts the restart and applies its back-off.
+// watchHealth runs the postStart hook, and then the probes until ctx is done. After a failure, it stops the program as
+// the kubelet would. tenure-run then exits, so that the kubelet counts the restart and applies its back-off.
 func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 	h := &health{
 		probes: s.probes, startedAt: time.Now(), log: say,
@@ -93,7 +124,10 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 		setReady:    s.setReady,
 		lastBacklog: s.relay.LastBacklog,
 	}
-	failure := h.watch(ctx)
+	failure := s.runPostStart(p)
+	if failure == nil && ctx.Err() == nil && !p.hasEnded() {
+		failure = h.watch(ctx)
+	}
 	s.mu.Lock()
 	if failure == nil || ctx.Err() != nil {
 		s.mu.Unlock()
@@ -101,12 +135,19 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 	}
 	s.stopped, s.isUnhealthy = true, true
 	s.mu.Unlock()
-	s.withdraw()
 	say("stopping %s because %s", s.path, failure.reason)
+	killAt := time.Now().Add(failure.gracePeriod)
+	if s.preStop != nil {
+		awaitUntil(s.runPreStop(p), func() time.Time { return killAt })
+		if time.Until(killAt) < minStopTime {
+			killAt = time.Now().Add(minStopTime)
+		}
+	}
+	s.withdraw()
 	p.terminate()
 	select {
 	case <-p.gone:
-	case <-time.After(failure.gracePeriod):
+	case <-time.After(time.Until(killAt)):
 		s.killRemaining(p)
 	}
 }

@@ -155,15 +155,6 @@ const (
 // OldVersion is the reason for denying a request that the sidecar or the Raft leader does not support.
 const OldVersion = "old-version"
 
-// MaxHoldElapsed is the text of the cause with which a hold's context ends after the maximum hold time.
-const MaxHoldElapsed = "the maximum hold time has elapsed"
-
-// NotRenewed is the text of the cause with which a hold's context ends if no renewal has arrived by the stop time.
-const NotRenewed = "the lock was not renewed in time"
-
-// Refused is the reason for the loss of a supervised hold whose sidecar has exited.
-const Refused = "it refuses connections"
-
 // Rejection is an error that the sidecar returned for a request.
 type Rejection struct{ Code, Message string }
 
@@ -180,8 +171,3 @@ func CodeOf(err error) string {
 
 // Fakes maps the address of each installed test fake to its Backend.
 var Fakes sync.Map
-
-// RenewAfterPause lets a hold wait for a renewal before it signals a loss that a pause of this process caused. A
-// supervisor clears it at startup, because its child process cannot check the deadline and has to be stopped at once.
-// A pause then postpones neither the loss nor the overrun handler.
-var RenewAfterPause = true

@@ -31,7 +31,11 @@ type Client struct {
 	backend.Heartbeat
 	// address has the form http://HOST:PORT.
 	address string
-	session *session
+	// program is the name by which operators recognize this process.
+	program string
+	// isSupervisor is true for the client of Supervise.
+	isSupervisor bool
+	session      *session
 	// priority is the latest value that the application has set, or nil.
 	priority atomic.Pointer[int]
 
@@ -50,12 +54,16 @@ var ConfiguredAddress func() (string, error)
 func At(address string) *Client {
 	client, ok := clients.Load(address)
 	if !ok {
-		created := &Client{address: address, rejectedAt: map[string]time.Time{}}
-		created.session = newSession(created)
-		created.OnPause = created.session.renewNow // A poller renews continuously.
-		client, _ = clients.LoadOrStore(address, created)
+		client, _ = clients.LoadOrStore(address, newClient(address, os.Args[0]))
 	}
 	return client.(*Client)
+}
+
+func newClient(address, program string) *Client {
+	c := &Client{address: address, program: program, rejectedAt: map[string]time.Time{}}
+	c.session = newSession(c)
+	c.OnPause = c.session.renewNow // A poller renews continuously.
+	return c
 }
 
 // Submit uses the session, except for the default lock, which only the HTTP API offers.
@@ -72,8 +80,8 @@ func (c *Client) unreachable(cause error) error {
 
 // endsHolds reports whether a connection error is a loss. A restarted sidecar never resumes a hold, so a supervised
 // program, which cannot prepare for a deadline, is given the rest of the lease to stop.
-func endsHolds(err error) bool {
-	return !backend.RenewAfterPause && errors.Is(err, syscall.ECONNREFUSED)
+func (c *Client) endsHolds(err error) bool {
+	return c.isSupervisor && errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // reportOutage logs an outage that has lasted for a while. since is when the missing response was due.
@@ -123,9 +131,9 @@ var pollerIDs sync.Map
 
 var invalidIDCharacters = regexp.MustCompile("[^A-Za-z0-9._-]+")
 
-// newClientID returns an ID that operators can recognize, such as worker-17-9f86d081884c7d65.
-func newClientID() string {
-	program := invalidIDCharacters.ReplaceAllString(filepath.Base(os.Args[0]), "-")
+// newID returns an ID that operators can recognize, such as worker-17-9f86d081884c7d65.
+func (c *Client) newID() string {
+	program := invalidIDCharacters.ReplaceAllString(filepath.Base(c.program), "-")
 	return fmt.Sprintf("%.32s-%d-%s", program, os.Getpid(), RandomID())
 }
 

@@ -86,7 +86,7 @@ type spentToken struct {
 func startPoller(client *Client, request backend.Request) *poller {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &poller{
-		client: client, request: request, id: newClientID(), connection: newPollConnection(),
+		client: client, request: request, id: client.newID(), connection: newPollConnection(),
 		stop: stop, stopped: make(chan struct{}), declined: make(chan struct{}), resume: make(chan struct{}, 1),
 		grants: map[backend.Grant]bool{}, owed: map[string]int64{}, spent: map[string]spentToken{},
 		abandoned: map[backend.Grant]bool{}, status: backend.Status{IsPolling: true},
@@ -226,7 +226,7 @@ func (p *poller) handleError(err error, since time.Time) bool {
 	p.mu.Lock()
 	p.status.Err = err
 	for grant, isHeld := range p.grants {
-		if isHeld && endsHolds(err) {
+		if isHeld && p.client.endsHolds(err) {
 			p.grants[grant] = false
 			p.request.Notify(backend.Event{Kind: backend.Lost, Grant: grant, Reason: backend.Refused})
 		}

@@ -52,7 +52,7 @@ type barrier struct {
 }
 
 func newSession(client *Client) *session {
-	s := &session{client: client, id: newClientID(), tickets: map[int64]*sessionTicket{}}
+	s := &session{client: client, id: client.newID(), tickets: map[int64]*sessionTicket{}}
 	s.renewalTimer = time.AfterFunc(time.Hour, s.renewOnSchedule)
 	s.renewalTimer.Stop()
 	return s
@@ -149,7 +149,7 @@ func (s *session) handleFailure(err error) bool {
 	for _, ticket := range s.ticketsInOrder() {
 		for _, grant := range ticket.grants {
 			grant.isConfirmed = false
-			if endsHolds(err) {
+			if s.client.endsHolds(err) {
 				ticket.lose(grant, backend.Refused)
 			}
 		}
