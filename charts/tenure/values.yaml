@@ -259,6 +259,14 @@ workload:
   # relays all TCP ports in `workload.ports`, and a list of port names only those; see docs/guides/high-availability.md.
   # @schema {type: [boolean, array], items: {type: string}}
   relay: false
+  # The STOPSIGNAL of a singleton's image, such as SIGQUIT for nginx or SIGINT for PostgreSQL. If it is set, a handover
+  # stops the program exactly as a pod deletion does; see docs/guides/tenure-run.md#stop-signal.
+  # @schema {type: [string, integer]}
+  stopSignal: ""
+  # What the hooks in `workload.lifecycle` of a singleton follow. `pod`: the kubelet runs them once in every pod.
+  # `program`: they run after each start of the program, and before each planned stop.
+  # @schema {enum: [pod, program]}
+  hooks: pod
   # Additional options for the tenure-run of a singleton, such as --relay-wait=2m; see docs/guides/tenure-run.md.
   # @schema {items: {type: string}}
   runOptions: []

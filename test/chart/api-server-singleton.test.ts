@@ -141,6 +141,31 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     expect(containerOf(await admit(pod))).toMatchObject({ command, args: ["--a"] });
   });
 
+  it("passes the stop signal to tenure-run, and the hooks if they follow the program", async () => {
+    const lifecycle = { postStart: { exec: { command: ["a", "$(B)"] } }, preStop: { httpGet: { port: "http" } } };
+    expect(containerOf(await admit({ container: { lifecycle } }))).toMatchObject({ lifecycle });
+    const spec = { terminationGracePeriodSeconds: 60 };
+    const annotations = { "tenure/stop-signal": "SIGQUIT", "tenure/hooks": "program", "tenure/relay": "http" };
+    const container = containerOf(await admit({ annotations, container: { lifecycle }, spec }));
+    expect(at(container, "lifecycle")).toEqual({});
+    expect(optionsOf(container).slice(0, 3)).toEqual([
+      "--stop-signal=SIGQUIT",
+      '--post-start-hook={"exec":{"command":["a","$(B)"]},"terminationGracePeriodSeconds":60}',
+      '--pre-stop-hook={"httpGet":{"port":8080,"path":"/","scheme":"HTTP"},"terminationGracePeriodSeconds":60}',
+    ]);
+    const sleeping = await admit({ annotations, container: { lifecycle: { preStop: { sleep: { seconds: 5 } } } } });
+    expect(optionsOf(containerOf(sleeping))[1]).toContain('--pre-stop-hook={"sleep":{"seconds":5},');
+  });
+
+  it("rejects a stop signal or a value of tenure/hooks that cannot work", async () => {
+    for (const key of ["tenure/stop-signal", "tenure/hooks"]) {
+      expect(messageOf(await submitDeployment({ annotations: { [key]: "SIGKILL" } }))).toContain(`${key} is invalid`);
+    }
+    await deploy("previous", CHART, "image.tag=0.7.0");
+    const response = await submit({ group: "previous", annotations: { "tenure/stop-signal": "SIGQUIT" } });
+    expect(messageOf(response)).toContain("Upgrade its chart and its image to 0.8.0 or later");
+  });
+
   it("passes tenure/run-options to tenure-run", async () => {
     const pod = await admit({ annotations: { "tenure/run-options": " --then=exit\n--stop-time 2s " } });
     expect(optionsOf(containerOf(pod))).toEqual(["--then=exit", "--stop-time", "2s"]);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { conform } from "./support/conform.ts";
 import { at, environmentOf, needs, podSpecOf, renderError, render } from "./support/helm.ts";
-import { AWKWARD_TEXT, probesOf } from "./support/run-options.ts";
+import { AWKWARD_TEXT, optionsOf, probesOf } from "./support/run-options.ts";
 
 const PROGRAM = { image: "redis:8", command: ["redis-server", "--port", "6379"], args: ["--save"] };
 const SINGLETON = { ...PROGRAM, singleton: true };
@@ -47,6 +47,31 @@ describe("workload.singleton", () => {
   it("passes workload.runOptions to tenure-run", () => {
     const command = ["/opt/tenure/tenure-run", "--stop-time=2s", "--", ...PROGRAM.command];
     expect(containerOf({ workload: { ...SINGLETON, runOptions: ["--stop-time=2s"] } })).toMatchObject({ command });
+  });
+
+  it("passes the stop signal to tenure-run, and the hooks if they follow the program", () => {
+    const lifecycle = { postStart: { exec: { command: ["a", "$(B)"] } }, preStop: { httpGet: { port: "redis" } } };
+    const workload = { ...SINGLETON, ports: PORTS, lifecycle, stopSignal: "SIGQUIT" };
+    expect(containerOf({ workload })).toMatchObject({ lifecycle });
+    const container = containerOf({ workload: { ...workload, hooks: "program" } });
+    expect(container).not.toHaveProperty("lifecycle");
+    expect(optionsOf(container)).toEqual([
+      "--stop-signal=SIGQUIT",
+      '--post-start-hook={"exec":{"command":["a","$(B)"]},"terminationGracePeriodSeconds":30}',
+      '--pre-stop-hook={"httpGet":{"port":6379},"terminationGracePeriodSeconds":30}',
+    ]);
+  });
+
+  it.each([
+    [{ workload: { ...SINGLETON, stopSignal: "SIGKILL" } }, 'workload.stopSignal is "SIGKILL"'],
+    [{ workload: { ...PROGRAM, stopSignal: 3 } }, "require workload.singleton"],
+    [{ workload: { ...SINGLETON, hooks: "program" }, image: { tag: "0.7.0" } }, "require 0.8.0 or later"],
+    [
+      { workload: { ...SINGLETON, hooks: "program", lifecycle: { preStop: TCP }, ports: PORTS } },
+      "exactly one of exec",
+    ],
+  ])("rejects a stop signal or a hook that cannot work (%#)", (values, message) => {
+    expect(renderError({ values })).toContain(message);
   });
 
   it("works with a plain-container sidecar", () => {

@@ -38,7 +38,7 @@ CEL variables that every policy derives from the variable `pod`, which is a pod 
 {{- end -}}
 
 {{- define "tenure-inject.annotationKeys" -}}
-['command', 'container', 'probes', 'relay', 'run-options']
+['command', 'container', 'hooks', 'probes', 'relay', 'run-options', 'stop-signal']
 {{- end -}}
 
 {{/* Matches tenure's keys, and near misses of the prefix such as tenure.io/inject and tenure-singleton. */}}

@@ -24,7 +24,7 @@ CEL variables that translate the probes of a singleton into options of tenure-ru
     variables.translatedProbes.map(key, [variables.app[key]].map(probe,
       '--' + key.replace('Probe', '-probe={') + (
         has(probe.exec)
-          ? '"exec":{"command":[' + probe.exec.?command.orValue([]).map(word, strings.quote(word)).join(',') + ']}'
+          ? {{ include "tenure-inject.execJson" "probe.exec" }}
         : has(probe.grpc)
           ? '"grpc":{"port":' + string(probe.grpc.port) + {{ include "tenure-inject.jsonStrings" (list "probe.grpc" "['service']") }} + '}'
         : has(probe.tcpSocket)
@@ -32,10 +32,7 @@ CEL variables that translate the probes of a singleton into options of tenure-ru
             + {{ include "tenure-inject.jsonStrings" (list "probe.tcpSocket" "['host']") }} + '}'
         : !has(probe.httpGet) ? ''
         : '"httpGet":{"port":' + string({{ include "tenure-inject.portNumber" "probe.httpGet.port" }})
-          + {{ include "tenure-inject.jsonStrings" (list "probe.httpGet" "['host', 'path', 'scheme']") }}
-          + (!has(probe.httpGet.httpHeaders) ? '' : ',"httpHeaders":[' + probe.httpGet.httpHeaders.map(header,
-            '{"name":' + strings.quote(header.name) + ',"value":' + strings.quote(header.?value.orValue('')) + '}'
-          ).join(',') + ']') + '}'
+          + {{ include "tenure-inject.httpFieldsJson" "probe.httpGet" | indent 10 | trim }} + '}'
       )
       + ['initialDelaySeconds', 'periodSeconds', 'timeoutSeconds', 'successThreshold', 'failureThreshold']
         .filter(field, field in probe).map(field, ',"' + field + '":' + string(probe[field])).join()
@@ -43,6 +40,19 @@ CEL variables that translate the probes of a singleton into options of tenure-ru
         + string(probe.?terminationGracePeriodSeconds.orValue(object.spec.terminationGracePeriodSeconds)))
       + '}'
     )[0].replace('$', '$$'))
+{{- end -}}
+
+{{/* Takes an ExecAction. */}}
+{{- define "tenure-inject.execJson" -}}
+'"exec":{"command":[' + {{ . }}.?command.orValue([]).map(word, strings.quote(word)).join(',') + ']}'
+{{- end -}}
+
+{{/* Takes an HTTPGetAction. Returns the JSON of the fields that follow its port. */}}
+{{- define "tenure-inject.httpFieldsJson" -}}
+{{ include "tenure-inject.jsonStrings" (list . "['host', 'path', 'scheme']") }}
++ (!has({{ . }}.httpHeaders) ? '' : ',"httpHeaders":[' + {{ . }}.httpHeaders.map(header,
+  '{"name":' + strings.quote(header.name) + ',"value":' + strings.quote(header.?value.orValue('')) + '}'
+).join(',') + ']')
 {{- end -}}
 
 {{/* Takes a port's name or number, and returns the number. */}}

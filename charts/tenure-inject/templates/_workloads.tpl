@@ -25,7 +25,13 @@ annotations that would have no effect.
   messageExpression: >-
     'The annotation tenure/container is "' + variables.containerName + '": expected one of these containers: ['
     + variables.pod.spec.containers.map(each, string(each.name)).join(', ') + '].'
-{{- range list "tenure/run-options" "tenure/probes" }}
+- expression: >-
+    variables.words['stop-signal'].join(' ')
+    .matches(r'(?i)^((SIG)?(TERM|INT|QUIT|HUP|USR[12]|WINCH|PWR|ABRT|ALRM|RTMIN\+[0-9]+)|[0-9]*)$')
+  message: "The annotation tenure/stop-signal is invalid: expected the image's STOPSIGNAL, such as SIGQUIT."
+- expression: variables.words['hooks'].join(' ') in ['', 'pod', 'program']
+  message: "The annotation tenure/hooks is invalid: expected pod or program."
+{{- range list "tenure/run-options" "tenure/probes" "tenure/stop-signal" "tenure/hooks" }}
 - expression: >-
     variables.wantsSingleton || string(variables.annotations[?'{{ . }}'].orValue('')).trim() == ''
   message: "The annotation {{ . }} requires the label tenure/singleton, because only a singleton runs under tenure-run. Set the label, or remove the annotation."

@@ -51,6 +51,7 @@ spec:
     - name: features
       expression: string(params.metadata.?annotations[?'tenure/run-features'].orValue('')).split(',')
     {{- include "tenure-inject.probeVariables" . | nindent 4 }}
+    {{- include "tenure-inject.stopVariables" . | nindent 4 }}
     {{- include "tenure-inject.relayVariables" . | nindent 4 }}
     - name: relayErrors
       expression: |-
@@ -60,11 +61,13 @@ spec:
         : [int(variables.run.ports[0].containerPort)].filter(peer, variables.takenPorts.exists(ports, peer in ports)
           || variables.routes.exists(route, peer in [route.from, route.to])).map(peer, 'The relay needs port '
           + string(peer) + ', which the pod already uses. Set sidecar.ports.relay of the group to a free port.')
+    - name: errors
+      expression: variables.relayErrors + variables.stopErrors
     - name: hasRelay
       expression: size(variables.routes) > 0 && size(variables.relayErrors) == 0
     - name: options
       expression: |-
-        variables.probeOptions + (!variables.hasRelay ? []
+        variables.probeOptions + variables.stopOptions + (!variables.hasRelay ? []
           : variables.routes.map(route, '--relay=' + (route.from == route.to ? '' : string(route.from) + ':') + string(route.to))
             + ['--relay-peer-port=' + string(variables.run.ports[0].containerPort)])
         + variables.words['run-options']
@@ -106,8 +109,8 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: |-
-          (size(variables.relayErrors) == 0 ? []
-            : [JSONPatch{op: 'add', path: '/metadata/annotations/tenure~1relay-error', value: variables.relayErrors[0]}])
+          (size(variables.errors) == 0 ? []
+            : [JSONPatch{op: 'add', path: '/metadata/annotations/tenure~1relay-error', value: variables.errors[0]}])
           + (!variables.isSingleton ? [] : (
             [JSONPatch{
               op: 'add', path: variables.appPath + '/command',
@@ -122,6 +125,7 @@ spec:
               op: 'add', path: '/metadata/annotations/tenure~1ignored-probes', value: variables.ignoredProbes.join(',')
             }])
             + (!variables.hasRelay ? [] : {{ include "tenure-inject.relayPatches" . | indent 14 | trim }})
+            + variables.hooks.map(key, JSONPatch{op: 'remove', path: variables.appPath + '/lifecycle/' + key})
           ))
     # Unless the group sets a drain timeout, a transfer gives a singleton as much time to stop as a pod deletion does.
     - patchType: JSONPatch

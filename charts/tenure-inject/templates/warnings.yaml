@@ -116,8 +116,8 @@ spec:
       messageExpression: >-
         'Each pod has its own copy of the volume "' + variables.perPodVolumes[0] + '", so the next leader does not see the '
         + 'data of the previous one. Use a ReadWriteMany claim or a database instead of volumeClaimTemplates.'
-    - expression: "!variables.isSingleton || !variables.app.?lifecycle.?postStart.hasValue()"
-      message: The postStart hook also runs in standby pods, where the program is not running, and a failed hook kills the container. Remove the hook if it needs the program.
+    - expression: "!variables.isSingleton || !variables.app.?lifecycle.?postStart.hasValue() || size(variables.words['hooks']) > 0"
+      message: The postStart hook also runs in standby pods, where the program is not running, and a failed hook kills the container. If the hook needs the program, set the annotation tenure/hooks to "program", and otherwise to "pod".
     - expression: >-
         !variables.isSingleton
         || (variables.words['command'] + [string(variables.app.?command[?0].orValue(''))])[0] != '/init'

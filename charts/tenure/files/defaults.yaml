@@ -70,6 +70,8 @@ workload.imagePullPolicy: {"default":"IfNotPresent"}
 workload.command: {"default":[]}
 workload.singleton: {"default":false}
 workload.relay: {"default":false}
+workload.stopSignal: {"default":""}
+workload.hooks: {"default":"pod"}
 workload.runOptions: {"default":[]}
 workload.args: {"default":[]}
 workload.env: {"default":[]}

@@ -46,6 +46,9 @@ The application container, or the example worker if workload.image is empty. The
   {{- $fields := pick $workload "lifecycle" "startupProbe" "livenessProbe" "readinessProbe" "resources" | deepCopy }}
   {{- if $workload.singleton }}
   {{- $fields = pick $fields "lifecycle" "resources" }}
+  {{- if eq $workload.hooks "program" }}
+  {{- $_ := set $fields "lifecycle" (omit ($fields.lifecycle | default dict) "postStart" "preStop") }}
+  {{- end }}
   {{- end }}
   {{- if $workload.relay }}
   {{- $_ := set $fields "startupProbe" (include "tenure.relayProbe" .Values.sidecar.ports.relay | fromYaml) }}

@@ -19,6 +19,11 @@ volumeMounts:
 {{- if regexMatch `^v?0\.[0-6](\.|-|$)` (.Values.image.tag | toString) }}true{{ end -}}
 {{- end -}}
 
+{{/* Whether image.tag names a version before 0.8.0, whose tenure-run has no options for a stop signal or for hooks. */}}
+{{- define "tenure.isBefore08" -}}
+{{- if regexMatch `^v?0\.[0-7](\.|-|$)` (.Values.image.tag | toString) }}true{{ end -}}
+{{- end -}}
+
 {{/*
 The optional features of tenure-run that the injection policy may use for this group. The policy is installed per
 cluster, but each group has its own image. If the reference reveals no version, an existing group keeps its features for
@@ -35,7 +40,9 @@ as long as it keeps its image.
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- if not $isOld }}probes{{ if include "tenure.relayPeerPort" . }},relay{{ end }}{{ end -}}
+{{- if not $isOld -}}
+probes{{ if include "tenure.relayPeerPort" . }},relay{{ end }}{{ if not (include "tenure.isBefore08" .) }},stop{{ end }}
+{{- end -}}
 {{- end -}}
 
 {{/*
@@ -55,6 +62,19 @@ the program is not running, so tenure-run runs the probes instead.
 {{- end }}
 {{- /* The kubelet expands $(NAME) in a command, and reduces $$ to $. */}}
 - {{ printf "--%s-probe=%s" $kind (toRawJson $probe) | replace "$" "$$" | toJson }}
+{{- end -}}
+{{- end -}}
+{{- with .Values.workload.stopSignal }}
+- {{ printf "--stop-signal=%v" . | toJson }}
+{{- end -}}
+{{- range $name, $option := dict "postStart" "post-start" "preStop" "pre-stop" -}}
+{{- with and (eq $.Values.workload.hooks "program") (get ($.Values.workload.lifecycle | default dict) $name) -}}
+{{- $hook := include "tenure.resolvePorts" (list $ (print "workload.lifecycle." $name) .) | fromJson -}}
+{{- if or (ne (len $hook) 1) (not (pick $hook "exec" "httpGet" "sleep")) -}}
+{{- fail (printf "workload.lifecycle.%s is %s: expected exactly one of exec, httpGet and sleep" $name (toJson .)) -}}
+{{- end -}}
+{{- $_ := set $hook "terminationGracePeriodSeconds" (max 1 $.Values.stopping.applicationSeconds) }}
+- {{ printf "--%s-hook=%s" $option (toRawJson $hook) | replace "$" "$$" | toJson }}
 {{- end -}}
 {{- end -}}
 {{- with include "tenure.relayRoutes" . | fromYamlArray }}

@@ -1,0 +1,27 @@
+{{/*
+CEL variables that translate the annotations tenure/stop-signal and tenure/hooks into options of tenure-run. They read
+`words`, `app`, `features` and `portNumbers`. tenure-run reports a hook that the kubelet could not run either.
+*/}}
+{{- define "tenure-inject.stopVariables" -}}
+- name: hooks
+  expression: >-
+    ['postStart', 'preStop'].filter(key, variables.words['hooks'] == ['program'] && variables.app.?lifecycle[?key].hasValue())
+- name: stopOptions
+  expression: |-
+    variables.words['stop-signal'].map(signal, '--stop-signal=' + signal)
+    + variables.hooks.map(key, [variables.app.lifecycle[key]].map(hook,
+      (key == 'preStop' ? '--pre-stop-hook={' : '--post-start-hook={') + (
+        has(hook.exec) ? {{ include "tenure-inject.execJson" "hook.exec" }}
+        : has(hook.sleep) ? '"sleep":{"seconds":' + string(hook.sleep.?seconds.orValue(0)) + '}'
+        : !has(hook.httpGet) ? '"tcpSocket":{}'
+        : '"httpGet":{"port":' + (hook.httpGet.port in variables.portNumbers
+          ? string(variables.portNumbers[hook.httpGet.port]) : strings.quote(string(hook.httpGet.port)))
+          + {{ include "tenure-inject.httpFieldsJson" "hook.httpGet" | indent 10 | trim }} + '}'
+      ) + ',"terminationGracePeriodSeconds":' + string(object.spec.terminationGracePeriodSeconds) + '}'
+    )[0].replace('$', '$$'))
+- name: stopErrors
+  expression: |-
+    size(variables.stopOptions) == 0 || 'stop' in variables.features ? []
+    : ['The annotation tenure/stop-signal or tenure/hooks is set, but the group "' + string(params.metadata.name)
+      + '" supports neither. Upgrade its chart and its image to 0.8.0 or later.']
+{{- end -}}
