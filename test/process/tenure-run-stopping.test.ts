@@ -125,6 +125,41 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
     expect(singleton.output).toContain("killing the remaining processes");
   });
 
+  it("signals the program behind a launcher that forwards nothing, without a stop signal", async () => {
+    const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "80s" }));
+    writeFileSync(finishFile(group), "");
+    const launchers = [
+      ["sh", "-c", 'trap : TERM; (trap : TERM; python3 -c "$SAVER"; true); true'],
+      [
+        "node",
+        "-e",
+        'process.on("SIGTERM", () => {}); child_process.spawn("python3", ["-c", process.env.SAVER], { stdio: "inherit" })',
+      ],
+    ];
+    const [url, env] = [urlOf(group.member("app-0")), { FINISH: finishFile(group), SAVER }];
+    const singletons = launchers.map((command, i) =>
+      startTenureRun(url, [`--lock=${i}`, "--then=exit", ...command], env),
+    );
+    await waitForAll(singletons, "up\n");
+    drain(group);
+    await waitForAll(singletons, "saved\n");
+    for (const { exited } of singletons) expect(await exited).toBe(0);
+  });
+
+  it("signals and kills a program in time although its preStop hook never ends", async () => {
+    const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "1s" }));
+    const hook = { exec: { command: ["sleep", "1000"] } };
+    const option = (extra: object): string => `--pre-stop-hook=${JSON.stringify({ ...hook, ...extra })}`;
+    const savers = await startSavers(group, [[option({})], ["--lock=a", option({ terminationGracePeriodSeconds: 1 })]]);
+    savers[1]?.kill("SIGTERM");
+    await waitForAll(savers.slice(1), "received SIGTERM");
+    expect(savers[1]?.output).toContain("the grace period is nearly over");
+    drain(group);
+    await waitForAll(savers, "a planned handover waits");
+    expect(savers[0]?.output).toMatch(/preStop hook has not finished[^]*stopping [^]*killing the remaining/u);
+    for (const { output } of savers) expect(output).not.toContain("Exiting without releasing");
+  });
+
   it("names the drain timeout when it kills a program", async () => {
     const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "1s" }));
     const savers = await startSavers(group, [[]]);

@@ -85,6 +85,16 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       expect(singleton.output).not.toContain("unreachable");
     });
 
+    it("stops a program whose postStart hook fails, after its preStop hook", async () => {
+      const hook = (script: string): string => JSON.stringify({ exec: { command: ["sh", "-c", script] } });
+      const hooks = ["--post-start-hook", hook("echo no schema; exit 2"), "--pre-stop-hook", hook("exit 4")];
+      const singleton = run([...hooks, "sleep", "1000"]);
+      expect(await singleton.exited).toBe(143);
+      expect(singleton.output).toMatch(
+        /postStart hook failed: .* status 2: no schema\n.*preStop hook failed: .* status 4/u,
+      );
+    });
+
     it("lets a program read its terminal", async () => {
       const singleton = run(["sh", "-c", "read line; echo the program read $line"], {}, ["python3", TERMINAL, "hello"]);
       expect(await singleton.exited).toBe(0);

@@ -18,7 +18,15 @@ const TIMEOUT_MS = 300_000;
 
 /** The mount path of the ConfigMap `code`, which contains the programs in this directory. */
 export const CODE = "/opt/code";
-const PROGRAMS = ["application.mjs", "client.mjs", "journal.mjs", "stubborn.mjs", "task.mjs", "writer.mjs"];
+const PROGRAMS = [
+  "application.mjs",
+  "client.mjs",
+  "journal.mjs",
+  "recorder.mjs",
+  "stubborn.mjs",
+  "task.mjs",
+  "writer.mjs",
+];
 
 export const IMAGE = process.env["TEST_CLUSTER_IMAGE"] ?? "";
 /** The path of the test/cluster/machine script, if that script started the cluster. */
