@@ -113,8 +113,8 @@ describe.skipIf(needs !== "")(`a program with and without tenure-run${needs}`, (
   }
 
   async function startPostgres(container: Container, spec: Partial<Spec>): Promise<void> {
-    const settings = ["-h", "", "-k", container.directory, "-F", "-c", "dynamic_shared_memory_type=mmap"];
-    await container.start({ ...spec, command: [...AS_NOBODY, `${POSTGRES}/postgres`, "-D", "data", ...settings] });
+    const options = ["-h", "", "-k", container.directory, "-F", "-c", "dynamic_shared_memory_type=mmap"];
+    await container.start({ ...spec, command: [...AS_NOBODY, `${POSTGRES}/postgres`, "-D", "data", ...options] });
     await container.untilOutput("ready to accept connections");
   }
 
@@ -241,10 +241,10 @@ describe.skipIf(needs !== "")(`a program with and without tenure-run${needs}`, (
     const observed = await compare(async (container) => {
       container.write("queue-worker", "echo up; until [ -e crash ]; do sleep 0.1; done");
       container.write("entrypoint", "trap exit TERM; (sh queue-worker &); while :; do sleep 0.1; done");
-      const settings = { exec: { command: probe }, periodSeconds: 1, timeoutSeconds: 30, failureThreshold: 1 };
+      const readiness = { exec: { command: probe }, periodSeconds: 1, timeoutSeconds: 30, failureThreshold: 1 };
       await container.start({
         command: ["sh", "entrypoint"],
-        options: [`--readiness-probe=${JSON.stringify(settings)}`],
+        options: [`--readiness-probe=${JSON.stringify(readiness)}`],
       });
       await container.untilOutput("up\n");
       const passes = (): Promise<boolean> => container.exec(...probe).then(Boolean, () => false);

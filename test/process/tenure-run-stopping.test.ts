@@ -133,7 +133,8 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
       [
         "node",
         "-e",
-        'process.on("SIGTERM", () => {}); child_process.spawn("python3", ["-c", process.env.SAVER], { stdio: "inherit" })',
+        `process.on("SIGTERM", () => {});
+        child_process.spawn("python3", ["-c", process.env.SAVER], { stdio: "inherit" })`,
       ],
     ];
     const [url, env] = [urlOf(group.member("app-0")), { FINISH: finishFile(group), SAVER }];

@@ -22,8 +22,8 @@ const (
 	maxSkipTime = 500 * time.Millisecond
 )
 
-// skipPIDs uses up a random number of process IDs in a new container. A program that crashes leaves its ID in a PID file
-// on the shared volume. If that ID named a thread of tenure-run in the next pod, PostgreSQL would refuse to start there.
+// skipPIDs uses up a random number of process IDs in a new container. A program that crashes leaves its ID in a PID
+// file on the shared volume. If that ID named a thread of tenure-run in the next pod, PostgreSQL would refuse to start.
 func skipPIDs() {
 	if os.Getpid() >= lowPIDs {
 		return

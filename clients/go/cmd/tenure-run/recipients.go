@@ -1,6 +1,6 @@
 package main
 
-// This file decides which processes besides the main one receive a signal when the program is stopped, and which signal.
+// This file decides which signal each process of a stopping program receives, if any.
 
 import (
 	"os"

@@ -43,7 +43,9 @@ func TestStopSignalSpellings(t *testing.T) {
 }
 
 func TestOnlyAStopSignalEndsAStandby(t *testing.T) {
-	for signal, want := range map[syscall.Signal]bool{syscall.SIGUSR1: true, syscall.SIGTERM: true, syscall.SIGHUP: false} {
+	for signal, want := range map[syscall.Signal]bool{
+		syscall.SIGUSR1: true, syscall.SIGTERM: true, syscall.SIGHUP: false,
+	} {
 		signals := make(chan os.Signal, 1)
 		signals <- signal
 		close(signals)
