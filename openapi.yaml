@@ -364,6 +364,24 @@ paths:
               example: { error: { code: not_holder, message: this pod has not been the leader with token 7 } }
         "413": { $ref: "#/components/responses/TooLarge" }
         "500": { $ref: "#/components/responses/Internal" }
+  /workload:
+    put:
+      operationId: reportWorkload
+      tags: [lock]
+      summary: Report the workload of this pod's program
+      description: The name appears among the members in `/cluster` of every pod. Added in 0.8.0.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/WorkloadReport" }
+            example: { name: wiki }
+      responses:
+        "200": { $ref: "#/components/responses/Recorded" }
+        "400": { $ref: "#/components/responses/BadRequest" }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "413": { $ref: "#/components/responses/TooLarge" }
+        "500": { $ref: "#/components/responses/Internal" }
   /relay:
     put:
       operationId: reportRelay
@@ -1701,6 +1719,12 @@ components:
         state: { type: string, enum: [starting, ready, not-ready, exited] }
         status: { type: integer, format: int64, minimum: 0, maximum: 255, description: Required with `exited`. }
         cause: { type: string, enum: [self, probe, stop], description: Required with `exited`. }
+    WorkloadReport:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: { type: string, minLength: 1, maxLength: 253 }
     RelayReport:
       type: object
       additionalProperties: false
@@ -1933,6 +1957,9 @@ components:
           type: [boolean, "null"]
           description: |
             Whether `TENURE_LOCKS_ONLY` is true in the member. Known to the member and to the Raft leader. Added in 0.7.0.
+        workload:
+          type: string
+          description: The workload of the member's program, if `tenure-run` has reported one. Added in 0.8.0.
         priority:
           type: [integer, "null"]
           format: int64

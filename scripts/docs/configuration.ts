@@ -26,7 +26,7 @@ export function renderConfiguration(): string {
     "the variable, the given value and the allowed values.",
     "",
     "An unknown variable that starts with `TENURE_` is an error, so that typos do not go unnoticed. The exceptions are",
-    "the application's `TENURE_URL`, `TENURE_TOKEN` and `TENURE_POD_IP`, the variables that Kubernetes injects for a",
+    "the application's [own variables](command-line.md#tenure-run), the variables that Kubernetes injects for a",
     "Service named `tenure` or `tenure-…`, and the settings of [version 0.1](../operations/upgrading-from-0.1.md).",
     "",
     "## Exit status",

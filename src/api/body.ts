@@ -14,7 +14,7 @@ import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_PRIORITY, MAX_SH
 import { fencingToken, type FencingToken } from "../base/types.ts";
 import { isLockName } from "../lock-protocol/name.ts";
 import type { ProgramReport, RelayReport } from "../ports/program.ts";
-import { exitFields, programState } from "../schemas/program.ts";
+import { exitFields, programState, workloadName } from "../schemas/program.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
 const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
@@ -44,6 +44,7 @@ const Program = v.strictObject({
 });
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const Relay = v.strictObject({ held: Count, rejected: Count });
+const Workload = v.strictObject({ name: workloadName });
 
 /** The schema of each field, by the kind of body. */
 export const BODY_FIELDS = {
@@ -58,6 +59,7 @@ export const BODY_FIELDS = {
   priority: Priority.entries,
   program: Program.entries,
   relay: Relay.entries,
+  workload: Workload.entries,
 } as const;
 
 export function isJsonObject(value: unknown): value is object {
@@ -133,6 +135,11 @@ export function parseProgramReport(body: unknown): ProgramReport {
 /** Throws `body_invalid`. */
 export function parseRelayReport(body: unknown): RelayReport {
   return parse(Relay, body, 'an object with "held" and "rejected" (integers, 0 or more)');
+}
+
+/** Throws `body_invalid`. */
+export function parseWorkload(body: unknown): string {
+  return parse(Workload, body, `an object with "name" (1 to ${MAX_NAME_LENGTH} characters)`).name;
 }
 
 function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, expected: string): v.InferOutput<Schema> {

@@ -30,6 +30,7 @@ const ROUTES = {
   "/priority": { query: [], body: BODY_FIELDS.priority },
   "/program": { query: [], body: BODY_FIELDS.program },
   "/relay": { query: [], body: BODY_FIELDS.relay },
+  "/workload": { query: [], body: BODY_FIELDS.workload },
   "/locks/{lock}/leader": { query: ["client", "index", "wait", "try", "fifo"] },
   "/locks/{lock}/resign": { query: ["client"], body: BODY_FIELDS.lockResignation },
   "/locks/{lock}/extend": { query: ["client"], body: BODY_FIELDS.extension },

@@ -18,6 +18,7 @@ import {
   parseResignation,
   parseRevocation,
   parseTarget,
+  parseWorkload,
 } from "./body.ts";
 import { readParameters } from "./parameters.ts";
 import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll } from "./request.ts";
@@ -140,6 +141,11 @@ function addReportRoutes(app: Express, application: Application): void {
   route(app, "/program", "PUT").put(async (req, res) => {
     const { body } = await readParameters(req, "/program");
     application.reportProgram(parseProgramReport(body));
+    sendJson(res, 200, { recorded: true });
+  });
+  route(app, "/workload", "PUT").put(async (req, res) => {
+    const { body } = await readParameters(req, "/workload");
+    application.reportWorkload(parseWorkload(body));
     sendJson(res, 200, { recorded: true });
   });
   route(app, "/relay", "PUT").put(async (req, res) => {

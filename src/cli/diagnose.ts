@@ -36,6 +36,7 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [
     checkPeers,
     checkProgram,
+    checkWorkloads,
     checkConnectivity,
     checkVacancy,
     checkIdleLeader,
@@ -75,6 +76,17 @@ function checkProgram({ program }: ClusterResponse): Diagnosis | null {
   if (!program || text === null) return null;
   const hints = [`kubectl logs ${program.pod} --all-containers --tail=20`, `kubectl describe pod ${program.pod}`];
   return { kind: "trouble", text, hints };
+}
+
+function checkWorkloads({ members }: ClusterResponse): Diagnosis | null {
+  const known = members.filter(({ workload }) => workload !== undefined);
+  const byWorkload = [...Map.groupBy(known, ({ workload }) => workload)];
+  if (byWorkload.length < 2) return null;
+  const listed = byWorkload.map(([workload, pods]) => `${workload} in ${pods.map(({ name }) => name).join(", ")}`);
+  const text =
+    `different programs share this group, and only one of them can run: ${listed.join("; ")}. ` +
+    "Give each program its own group, or set the same TENURE_WORKLOAD in workloads that run one program";
+  return { kind: "trouble", text, hints: [] };
 }
 
 /** No pod holds the default lock, and eligibility is or may be the cause. */

@@ -23,7 +23,13 @@ const LINK_PORT_NAME = /^TENURE(_[A-Z0-9_]+)?_PORT$/;
 const LINK_PORT_VALUE = /^(tcp|udp|sctp):\/\/\S+:\d+$/;
 
 /** Read by clients and tenure-run: both containers may share one set of variables. */
-const APPLICATION_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN", "TENURE_POD_IP"]);
+const APPLICATION_VARIABLES = new Set([
+  "TENURE_URL",
+  "TENURE_TOKEN",
+  "TENURE_POD_IP",
+  "TENURE_WORKLOAD",
+  "TENURE_GRACE_PERIOD",
+]);
 
 const KEY_BY_NAME = new Map<string, Key>(KEYS.map((key) => [VARIABLES[key].name, key]));
 

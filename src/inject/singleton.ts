@@ -109,7 +109,11 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];
   const env = (container.env ??= []);
   // Server-side apply rejects a repeated variable.
-  env.push(...(group.run.env ?? []).filter(({ name }) => !env.some((each) => each.name === name)));
+  env.push(
+    ...[...(group.run.env ?? []), ...podVariables(workload, routes)].filter(
+      ({ name }) => !env.some((each) => each.name === name),
+    ),
+  );
   (container.volumeMounts ??= []).push(...(group.run.volumeMounts ?? []));
 
   // Unless the group sets a drain timeout, a transfer gives the program as much time to stop as a pod deletion does.
@@ -120,4 +124,12 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   }
   setReplicas(workload, group, options, report);
   return routes;
+}
+
+/** A Job is not named, because its name commonly changes with each release of one program. */
+function podVariables({ manifest, pod }: Workload, routes: readonly Route[]): NonNullable<Container["env"]> {
+  return [
+    ...(manifest.group === "apps" ? [{ name: "TENURE_WORKLOAD", value: manifest.name }] : []),
+    ...(routes.length > 0 ? [{ name: "TENURE_GRACE_PERIOD", value: `${gracePeriodSecondsOf(pod)}s` }] : []),
+  ];
 }

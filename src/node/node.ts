@@ -395,7 +395,10 @@ export class TenureNode {
     this.peers.addTransient(from, this.options.clock.monotonic());
     if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
     if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
-    if (message.kind === "programRuns") return this.pod.programs.merge(message.runs);
+    if (message.kind === "programRuns") {
+      if (message.workload !== undefined) this.pod.workloads.record(from.id, message.workload, replica.core.members);
+      return this.pod.programs.merge(message.runs);
+    }
     if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
     if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
     const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];

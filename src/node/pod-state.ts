@@ -9,12 +9,14 @@ import { ApplicationActivity } from "./client-liveness.ts";
 import { JobOperations } from "./jobs/operations.ts";
 import { LocalLocks, type LocalLocksOptions } from "./locks/local-locks.ts";
 import { ProgramRuns } from "./program-runs.ts";
+import { Workloads } from "./workloads.ts";
 
 export class PodState {
   readonly activity: ApplicationActivity;
   readonly locks: LocalLocks;
   readonly jobs: JobOperations;
   readonly programs: ProgramRuns;
+  readonly workloads = new Workloads();
   /** The latest report of the relay in this pod. */
   relay: (RelayReport & { readonly atMs: number }) | null = null;
   /** The priority that the application has set, or null for the configured one. */

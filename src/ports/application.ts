@@ -95,6 +95,8 @@ export interface ClusterMember {
   readonly priority?: number | null;
   /** The member's IP address, or null if it is unknown. Versions before 0.7.0 omit the field. */
   readonly address?: string | null;
+  /** The workload of the member's program, if `tenure-run` has reported one. */
+  readonly workload?: string;
 }
 
 /** A running member of a group that appears to be lost. */
@@ -243,6 +245,8 @@ export interface Application {
   /** Records the program's state and sends it to the group. Throws `not_holder` unless this pod has held the token. */
   reportProgram(report: ProgramReport): void;
   reportRelay(report: RelayReport): void;
+  /** Records the workload whose program wants the default lock in this pod, and sends its name to the group. */
+  reportWorkload(name: string): void;
   /** Returns the status without recording application activity, for display and monitoring. */
   status(now?: Now): LeaderResponse;
   /** Returns the current holder, without recording application activity. */

@@ -40,10 +40,11 @@ export interface RelayReport {
   readonly rejected: number;
 }
 
-/** The sender's own run, or the runs that it knows to have ended. */
+/** The sender's own run, the runs that it knows to have ended, or the name of its workload. */
 export interface ProgramRunsMessage {
   readonly kind: "programRuns";
   readonly runs: readonly ProgramRun[];
+  readonly workload?: string;
 }
 
 /** The first protocol revision that supports this message. */

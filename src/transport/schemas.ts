@@ -13,7 +13,7 @@ import {
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/message.ts";
-import { exitFields, programState } from "../schemas/program.ts";
+import { exitFields, programState, workloadName } from "../schemas/program.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
 import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "./job-schemas.ts";
@@ -147,7 +147,11 @@ export const MESSAGE_SCHEMAS: {
   snapshotPartAck,
   operatorRequest,
   operatorResponse,
-  programRuns: v.object({ kind: v.literal("programRuns"), runs: list(programRun, 1, MAX_HISTORY) }),
+  programRuns: v.object({
+    kind: v.literal("programRuns"),
+    runs: list(programRun, 0, MAX_HISTORY),
+    workload: v.exactOptional(workloadName),
+  }),
   joinRequest: v.object({ kind: v.literal("joinRequest"), withoutTickets: v.exactOptional(v.literal(true)) }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted,

@@ -234,15 +234,14 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
       { labels: PLAIN },
       { labels: { "tenure/singleton": "no" }, annotations: { "tenure/command": "web" } },
       { annotations: { "tenure/command": 'sh -c "migrate && web"', "tenure/run-options": '--lock "a"' } },
-      { annotations: { "tenure/relay": "80", "tenure/run-options": "--relay-wait=2m" }, container: SLOW },
+      { annotations: { "tenure/relay": "80" }, container: SLOW },
       { labels: { "tenure/inject": undefined }, spec: { initContainers: [{ name: "tenure", image: "tenure" }] } },
     ])("are absent for %j", async (pod) => {
       for (const send of [submit, submitDeployment])
         expect(await send(pod)).toMatchObject({ status: 201, warnings: [] });
     });
 
-    it("cover a slow probe, per-pod storage and labels outside the pod template", async () => {
-      expect((await submitDeployment(relay("80", { container: SLOW }))).warnings.join()).toContain("--relay-wait");
+    it("cover per-pod storage and labels outside the pod template", async () => {
       const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
       const pod = { container: { volumeMounts: [{ name: "data", mountPath: "/data" }] } };
       const { warnings } = await server.request("POST", `${APPS}/statefulsets?dryRun=All`, {
@@ -319,6 +318,41 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     }
     await deploy(group, CHART, after);
     expect(optionsOf(containerOf(await admit(relay("http", { group, container: LIVENESS }))))).toHaveLength(3);
+  });
+
+  describe("the pod's variables", () => {
+    const ownedBy = (kind: string, name: string): object => ({
+      ownerReferences: [{ apiVersion: "apps/v1", kind, name, uid: "1" }],
+    });
+    const envOf = async (pod: Pod, metadata: object): Promise<unknown> => {
+      const manifest = podOf(pod);
+      const path = `/api/v1/namespaces/${NAMESPACE}/pods?dryRun=All`;
+      const merged = { ...manifest, metadata: Object.assign({}, at(manifest, "metadata"), metadata) };
+      return at(containerOf(JSON.parse((await server.request("POST", path, merged)).body)), "env");
+    };
+
+    it.each<readonly [string, Pod, object]>([
+      ["a Deployment", { labels: { "pod-template-hash": "7d9c8" } }, { generateName: "my-wiki-7d9c8-" }],
+      ["a StatefulSet", {}, ownedBy("StatefulSet", "my-wiki")],
+      ["a DaemonSet", {}, ownedBy("DaemonSet", "my-wiki")],
+    ])("name the workload of %s", async (_, pod, metadata) => {
+      expect(await envOf(pod, metadata)).toContainEqual({ name: "TENURE_WORKLOAD", value: "my-wiki" });
+    });
+
+    it("name no workload whose name may change in a rollout, and keep a given name", async () => {
+      const revised = { generateName: "wiki-3-", ...ownedBy("ReplicaSet", "wiki-3") };
+      expect(await envOf({}, revised)).toMatchObject([{ name: "TENURE_URL" }, { name: "TENURE_POD_IP" }]);
+      const env = [{ name: "TENURE_WORKLOAD", value: "wiki" }];
+      expect(await envOf({ container: { env } }, ownedBy("StatefulSet", "wiki-green"))).toMatchObject([...env, {}, {}]);
+    });
+
+    it.each([
+      [1, "39s"],
+      [120, "120s"],
+    ])("give the relay the final grace period of a pod with %d s", async (terminationGracePeriodSeconds, value) => {
+      const pod = relay("http", { spec: { terminationGracePeriodSeconds } });
+      expect(await envOf(pod, {})).toContainEqual({ name: "TENURE_GRACE_PERIOD", value });
+    });
   });
 
   describe("tenure/relay", () => {

@@ -29,6 +29,7 @@ describe("workload.singleton", () => {
       env: [
         { name: "TENURE_URL", value: "http://127.0.0.1:4141" },
         { name: "TENURE_POD_IP", valueFrom: { fieldRef: { fieldPath: "status.podIP" } } },
+        { name: "TENURE_WORKLOAD", value: at(render({ values }).get("StatefulSet"), "metadata", "name") },
       ],
       volumeMounts: [{ name: "tenure-run", mountPath: "/opt/tenure", readOnly: true }],
     });

@@ -90,6 +90,7 @@ describe("paths and methods", () => {
     ["/priority", "GET, HEAD, PUT"],
     ["/program", "PUT"],
     ["/relay", "PUT"],
+    ["/workload", "PUT"],
   ])("%s accepts %s and responds with 405 to any other method", async (path, allowed) => {
     const { application, request: send } = await startApiFixture();
     application.hold(7);

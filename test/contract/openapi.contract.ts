@@ -164,6 +164,7 @@ function cases(): Case[] {
     [200, "PUT", "/eligibility", '{"eligible":false}'],
     [200, "PUT", "/priority", '{"priority":50}'],
     [200, "PUT", "/program", '{"token":251301442093057,"state":"exited","status":1,"cause":"self"}'],
+    [200, "PUT", "/workload", '{"name":"wiki"}'],
     [200, "PUT", "/relay", '{"held":12,"rejected":0}'],
     [200, "PUT", "/shares/orders", '{"of":64}'],
   ] as const) {
@@ -177,7 +178,7 @@ function cases(): Case[] {
       { status: 500, request: { ...request, body: good }, prepare: failInternally },
     );
     // A report is also accepted during a shutdown.
-    if (path !== "/program" && path !== "/relay")
+    if (!["/program", "/relay", "/workload"].includes(path))
       list.push({ status: 503, request: { ...request, body: good }, prepare: shutDown });
   }
   for (const method of ["GET", "HEAD", "PUT"]) {

@@ -43,6 +43,20 @@ async function startGroup() {
   };
 }
 
+describe("the workloads of a group's programs", () => {
+  it("are a problem in every pod if two differ, but not if one is unknown", async () => {
+    const { world, candidate, problems } = await startGroup();
+    for (const pod of [0, 1]) candidate(pod).api.reportWorkload("billing");
+    await world.run(1_000);
+    for (const pod of world.ordinals()) expect(problems(pod)).toEqual([]);
+    candidate(2).api.reportWorkload("wiki");
+    await world.run(1_000);
+    for (const pod of world.ordinals()) {
+      expect(problems(pod)).toEqual([expect.stringContaining(`wiki in ${nameOf(2)}`)]);
+    }
+  });
+});
+
 describe("the state of the leader's program", () => {
   it("reaches every pod, and is a problem only while the program is not ready", async () => {
     const { world, report, status, problems } = await startGroup();

@@ -160,6 +160,10 @@ export function createFakeApplication(): FakeApplication {
       if (report.token !== token) throw new TenureError("not_holder", `${SELF} has not held token ${report.token}`);
       calls.push(`reports ${JSON.stringify(report)}`);
     },
+    reportWorkload(name) {
+      check();
+      calls.push(`reports the workload ${name}`);
+    },
     reportRelay(report) {
       check();
       calls.push(`reports ${JSON.stringify(report)}`);

@@ -45,6 +45,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
     "client-liveness.ts",
     "holder-watch.ts",
     "program-runs.ts",
+    "workloads.ts",
   ],
   ["cluster-view.ts", "snapshot-transfer.ts"],
   ["group-lease"],

@@ -4,8 +4,14 @@ import type { Finding, Tree } from "./support/tree.ts";
 import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGES = /\.md$|^examples\//u;
-/** Variables that applications read: the URL of the lock API, and the token and pod address of tenure-run. */
-const OWN_VARIABLES = new Set(["TENURE_URL", "TENURE_TOKEN", "TENURE_POD_IP"]);
+/** Variables that applications read: the URL of the lock API, and the variables of tenure-run. */
+const OWN_VARIABLES = new Set([
+  "TENURE_URL",
+  "TENURE_TOKEN",
+  "TENURE_POD_IP",
+  "TENURE_WORKLOAD",
+  "TENURE_GRACE_PERIOD",
+]);
 /** The table of the SQL fence. */
 const FENCE_TABLE = "tenure_fence";
 /** The suffixes that Prometheus appends to a histogram's name. */

@@ -65,6 +65,21 @@ spec:
       expression: variables.relayErrors + variables.stopErrors
     - name: hasRelay
       expression: size(variables.routes) > 0 && size(variables.relayErrors) == 0
+    # The name of the pod's Deployment, StatefulSet or DaemonSet. The names of other owners change with each revision.
+    - name: workload
+      expression: |-
+        (['-' + string(object.metadata.labels[?'pod-template-hash'].orValue('')) + '-']
+          .filter(suffix, suffix != '--' && object.metadata.?generateName.orValue('').endsWith(suffix))
+          .map(suffix, string(object.metadata.generateName).substring(0, size(object.metadata.generateName) - size(suffix)))
+        + object.metadata.?ownerReferences.orValue([]).filter(owner, owner.kind in ['StatefulSet', 'DaemonSet'])
+          .map(owner, string(owner.name))
+        + [''])[0]
+    - name: podEnv
+      expression: |-
+        [
+          {'name': 'TENURE_WORKLOAD', 'value': variables.workload},
+          {'name': 'TENURE_GRACE_PERIOD', 'value': variables.hasRelay ? string(object.spec.terminationGracePeriodSeconds) + 's' : ''}
+        ].filter(each, each.value != '' && !variables.app.?env.orValue([]).exists(given, given.name == each.name))
     - name: options
       expression: |-
         variables.probeOptions + variables.stopOptions + (!variables.hasRelay ? []
@@ -119,6 +134,7 @@ spec:
             + ['env', 'volumeMounts'].filter(key, !(key in variables.app))
               .map(key, JSONPatch{op: 'add', path: variables.appPath + '/' + key, value: []})
             + variables.run.env.map(each, JSONPatch{op: 'add', path: variables.appPath + '/env/-', value: each})
+            + variables.podEnv.map(each, JSONPatch{op: 'add', path: variables.appPath + '/env/-', value: each})
             + variables.run.volumeMounts.map(each, JSONPatch{op: 'add', path: variables.appPath + '/volumeMounts/-', value: each})
             + variables.probes.map(key, JSONPatch{op: 'remove', path: variables.appPath + '/' + key})
             + (size(variables.ignoredProbes) == 0 ? [] : [JSONPatch{

@@ -128,11 +128,6 @@ spec:
         + 'Make sure that sidecar.ports of the group selects another port.'
     - expression: "!variables.hasRelay || !variables.app.?ports.orValue([]).exists(port, port.?protocol.orValue('TCP') != 'TCP')"
       message: The relay forwards only TCP, so standby pods drop the traffic for the container's UDP or SCTP ports. Send that traffic to the group's leader Service.
-    - expression: >-
-        !variables.hasRelay || variables.words['run-options'].exists(word, word.matches('^--?relay-wait(=|$)'))
-        || {{ include "tenure-inject.isOff" "variables.words['probes'].join(' ')" }}
-        || ['startupProbe', 'readinessProbe'].all(key, variables.app[?key].?initialDelaySeconds.orValue(0) < 30)
-      message: A probe's initialDelaySeconds exceeds the 30 s for which the relay holds a connection, so every handover resets connections. Remove the delay, or set --relay-wait in tenure/run-options.
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

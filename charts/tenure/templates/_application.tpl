@@ -31,6 +31,12 @@ The application container, or the example worker if workload.image is empty. The
     {{- if $needsSidecarUrl }}
     {{- $workload.singleton | ternary $run.env (list (first $run.env)) | toYaml | nindent 4 }}
     {{- end }}
+    {{- if and $workload.singleton (not (contains `"name":"TENURE_WORKLOAD"` (toJson $workload.env))) }}
+    - { name: TENURE_WORKLOAD, value: {{ include "tenure.fullname" . | quote }} }
+    {{- end }}
+    {{- if and $workload.relay (not (contains `"name":"TENURE_GRACE_PERIOD"` (toJson $workload.env))) }}
+    - { name: TENURE_GRACE_PERIOD, value: {{ include "tenure.terminationGracePeriodSeconds" . }}s }
+    {{- end }}
     {{- with $workload.env }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

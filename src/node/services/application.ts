@@ -207,6 +207,17 @@ export class NodeApplication implements Application {
     this.#node.announceProgram(pod.programs.runOf(token));
   }
 
+  reportWorkload(workload: string): void {
+    const { replica, pod, peers, options, self } = this.#node;
+    // `tenure-run` repeats its report, which also reaches the members that join later.
+    if (replica === null || self === null) return;
+    const { members } = replica.core;
+    pod.workloads.record(self.id, workload, members);
+    for (const member of members) {
+      if (peers.isConnected(member)) options.transport.send(member, { kind: "programRuns", runs: [], workload });
+    }
+  }
+
   reportRelay(report: RelayReport): void {
     this.#node.pod.relay = { ...report, atMs: this.#node.options.clock.monotonic() };
   }

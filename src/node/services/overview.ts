@@ -83,7 +83,7 @@ export class NodeOverview implements Overview {
     }
     const view = replica.core.view(now);
     const priority = this.#application.priority();
-    const members = membersOf(view, { self, version, priority, peers }, pod, now);
+    const members = pod.workloads.addTo(membersOf(view, { self, version, priority, peers }, pod, now));
     const hasLeader = view.leader !== null && replica.lock.status(now).reason !== "no-quorum";
     return {
       ...base,

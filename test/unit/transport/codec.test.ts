@@ -113,6 +113,7 @@ describe("frame validation", () => {
     "isPartial",
     "renewsAll",
     "last",
+    "workload",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {

@@ -177,6 +177,7 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
   },
   programRuns: {
     kind: "programRuns",
+    workload: "n".repeat(MAX_NAME_LENGTH),
     runs: Array.from({ length: MAX_HISTORY }, () => ({
       pod: "n".repeat(MAX_NAME_LENGTH),
       token: fencingToken(MAX),

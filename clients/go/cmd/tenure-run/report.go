@@ -98,6 +98,9 @@ func (r *reporter) run() {
 		case <-ticker.C:
 		}
 		r.sendProgram()
+		if name := workloadName(); name != "" {
+			_ = r.sidecar.Report("/workload", map[string]string{"name": name}, reportTimeout)
+		}
 		if r.relay != nil {
 			counts := r.relay.Counts()
 			_ = r.sidecar.Report("/relay", map[string]int64{"held": counts.Held, "rejected": counts.Rejected}, reportTimeout)

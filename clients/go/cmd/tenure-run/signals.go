@@ -98,6 +98,7 @@ func (s *supervisor) record(signal syscall.Signal, stops bool) *program {
 			s.end()
 		}
 		s.stopped, s.wasSignalled = true, true
+		s.relay.Terminating()
 	} else if p == nil && s.stopSignal == 0 && mayBeStopSignal(signal) {
 		say("warning: ignoring signal %d (%v), because the program is not running. If it is the image's STOPSIGNAL, "+
 			"set --stop-signal, or this pod can acquire the lock while it is being deleted", signal, signal)

@@ -36,7 +36,7 @@ func expectNoData(t *testing.T, conn *net.TCPConn) {
 func TestThePeerPortAdmitsOnlyMembers(t *testing.T) {
 	a, b, _ := startGroup(t, Config{})
 	program := a.run(greet("secret"))
-	request, outsider := encodeRequest(programPort, false), newAddress()
+	request, outsider := encodeRequest(programPort, 0), newAddress()
 	expectNoData(t, requestFrom(t, outsider, a, request))
 	a.waitForLog(outsider.String() + ", which is not a known member")
 	expectNoData(t, requestFrom(t, crashedMember, a, request))
@@ -50,7 +50,7 @@ func TestThePeerPortAdmitsOnlyMembers(t *testing.T) {
 func TestThePeerPortRefusesThePodsOwnAddress(t *testing.T) {
 	a, _, _ := startGroup(t, Config{})
 	a.run(greet("secret"))
-	expectNoData(t, requestFrom(t, a.address, a, encodeRequest(programPort, false)))
+	expectNoData(t, requestFrom(t, a.address, a, encodeRequest(programPort, 0)))
 	a.waitForLog("If a service mesh is in use")
 }
 
@@ -104,14 +104,14 @@ func TestThePeerPortDeliversOnlyToDeclaredPorts(t *testing.T) {
 	a.run(echo)
 	startServer(t, at(a.address, programPort+1), greet("secret"))
 	for _, port := range []uint16{programPort + 1, frontPort, peerPort, 0} {
-		expectAll(t, requestFrom(t, b.address, a, encodeRequest(port, false)), string(statusUnknownPort))
+		expectAll(t, requestFrom(t, b.address, a, encodeRequest(port, 0)), string(statusUnknownPort))
 	}
 }
 
 func TestThePeerPortClosesOtherProtocols(t *testing.T) {
 	a, b, _ := startGroup(t, Config{})
 	a.run(greet("secret"))
-	request := encodeRequest(programPort, false)
+	request := encodeRequest(programPort, 0)
 	wrongMagic := append([]byte("GET"), request[3:]...)
 	for _, data := range [][]byte{wrongMagic, request[:requestSize-1]} {
 		expectNoData(t, requestFrom(t, b.address, a, data))
@@ -169,7 +169,7 @@ func TestAProgramOnLoopbackIsUnreachable(t *testing.T) {
 	for _, host := range []netip.Addr{podIP, netip.MustParseAddr("127.0.0.1")} {
 		expectReset(t, connect(t, netip.Addr{}, at(host, frontPort)))
 		peer := connect(t, otherIP, at(host, peerPort))
-		_, _ = peer.Write(encodeRequest(programPort, false))
+		_, _ = peer.Write(encodeRequest(programPort, 0))
 		expectAll(t, peer, string(statusPortClosed))
 	}
 	p.waitForLog("never connects to loopback")
@@ -198,7 +198,7 @@ func TestIPv6(t *testing.T) {
 	}
 	leader := startPod(t, self, Config{})
 	leader.run(reportSource)
-	request := encodeRequest(programPort, false)
+	request := encodeRequest(programPort, 0)
 	expectNoData(t, requestFrom(t, other, leader, request))
 	leader.report(self, self, other)
 	expectAll(t, requestFrom(t, other, leader, request), "+"+self.String())

@@ -6,6 +6,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
+	"slices"
+	"sort"
 	"sync"
 	"time"
 )
@@ -20,22 +23,37 @@ const (
 
 var errReleasing = errors.New("the program is still receiving the connections that were held")
 
-// backlog is a first-in, first-out queue. Only its first connection tries to reach the program.
-type backlog struct {
-	// turn is a lock whose waiters can time out. A channel serves its blocked senders in order.
-	turn chan struct{}
-	// responded wakes the first connection when the window may have room.
-	responded chan struct{}
+// waiter is a held connection.
+type waiter struct {
+	acceptedAt time.Time
+	// interrupt ends the wait. A waiter that is still queued then makes its last attempt.
+	interrupt func()
+	// server and hasEnded are guarded by the backlog's mutex.
+	server   *upstream
+	hasEnded bool
+	// attempting is locked during an attempt, which is completed even if the wait ends.
+	attempting sync.Mutex
+}
 
-	mu sync.Mutex
+// backlog is a queue in the order of arrival, in which ended connections come first (see gate.go). One goroutine
+// releases it, so only one connection at a time tries to reach the program.
+type backlog struct {
+	// connect makes one attempt to reach the program, and returns nil if it fails.
+	connect func(attempt) *upstream
+	// wake interrupts a pause of the release when a connection has ended, or when the window may have room.
+	wake chan struct{}
+
+	mu          sync.Mutex
+	queue       []*waiter
+	isReleasing bool
 	// lastError is the outcome of the last attempt to reach the program, and reachableSince the end of the last outage.
 	lastError      error
 	reachableSince time.Time
 	awaited        int
 }
 
-func newBacklog() *backlog {
-	return &backlog{turn: make(chan struct{}, 1), responded: make(chan struct{}, 1), reachableSince: time.Now()}
+func newBacklog(connect func(attempt) *upstream) *backlog {
+	return &backlog{connect: connect, wake: make(chan struct{}, 1), reachableSince: time.Now()}
 }
 
 // obstacle returns the reason why the last attempt failed, or nil if it succeeded.
@@ -57,41 +75,164 @@ func (b *backlog) setObstacle(err error) {
 	b.lastError = err
 }
 
-// hold returns the first connection that connect returns, or nil after the deadline. A connection whose time ends
-// during the release skips the queue, because pacing must not cause a failure.
-func (b *backlog) hold(ctx context.Context, deadline time.Time, connect func() *upstream) *upstream {
-	limited, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	select {
-	case b.turn <- struct{}{}:
-		server := b.release(limited, connect)
-		<-b.turn
-		if server != nil {
-			return server
-		}
-	case <-limited.Done():
+// hold returns the connection to the program, or nil after the deadline. A connection whose time ends during the
+// release skips the queue, because pacing must not cause a failure.
+func (b *backlog) hold(ctx context.Context, client *net.TCPConn, acceptedAt, deadline time.Time) *upstream {
+	waiting, interrupt := context.WithDeadline(ctx, deadline)
+	defer interrupt()
+	w := &waiter{acceptedAt: acceptedAt, interrupt: interrupt, hasEnded: stateOf(client) != stateEstablished}
+	b.add(ctx, w)
+	b.watch(waiting, client, w)
+	w.attempting.Lock()
+	server, flags := b.remove(w)
+	w.attempting.Unlock()
+	if server == nil && ctx.Err() == nil && b.obstacle() == nil {
+		return b.connect(flags)
 	}
-	if ctx.Err() == nil && b.obstacle() == nil {
-		return connect()
-	}
-	return nil
+	return server
 }
 
-func (b *backlog) release(ctx context.Context, connect func() *upstream) *upstream {
-	for ctx.Err() == nil {
-		if b.isWindowFull() {
-			select {
-			case <-b.responded:
-			case <-ctx.Done():
-			}
-		} else if server := connect(); server != nil {
+// flagsBefore describes an attempt for w, after which the other connections remain.
+func (w *waiter) flagsBefore(others []*waiter) attempt {
+	flags := flagHeld
+	if time.Since(w.acceptedAt) < noticeTime {
+		flags |= flagRecent
+	}
+	if w.hasEnded {
+		flags |= flagEnded
+	}
+	if len(others) > 0 {
+		flags |= flagMoreHeld
+	}
+	if len(others) > 0 && others[0].hasEnded {
+		flags |= flagMoreEnded
+	}
+	return flags
+}
+
+// watch moves the connection forward if its client ends it. It returns when ctx is done.
+func (b *backlog) watch(ctx context.Context, client *net.TCPConn, w *waiter) {
+	interrupted := make(chan struct{})
+	context.AfterFunc(ctx, func() {
+		_ = client.SetReadDeadline(time.Now())
+		close(interrupted)
+	})
+	if awaitState(client, func(state tcpState) bool { return state != stateEstablished }) == nil {
+		b.mu.Lock()
+		if b.removeLocked(w) {
+			w.hasEnded = true
+			b.insertLocked(w)
+		}
+		b.mu.Unlock()
+		notify(b.wake)
+	}
+	<-interrupted
+	_ = client.SetReadDeadline(time.Time{})
+}
+
+func (b *backlog) add(ctx context.Context, w *waiter) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.insertLocked(w)
+	if w.hasEnded {
+		notify(b.wake)
+	}
+	if !b.isReleasing {
+		b.isReleasing = true
+		go b.release(ctx)
+	}
+}
+
+func (b *backlog) insertLocked(w *waiter) {
+	position := sort.Search(len(b.queue), func(i int) bool {
+		if other := b.queue[i]; other.hasEnded == w.hasEnded {
+			return other.acceptedAt.After(w.acceptedAt)
+		}
+		return w.hasEnded
+	})
+	b.queue = slices.Insert(b.queue, position, w)
+}
+
+// remove returns the waiter's connection to the program, if it has one, and the flags for a last attempt.
+func (b *backlog) remove(w *waiter) (*upstream, attempt) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.removeLocked(w)
+	return w.server, w.flagsBefore(b.queue)
+}
+
+func (b *backlog) removeLocked(w *waiter) bool {
+	position := slices.Index(b.queue, w)
+	if position >= 0 {
+		b.queue = slices.Delete(b.queue, position, position+1)
+	}
+	return position >= 0
+}
+
+// evict ends the wait of the first connection if it is older than age, and reports whether it has done so.
+func (b *backlog) evict(age time.Duration) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.queue) == 0 || time.Since(b.queue[0].acceptedAt) < age {
+		return false
+	}
+	b.queue[0].interrupt()
+	b.removeLocked(b.queue[0])
+	return true
+}
+
+// first returns the next connection to release, with its attempting mutex locked, or nil if the release is over.
+func (b *backlog) first(ctx context.Context) (*waiter, attempt) {
+	for {
+		b.mu.Lock()
+		if len(b.queue) == 0 || ctx.Err() != nil {
+			b.isReleasing = false
+			b.mu.Unlock()
+			return nil, 0
+		}
+		w := b.queue[0]
+		if w.attempting.TryLock() {
+			flags := w.flagsBefore(b.queue[1:])
+			b.mu.Unlock()
+			return w, flags
+		}
+		// The wait of this connection has just ended.
+		b.removeLocked(w)
+		b.mu.Unlock()
+	}
+}
+
+func (b *backlog) release(ctx context.Context) {
+	// An ended connection may wait for the window only if the leader's gate has been told to expect it.
+	isExpected := false
+	for w, flags := b.first(ctx); w != nil; w, flags = b.first(ctx) {
+		var server *upstream
+		if flags.has(flagEnded) && !isExpected || !b.isWindowFull() {
+			server = b.connect(flags)
+			isExpected = flags.has(flagMoreEnded)
+		}
+		if server != nil {
 			b.await(server)
-			return server
-		} else {
-			sleep(ctx, retryInterval)
+			b.mu.Lock()
+			w.server = server
+			b.removeLocked(w)
+			b.mu.Unlock()
+			w.interrupt()
+		}
+		w.attempting.Unlock()
+		if server == nil {
+			b.pause()
 		}
 	}
-	return nil
+}
+
+func (b *backlog) pause() {
+	timer := time.NewTimer(retryInterval)
+	defer timer.Stop()
+	select {
+	case <-b.wake:
+	case <-timer.C:
+	}
 }
 
 func (b *backlog) isWindowFull() bool {
@@ -105,7 +246,7 @@ func (b *backlog) await(server *upstream) {
 	b.addAwaited(1)
 	free := sync.OnceFunc(func() {
 		b.addAwaited(-1)
-		notify(b.responded)
+		notify(b.wake)
 	})
 	time.AfterFunc(responseTimeout, free)
 	server.onResponse = append(server.onResponse, free)

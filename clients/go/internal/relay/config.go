@@ -4,6 +4,7 @@ package relay
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,7 +19,8 @@ import (
 const Usage = `  --relay [FROM:]PORT
                     accept TCP connections on FROM in every pod, and forward them to PORT of the running program.
                     Without FROM, standby pods listen on PORT itself. May be repeated
-  --relay-wait 30s  how long the relay holds a connection while no program is ready
+  --relay-wait 30s  how long the relay holds a connection while no program is ready (default: the pod's grace period
+                    plus the time that the probes allow for the program's start, and at least 30s)
   --relay-max-held 1024
                     how many connections the relay holds in each pod. Further connections are reset at once
   --relay-peer-port 7401
@@ -26,8 +28,10 @@ const Usage = `  --relay [FROM:]PORT
 `
 
 const (
-	// defaultWait covers the startup of most programs. Few clients wait longer.
-	defaultWait = 30 * time.Second
+	// minDefaultWait covers the startup of most programs. Few clients wait longer.
+	minDefaultWait = 30 * time.Second
+	// defaultGracePeriod is that of Kubernetes.
+	defaultGracePeriod = 30 * time.Second
 	// defaultMaxHeld keeps the held connections within a few megabytes.
 	defaultMaxHeld  = 1024
 	defaultPeerPort = 7401
@@ -47,11 +51,18 @@ type Config struct {
 	PeerPort uint16
 	Wait     time.Duration
 	MaxHeld  int
+	// GracePeriod is the pod's termination grace period, and StartTime the time that the probes allow for a start.
+	GracePeriod, StartTime time.Duration
+	// Workload identifies the program. A pod without one exchanges connections with every pod.
+	Workload string
 	// PodIP is the only address at which the relay connects to the program.
 	PodIP string
 	// SidecarURL has the form http://HOST:PORT.
 	SidecarURL string
 	Logf       func(format string, values ...any)
+
+	// isWaitDerived means that Wait was not given.
+	isWaitDerived bool
 }
 
 // RegisterFlags defines the options that Usage describes.
@@ -115,7 +126,14 @@ func parsePort(text string) (uint16, error) {
 
 func (c Config) withDefaults() Config {
 	c.PeerPort = cmp.Or(c.PeerPort, defaultPeerPort)
-	c.Wait = cmp.Or(c.Wait, defaultWait)
+	c.GracePeriod = cmp.Or(c.GracePeriod, defaultGracePeriod)
+	if c.isWaitDerived = c.Wait == 0; c.isWaitDerived {
+		c.Wait = max(minDefaultWait, c.GracePeriod+c.StartTime)
+	}
+	if len(c.Workload) > maxWorkloadLength {
+		digest := fmt.Sprintf("-%x", sha256.Sum256([]byte(c.Workload)))
+		c.Workload = c.Workload[:maxWorkloadLength-len(digest)] + digest
+	}
 	c.MaxHeld = cmp.Or(c.MaxHeld, defaultMaxHeld)
 	return c
 }

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -36,6 +37,8 @@ type peer struct {
 	// ctx is done when a different pod becomes the leader.
 	ctx    context.Context
 	cancel context.CancelFunc
+	// isSameWorkload is the outcome of the last comparison with this pod's workload.
+	isSameWorkload atomic.Bool
 }
 
 // directory uses only routes of the sidecar that neither count as demand for the lock nor issue a deadline.

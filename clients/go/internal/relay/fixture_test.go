@@ -5,6 +5,7 @@ package relay
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -28,6 +29,12 @@ const (
 	programPort = 21880
 	patience    = time.Minute
 )
+
+// TestMain runs more tests at once than there are CPUs, because most of them only wait.
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "12")
+	os.Exit(m.Run())
+}
 
 var addressCount atomic.Uint32
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +17,11 @@ const (
 	bufferSize = 32 << 10
 	// flushTimeout is how long a connection that is known to be ending may make no progress before it is reset.
 	flushTimeout = 2 * time.Second
+	// drainTimeout is how long a receiver may pause while the last data before a reset or a close is waiting for it.
+	drainTimeout = time.Minute
+	// halfCloseDelay and halfCloseProbeSeconds determine how soon the relay notices that a half-closed socket is gone.
+	halfCloseDelay        = time.Second
+	halfCloseProbeSeconds = 2
 )
 
 // buffers are borrowed only while data is in transit, so an idle connection needs none.
@@ -32,6 +38,10 @@ type upstream struct {
 	onResponse []func()
 	// isBroken records a reset that a write has consumed, after which a read reports an orderly end of the stream.
 	isBroken atomic.Bool
+	// hasWriteFailed means that one end is gone while the other is still sending.
+	hasWriteFailed atomic.Bool
+	// isForPeer means that the client is the relay of another pod.
+	isForPeer bool
 }
 
 // startForwarding copies data in both directions, passes on half-closes and resets, and calls finish when both
@@ -43,22 +53,59 @@ func (u *upstream) startForwarding(client *net.TCPConn, finish func()) {
 		stopWatching = context.AfterFunc(u.superseded, u.limitSilence)
 	}
 	var ended atomic.Int32
-	end := func() {
-		if ended.Add(1) == 2 {
-			stopWatching()
-			u.conn.Close()
-			finish()
+	// watch starts after the first half-close, unless the connection ends promptly, as most do.
+	var watch atomic.Pointer[time.Timer]
+	end := func(to, from *net.TCPConn, isHalfClosed bool) {
+		if isHalfClosed && ended.Load() == 0 {
+			watch.CompareAndSwap(nil, time.AfterFunc(halfCloseDelay, func() { u.closeWhenGone(to, from) }))
 		}
+		if ended.Add(1) < 2 {
+			return
+		}
+		if timer := watch.Load(); timer != nil {
+			timer.Stop()
+		}
+		if u.hasWriteFailed.Load() {
+			// Closing a socket with unread data resets it.
+			drain(client, u.stallLimit)
+			drain(u.conn, u.stallLimit)
+		}
+		stopWatching()
+		u.conn.Close()
+		finish()
 	}
+	go func() { end(u.conn, client, u.copy(u.conn, client, func() {})) }()
 	go func() {
-		u.copy(u.conn, client, func() {})
-		end()
-	}()
-	go func() {
-		u.copy(client, u.conn, u.afterResponse)
+		isHalfClosed := u.copy(client, u.conn, u.afterResponse)
 		u.reportResponse()
-		end()
+		end(client, u.conn, isHalfClosed)
 	}()
+}
+
+// closeWhenGone frees a half-closed connection once the socket that sent the FIN no longer exists. A timeout would also
+// cut off a peer that has only shut down its output. The kernel discards a closed socket after tcp_fin_timeout, and then
+// responds to a keep-alive probe with a reset.
+func (u *upstream) closeWhenGone(to, from *net.TCPConn) {
+	if from == u.conn && u.superseded == nil {
+		// All other connections have keep-alive probes from the start.
+		control(from, func(fd uintptr) { setKeepAlive(fd, halfCloseProbeSeconds) })
+	}
+	if errors.Is(awaitState(from, func(state tcpState) bool { return state == stateClosed }), net.ErrClosed) {
+		return
+	}
+	if drain(to, u.stallLimit) && u.isForPeer && from == u.conn {
+		reset(to) // The other relay would otherwise wait for tcp_fin_timeout again.
+	}
+	to.Close()
+	from.Close()
+}
+
+// stallLimit is short if the receiver is also sending, because it may not read until its write has failed.
+func (u *upstream) stallLimit() time.Duration {
+	if u.hasWriteFailed.Load() {
+		return flushTimeout
+	}
+	return drainTimeout
 }
 
 func (u *upstream) afterResponse() {
@@ -77,27 +124,41 @@ func (u *upstream) reportResponse() {
 	u.onResponse = nil
 }
 
-func (u *upstream) copy(to, from *net.TCPConn, afterWrite func()) {
+// copy returns true if it has passed on the orderly end of the stream.
+func (u *upstream) copy(to, from *net.TCPConn, afterWrite func()) bool {
 	source := newReader(from)
 	for {
 		data, err := source.read()
-		if err != nil || u.mayForward != nil && !u.mayForward() || len(data) == 0 && u.isBroken.Load() {
+		isExpired := u.mayForward != nil && !u.mayForward()
+		if err != nil || isExpired || len(data) == 0 && u.isBroken.Load() {
 			source.release()
+			if !isExpired {
+				// The sender has received an acknowledgement for the data that the reset would discard.
+				drain(to, u.stallLimit)
+			}
 			reset(to)
 			reset(from)
-			return
+			return false
 		}
 		if len(data) == 0 {
 			_ = to.CloseWrite()
-			return
+			return true
+		}
+		if u.hasWriteFailed.Load() {
+			_ = to.SetWriteDeadline(time.Now().Add(flushTimeout))
 		}
 		_, err = to.Write(data)
 		source.release()
-		if err != nil {
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			reset(to)
+			reset(from)
+			return false
+		} else if err != nil {
 			// The receiver may have responded before it closed, so the opposite direction gets time to finish.
 			u.isBroken.Store(!errors.Is(err, syscall.EPIPE))
+			u.hasWriteFailed.Store(true)
 			_ = from.SetWriteDeadline(time.Now().Add(flushTimeout))
-			return
+			return false
 		}
 		afterWrite()
 	}

@@ -2,6 +2,9 @@
 //
 // A request consists of the magic string, the program's port as two big-endian bytes, and one byte of flags. The
 // response is one status byte. After statusConnected, the connection carries the client's data unchanged.
+//
+// If the request has flagExtended, the name of the responding pod's workload may precede the status. The request cannot
+// carry a name, because a relay of version 0.7.0 would forward the additional bytes to its program.
 
 package relay
 
@@ -13,20 +16,24 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 )
 
 const (
 	magic       = "tenure-relay/1\n"
 	requestSize = len(magic) + 3
-	flagHeld    = 1
+	// noPort is never declared, so a request for it only obtains the workload.
+	noPort = 0
 
 	statusConnected   = '+'
 	statusNotLeader   = '-'
 	statusNotReady    = '~'
 	statusPortClosed  = 'c'
 	statusUnknownPort = 'p'
+	statusOvertaking  = 'o'
+	// statusWorkload is above every status. The length of the name is added to it.
+	statusWorkload    = 128
+	maxWorkloadLength = 127
 
 	// handshakeTimeout includes the other relay's attempt to connect to its program.
 	handshakeTimeout = dialTimeout + time.Second
@@ -34,66 +41,112 @@ const (
 	maxStrangers = 8
 )
 
-var errUnknownPort = errors.New("no --relay option declares the port")
+var (
+	errUnknownPort   = errors.New("no --relay option declares the port")
+	errOtherWorkload = errors.New("the program belongs to another workload")
+)
 
 var errorsByStatus = map[byte]error{
 	statusNotLeader:   errNotLeader,
 	statusNotReady:    errNotReady,
 	statusPortClosed:  errPortClosed,
 	statusUnknownPort: errUnknownPort,
+	statusOvertaking:  errOvertaking,
 }
 
-func encodeRequest(port uint16, wasHeld bool) []byte {
-	request := binary.BigEndian.AppendUint16([]byte(magic), port)
-	if wasHeld {
-		return append(request, flagHeld)
-	}
-	return append(request, 0)
+func encodeRequest(port uint16, a attempt) []byte {
+	return append(binary.BigEndian.AppendUint16([]byte(magic), port), byte(a))
 }
 
 // connectToPeer succeeds only once the other relay has reached its program. A TCP handshake proves nothing, because the
 // kernel completes it for a frozen pod too.
-func (r *Relay) connectToPeer(port uint16, wasHeld bool) (*upstream, error) {
+func (r *Relay) connectToPeer(port uint16, a attempt) (*upstream, error) {
 	peer, err := r.directory.target()
 	if err != nil {
 		return nil, err
 	}
-	conn, err := dial(peer.ctx, r.podIP, netip.AddrPortFrom(peer.address, r.config.PeerPort))
-	if err != nil {
-		err = fmt.Errorf("the relay's peer port is unreachable (a NetworkPolicy must allow it): %w", err)
-	} else if err = handshake(peer.ctx, conn, encodeRequest(port, wasHeld)); err == nil {
-		r.lastSuccessor.setNow()
-		return &upstream{conn: conn, superseded: peer.ctx}, nil
-	} else {
-		conn.Close()
+	var conn *net.TCPConn
+	if err = r.identify(peer); err == nil {
+		conn, err = r.request(peer, port, a)
 	}
-	if errors.Is(err, errNotReady) || errors.Is(err, errPortClosed) {
+	if err == nil || errors.Is(err, errNotReady) || errors.Is(err, errPortClosed) || errors.Is(err, errOvertaking) {
 		r.lastSuccessor.setNow()
 	} else {
 		r.directory.reportMiss(peer.address)
 	}
-	return nil, fmt.Errorf("in the pod at %v, %w", peer.address, err)
+	if err != nil {
+		return nil, fmt.Errorf("in the pod at %v, %w", peer.address, err)
+	}
+	return &upstream{conn: conn, superseded: peer.ctx}, nil
 }
 
-func handshake(ctx context.Context, conn *net.TCPConn, request []byte) error {
+// identify compares the workloads before the first request for a port, so that another workload's program does not
+// even receive an empty connection.
+func (r *Relay) identify(peer *peer) error {
+	if r.config.Workload == "" || peer.isSameWorkload.Load() {
+		return nil
+	}
+	conn, err := r.request(peer, noPort, 0)
+	if err == nil {
+		conn.Close()
+	} else if !errors.Is(err, errUnknownPort) {
+		return err
+	}
+	peer.isSameWorkload.Store(true)
+	return nil
+}
+
+// request compares the workloads on every connection, because the address may have been assigned to another pod.
+func (r *Relay) request(peer *peer, port uint16, a attempt) (*net.TCPConn, error) {
+	conn, err := dial(peer.ctx, r.podIP, netip.AddrPortFrom(peer.address, r.config.PeerPort))
+	if err != nil {
+		return nil, fmt.Errorf("the relay's peer port is unreachable (a NetworkPolicy must allow it): %w", err)
+	}
+	workload, err := handshake(peer.ctx, conn, encodeRequest(port, a|flagExtended))
+	if own := r.config.Workload; workload != "" && own != "" && workload != own {
+		peer.isSameWorkload.Store(false)
+		err = fmt.Errorf("%w: %q instead of %q", errOtherWorkload, workload, own)
+		r.log.printf("warning: not forwarding connections to the pod at %v, because %v. Give each program its own "+
+			"group, or set the same TENURE_WORKLOAD in both workloads if they run one program", peer.address, err)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// handshake returns the other pod's workload, or "" if that pod does not report one.
+func handshake(ctx context.Context, conn *net.TCPConn, request []byte) (workload string, err error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	var status [1]byte
-	_, err := conn.Write(request)
-	if err == nil {
-		_, err = io.ReadFull(conn, status[:])
+	var status byte
+	if _, err = conn.Write(request); err == nil {
+		workload, status, err = readResponse(conn)
 	}
 	switch {
 	case !stop():
-		return errNotLeader
+		return "", errNotLeader
 	case err != nil:
-		return fmt.Errorf("the relay did not accept the connection (its log may have the reason): %w", err)
-	case status[0] == statusConnected:
-		return conn.SetDeadline(time.Time{})
-	case errorsByStatus[status[0]] != nil:
-		return errorsByStatus[status[0]]
+		return "", fmt.Errorf("the relay did not accept the connection (its log may have the reason): %w", err)
+	case status == statusConnected:
+		return workload, conn.SetDeadline(time.Time{})
+	case errorsByStatus[status] != nil:
+		return workload, errorsByStatus[status]
 	}
-	return errors.New("another program listens on the relay's peer port")
+	return "", errors.New("another program listens on the relay's peer port")
+}
+
+// readResponse reads nothing beyond the status, which the program's data may follow.
+func readResponse(conn io.Reader) (workload string, status byte, err error) {
+	var first [1]byte
+	if _, err = io.ReadFull(conn, first[:]); err != nil || first[0] < statusWorkload {
+		return "", first[0], err
+	}
+	length := int(first[0] - statusWorkload)
+	rest := make([]byte, length+1)
+	_, err = io.ReadFull(conn, rest)
+	return string(rest[:length]), rest[length], err
 }
 
 // admitPeer disposes of connections from outside the group, which occupy at most maxStrangers descriptors.
@@ -131,7 +184,7 @@ func (r *Relay) reportStranger(conn *net.TCPConn, source netip.Addr) {
 	}
 }
 
-func (r *Relay) servePeer(peer *net.TCPConn) *upstream {
+func (r *Relay) servePeer(peer *net.TCPConn, _ time.Time) *upstream {
 	var request [requestSize]byte
 	_ = peer.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	if _, err := io.ReadFull(peer, request[:]); err != nil {
@@ -142,15 +195,26 @@ func (r *Relay) servePeer(peer *net.TCPConn) *upstream {
 		return nil
 	}
 	_ = peer.SetReadDeadline(time.Time{})
-	port, flags := binary.BigEndian.Uint16(request[len(magic):]), request[requestSize-1]
-	var server *upstream
-	err := errUnknownPort
-	if slices.ContainsFunc(r.config.Routes, func(route Route) bool { return route.To == port }) {
-		server, err = r.connectToProgram(port, flags&flagHeld != 0)
+	port, a := binary.BigEndian.Uint16(request[len(magic):]), attempt(request[requestSize-1])
+	remote, _ := peer.RemoteAddr().(*net.TCPAddr)
+	server, err := r.connectToProgram(remote.AddrPort().Addr(), port, a)
+	if server != nil {
+		server.isForPeer = true
 	}
 	// If the write fails, so does the first attempt to forward data.
-	_, _ = peer.Write([]byte{statusOf(err)})
+	_, _ = peer.Write(r.encodeResponse(err, a))
 	return server
+}
+
+func (r *Relay) encodeResponse(err error, a attempt) []byte {
+	status, workload := statusOf(err), r.config.Workload
+	if !a.has(flagExtended) && status == statusOvertaking {
+		status = statusNotReady
+	}
+	if !a.has(flagExtended) || workload == "" {
+		return []byte{status}
+	}
+	return append(append([]byte{statusWorkload + byte(len(workload))}, workload...), status)
 }
 
 func statusOf(err error) byte {

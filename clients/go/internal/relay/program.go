@@ -3,6 +3,7 @@
 package relay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -87,10 +88,30 @@ func (p *program) exit() {
 // mayForward keeps requests from a program whose lock has expired, and keeps its acknowledgements from clients.
 func (p *program) mayForward() bool { return p.isValid() || p.exitedInTime.Load() }
 
-// connectToProgram connects to the pod's IP address, and from it. Over loopback, a remote client would reach a program
+// connectToProgram delivers a connection that the pod at source has accepted.
+func (r *Relay) connectToProgram(source netip.Addr, port uint16, a attempt) (server *upstream, err error) {
+	g, p := r.gates[port], r.program.Load()
+	if g == nil {
+		return nil, errUnknownPort
+	}
+	// The gate also records the attempts that precede the program, but must not delay or hide their failure.
+	obstacle := p.check()
+	if obstacle != nil && !a.has(flagHeld) {
+		return nil, obstacle
+	}
+	err = g.pass(r.ctx, source, a, func() error {
+		server, err = r.dialProgram(p, port, a.has(flagHeld))
+		return err
+	})
+	if err != nil {
+		return nil, cmp.Or(obstacle, err)
+	}
+	return server, nil
+}
+
+// dialProgram connects to the pod's IP address, and from it. Over loopback, a remote client would reach a program
 // that is bound there to keep such clients out, or would pass for a local client, which programs such as Redis trust.
-func (r *Relay) connectToProgram(port uint16, wasHeld bool) (*upstream, error) {
-	p := r.program.Load()
+func (r *Relay) dialProgram(p *program, port uint16, wasHeld bool) (*upstream, error) {
 	if err := p.check(); err != nil {
 		return nil, err
 	}

@@ -29,8 +29,11 @@ const (
 	// of this container may be the only way to restore the service.
 	successorTimeout = 5 * time.Second
 	// These limit the wait for established connections in a terminating pod, and in a container that will be restarted.
+	// A terminating pod waits beyond its limit for unfinished responses, until its grace period is nearly over.
 	terminationCloseTimeout = 5 * time.Second
 	restartCloseTimeout     = time.Second
+	// sidecarExitTime is the end of the grace period, in which a native sidecar leaves the group.
+	sidecarExitTime = 5 * time.Second
 	// gcPercent trades a little CPU time for memory, which counts against the limit of the program's container.
 	gcPercent = 40
 )
@@ -42,6 +45,8 @@ type Relay struct {
 	log       *throttledLog
 	directory *directory
 	entrances []*entrance
+	// gates has an entry for each port of the program.
+	gates     map[uint16]*gate
 	peerPort  *listener
 	open      *connectionSet
 	strangers chan struct{}
@@ -55,6 +60,8 @@ type Relay struct {
 	held, rejected atomic.Int64
 	// lastSuccessor is when another pod last responded that it holds the lock.
 	lastAccept, lastBacklog, lastSuccessor instant
+	// terminatedAt is when the pod's grace period began, or nil.
+	terminatedAt atomic.Pointer[time.Time]
 }
 
 // entrance is the port on which clients arrive for one route.
@@ -79,10 +86,15 @@ func Start(config Config) (*Relay, error) {
 	r.strangers = make(chan struct{}, maxStrangers)
 	r.directory = newDirectory(config.SidecarURL, podIP, r.log)
 	r.peerPort = r.newListener(config.PeerPort, r.admitPeer, r.servePeer)
+	r.gates = map[uint16]*gate{}
+	for _, route := range config.Routes {
+		r.gates[route.To] = newGate()
+	}
 	err = r.peerPort.open()
 	for _, route := range config.Routes {
-		e := &entrance{Route: route, backlog: newBacklog()}
-		serve := func(client *net.TCPConn) *upstream { return r.serveClient(client, e) }
+		e := &entrance{Route: route}
+		e.backlog = newBacklog(func(a attempt) *upstream { return r.connect(e, a) })
+		serve := func(client *net.TCPConn, acceptedAt time.Time) *upstream { return r.serveClient(client, e, acceptedAt) }
 		e.listener = r.newListener(route.From, r.admitClient, serve)
 		r.entrances = append(r.entrances, e)
 		err = errors.Join(err, e.listener.open())
@@ -168,6 +180,13 @@ func (r *Relay) Counts() Counts {
 	return Counts{Held: min(r.held.Load(), int64(r.config.MaxHeld)), Rejected: r.rejected.Load()}
 }
 
+// Terminating records the start of the pod's grace period. Only the first call has an effect.
+func (r *Relay) Terminating() {
+	if now := time.Now(); r != nil {
+		r.terminatedAt.CompareAndSwap(nil, &now)
+	}
+}
+
 // Shutdown delivers the held connections to the next leader, and closes the relay. Call it after the lock has been
 // released. In a terminating pod, it first serves the connections that Services still send to the pod.
 func (r *Relay) Shutdown(ctx context.Context, isTerminating bool) {
@@ -175,6 +194,7 @@ func (r *Relay) Shutdown(ctx context.Context, isTerminating bool) {
 		return
 	}
 	defer r.close()
+	r.Terminating()
 	start := time.Now()
 	isRecent := func(event *instant, limit time.Duration) bool {
 		return time.Since(start) < limit || time.Since(event.get()) < limit
@@ -190,6 +210,10 @@ func (r *Relay) Shutdown(ctx context.Context, isTerminating bool) {
 		end = time.Now().Add(terminationCloseTimeout)
 	}
 	waitWhile(ctx, func() bool { return r.open.size() > 0 && time.Now().Before(end) })
+	if isTerminating {
+		end = r.terminatedAt.Load().Add(r.config.GracePeriod - sidecarExitTime)
+		waitWhile(ctx, func() bool { return time.Now().Before(end) && r.open.hasUnfinishedResponse() })
+	}
 	if count := r.open.size(); count > 0 {
 		r.config.Logf("relay: resetting the remaining connections (%d) because tenure-run is exiting", count)
 	}
@@ -221,8 +245,8 @@ func (r *Relay) admitClient(*net.TCPConn) bool {
 	return true
 }
 
-func (r *Relay) serveClient(client *net.TCPConn, e *entrance) *upstream {
-	server := r.connectOrHold(e)
+func (r *Relay) serveClient(client *net.TCPConn, e *entrance, acceptedAt time.Time) *upstream {
+	server := r.connectOrHold(client, e, acceptedAt)
 	if server == nil {
 		r.rejected.Add(1)
 		reset(client)
@@ -232,35 +256,38 @@ func (r *Relay) serveClient(client *net.TCPConn, e *entrance) *upstream {
 
 // connectOrHold returns nil if a limit is exceeded. New connections pass a backlog that is being released, so that the
 // pace of the release never limits the program's regular load.
-func (r *Relay) connectOrHold(e *entrance) *upstream {
-	deadline := time.Now().Add(r.config.Wait)
+func (r *Relay) connectOrHold(client *net.TCPConn, e *entrance, acceptedAt time.Time) *upstream {
 	if e.backlog.obstacle() == nil {
-		if server := r.connect(e, false); server != nil {
+		if server := r.connect(e, 0); server != nil {
 			return server
 		}
 	}
-	if r.held.Add(1) > int64(r.config.MaxHeld) {
+	// A wait that was extended for a slow program must not fill the backlog with clients that have long given up.
+	if r.held.Add(1) > int64(r.config.MaxHeld) && !(r.config.isWaitDerived && e.backlog.evict(minDefaultWait)) {
 		r.held.Add(-1)
 		r.log.printf("reset a connection to port %d because %d are already held (--relay-max-held): %v",
 			e.From, r.config.MaxHeld, e.backlog.reason())
 		return nil
 	}
 	defer r.held.Add(-1)
-	server := e.backlog.hold(r.ctx, deadline, func() *upstream { return r.connect(e, true) })
+	server := e.backlog.hold(r.ctx, client, acceptedAt, acceptedAt.Add(r.config.Wait))
 	if server == nil && r.ctx.Err() == nil {
 		r.log.printf("reset a connection to port %d after holding it for %v (--relay-wait): %v",
-			e.From, r.config.Wait, e.backlog.reason())
+			e.From, min(r.config.Wait, time.Since(acceptedAt).Round(time.Millisecond)), e.backlog.reason())
 	}
 	return server
 }
 
 // connect makes one attempt to reach the program in any pod, and records the outcome.
-func (r *Relay) connect(e *entrance, wasHeld bool) *upstream {
-	server, err := r.connectToProgram(e.To, wasHeld)
+func (r *Relay) connect(e *entrance, a attempt) *upstream {
+	server, err := r.connectToProgram(r.podIP, e.To, a)
 	if errors.Is(err, errNotLeader) {
-		server, err = r.connectToPeer(e.To, wasHeld)
+		server, err = r.connectToPeer(e.To, a)
 	}
-	e.backlog.setObstacle(err)
+	// A wait at the gate is not an outage, after which the release would start slowly again.
+	if !errors.Is(err, errOvertaking) {
+		e.backlog.setObstacle(err)
+	}
 	return server
 }
 

@@ -154,7 +154,7 @@ func TestReleasesHeldConnectionsGradually(t *testing.T) {
 }
 
 func TestReleasesAtThePaceOfResponses(t *testing.T) {
-	b := newBacklog()
+	b := newBacklog(nil)
 	server := new(upstream)
 	for range initialWindow {
 		b.await(server)
@@ -166,10 +166,11 @@ func TestReleasesAtThePaceOfResponses(t *testing.T) {
 }
 
 func TestPacingNeverFailsAConnection(t *testing.T) {
-	b := newBacklog()
-	b.turn <- struct{}{}
 	server := new(upstream)
-	if b.hold(context.Background(), time.Now(), func() *upstream { return server }) != server {
+	b := newBacklog(func(attempt) *upstream { return server })
+	b.isReleasing = true
+	client := connect(t, netip.Addr{}, startServer(t, at(newAddress(), programPort), echo).Addr().String())
+	if b.hold(context.Background(), client, time.Now(), time.Now()) != server {
 		t.Error("a connection expired in the queue although the program was ready")
 	}
 }
@@ -402,4 +403,59 @@ func TestANilRelayDoesNothing(t *testing.T) {
 	<-r.Stopping()
 	r.Exited()
 	r.Shutdown(context.Background(), true)
+}
+
+func TestATerminatingStandbyCompletesASlowRequest(t *testing.T) {
+	a, b, _ := startGroup(t, Config{GracePeriod: patience})
+	a.run(echo)
+	client := b.client()
+	expectEcho(t, client)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		b.Shutdown(context.Background(), true)
+	}()
+	time.Sleep(quietTime + terminationCloseTimeout + 10*retryInterval)
+	expectEcho(t, client)
+	client.Close()
+	waitFor(t, "the shutdown", func() bool { return isClosed(done) })
+}
+
+func TestATerminatingStandbyResetsConnectionsBeforeItIsKilled(t *testing.T) {
+	a, b, _ := startGroup(t, Config{GracePeriod: time.Hour})
+	a.run(echo)
+	client := b.client()
+	expectEcho(t, client)
+	terminatedAt := time.Now().Add(sidecarExitTime - time.Hour)
+	b.terminatedAt.Store(&terminatedAt)
+	go b.Shutdown(context.Background(), true)
+	expectReset(t, client)
+}
+
+func TestTheDefaultWaitFollowsTheGracePeriodAndTheProbes(t *testing.T) {
+	for expected, config := range map[time.Duration]Config{
+		30 * time.Second:  {GracePeriod: time.Second},
+		90 * time.Second:  {StartTime: time.Minute},
+		180 * time.Second: {GracePeriod: 2 * time.Minute, StartTime: time.Minute},
+		time.Second:       {Wait: time.Second, StartTime: time.Minute},
+	} {
+		if wait := config.withDefaults().Wait; wait != expected {
+			t.Errorf("the wait is %v, but expected %v", wait, expected)
+		}
+	}
+}
+
+func TestAnOldConnectionMakesRoomForANewOne(t *testing.T) {
+	a, b, _ := startGroup(t, Config{})
+	old := b.client()
+	b.waitForHeld(1)
+	b.waitForObstacle(errNotLeader)
+	queue := b.entrances[0].backlog
+	if queue.evict(time.Hour) {
+		t.Error("a recent connection was evicted")
+	}
+	waitFor(t, "the eviction", func() bool { return queue.evict(0) })
+	expectReset(t, old)
+	a.run(echo)
+	expectEcho(t, b.client())
 }

@@ -36,7 +36,7 @@ type listener struct {
 	// admit closes the connection if it returns false.
 	admit func(*net.TCPConn) bool
 	// connect returns nil if the connection cannot be forwarded.
-	connect func(*net.TCPConn) *upstream
+	connect func(conn *net.TCPConn, acceptedAt time.Time) *upstream
 
 	mu     sync.Mutex
 	socket *net.TCPListener
@@ -47,7 +47,7 @@ type listener struct {
 // newListener listens on all addresses, unless the pod's own address is a loopback address, as in local development.
 // The relay would otherwise expose a program on that address to the network.
 func (r *Relay) newListener(
-	port uint16, admit func(*net.TCPConn) bool, connect func(*net.TCPConn) *upstream,
+	port uint16, admit func(*net.TCPConn) bool, connect func(*net.TCPConn, time.Time) *upstream,
 ) *listener {
 	host := ""
 	if r.podIP.IsLoopback() {
@@ -79,11 +79,13 @@ func (l *listener) openLocked() error {
 
 // enableKeepAlive configures a listener, whose connections inherit the options. That saves three system calls for each.
 func enableKeepAlive(_, _ string, raw syscall.RawConn) error {
-	return raw.Control(func(fd uintptr) {
-		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, 1)
-		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE, keepAliveSeconds)
-		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPINTVL, keepAliveSeconds)
-	})
+	return raw.Control(func(fd uintptr) { setKeepAlive(fd, keepAliveSeconds) })
+}
+
+func setKeepAlive(fd uintptr, seconds int) {
+	_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, 1)
+	_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE, seconds)
+	_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPINTVL, seconds)
 }
 
 // reopen retries until close, because the connections of a program without SO_REUSEADDR block its port for a minute.
@@ -134,14 +136,14 @@ func (l *listener) accept(socket *net.TCPListener) {
 			reset(conn)
 			log.printf("reset a connection because %d are open, which is all that the limit on open files allows", open.limit)
 		default:
-			go l.serve(conn)
+			go l.serve(conn, time.Now())
 		}
 	}
 }
 
-func (l *listener) serve(conn *net.TCPConn) {
+func (l *listener) serve(conn *net.TCPConn, acceptedAt time.Time) {
 	finish := func() { l.relay.open.closeAndRemove(conn) }
-	if server := l.connect(conn); server != nil {
+	if server := l.connect(conn, acceptedAt); server != nil {
 		server.startForwarding(conn, finish)
 	} else {
 		finish()
@@ -184,6 +186,18 @@ func (s *connectionSet) size() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
+}
+
+// hasUnfinishedResponse reports whether any client has yet to receive the end of the program's stream.
+func (s *connectionSet) hasUnfinishedResponse() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for conn := range s.conns {
+		if stateOf(conn) != stateFinWait2 {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *connectionSet) resetAll() {

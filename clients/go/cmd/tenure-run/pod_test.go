@@ -1,0 +1,30 @@
+package main
+
+import (
+	"testing"
+	"time"
+)
+
+func TestTheStartTimeFollowsTheProbes(t *testing.T) {
+	starting := &probe{InitialDelaySeconds: 5, PeriodSeconds: 10, FailureThreshold: 30}
+	ready := &probe{InitialDelaySeconds: 60, PeriodSeconds: 2, SuccessThreshold: 3}
+	for expected, probes := range map[int32]map[string]*probe{
+		0:   {liveness: starting},
+		66:  {readiness: ready},
+		305: {startup: starting},
+		311: {startup: starting, readiness: ready},
+	} {
+		if actual := startTime(probes); actual != seconds(expected) {
+			t.Errorf("the start time is %v, but expected %d s", actual, expected)
+		}
+	}
+}
+
+func TestAnInvalidGracePeriodIsUnknown(t *testing.T) {
+	for text, expected := range map[string]time.Duration{"": 0, "soon": 0, "-1s": 0, "45": 45 * time.Second} {
+		t.Setenv("TENURE_GRACE_PERIOD", text)
+		if actual := podGracePeriod(); actual != expected {
+			t.Errorf("%q is read as %v", text, actual)
+		}
+	}
+}
