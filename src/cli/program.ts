@@ -1,6 +1,6 @@
 /** Describes the leader's program, for `status` and the status page. */
 import type { LeaderProgram, PastTenure } from "../ports/application.ts";
-import { describeProgram, hasFailed } from "../ports/program.ts";
+import { describeProgram, hasCompleted, hasFailed } from "../ports/program.ts";
 import { formatElapsed } from "./format.ts";
 
 /** One failure is absorbed by a failover. This many in ten minutes are a crash loop, as for TenureProgramDown. */
@@ -16,9 +16,10 @@ export function programSummary(program: LeaderProgram): string {
   return `${state.replace("-", " ")} in ${pod} for ${formatElapsed(forMs)}`;
 }
 
-/** Returns null if the program works, is starting, or is being handed over. */
+/** Returns null if the program works, is starting, is being handed over, or has completed. */
 export function describeProgramProblem(program: LeaderProgram): string | null {
   const { pod, state, forMs, recentFailures } = program;
+  if (hasCompleted(program)) return null;
   const isLooping = recentFailures >= CRASH_LOOP_FAILURES;
   const failures = `has failed ${recentFailures} times in the last 10 minutes`;
   const suffix = isLooping ? `. It ${failures}` : "";

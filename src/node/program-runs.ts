@@ -8,7 +8,7 @@ import { MAX_HISTORY } from "../base/limits.ts";
 import type { FencingToken } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { NodeEvent } from "../ports/observer.ts";
-import { hasFailed, type ProgramReport, type ProgramRun } from "../ports/program.ts";
+import { hasCompleted, hasFailed, type ProgramReport, type ProgramRun } from "../ports/program.ts";
 
 /** Twice the kubelet's longest restart delay, so that the failures of a slow crash loop still add up. */
 const RECENT_FAILURE_MS = 600_000;
@@ -26,6 +26,7 @@ export class ProgramRuns {
   /** The highest token comes first. */
   #runs: readonly StoredRun[] = [];
   #own: StoredRun | null = null;
+  #ownCompletions = 0;
 
   constructor(clock: Pick<Clock, "monotonic">, self: string, observe: (event: NodeEvent) => void) {
     this.#clock = clock;
@@ -36,6 +37,14 @@ export class ProgramRuns {
   /** The latest run that was reported to this sidecar by its own pod. */
   get own(): ProgramRun | null {
     return this.#toRun(this.#own);
+  }
+
+  /**
+   * Whether this pod's program was a one-off task, such as a migration in an init container. A service that exits with
+   * status 0 is restarted, and completes a second time.
+   */
+  get isOwnTaskDone(): boolean {
+    return this.#own !== null && hasCompleted(this.#own.report) && this.#ownCompletions === 1;
   }
 
   /** The latest run in any pod. */
@@ -66,6 +75,7 @@ export class ProgramRuns {
     const run = { pod: this.#self, report, sinceMs: this.#clock.monotonic() };
     if (!this.#store(run)) return;
     if (report.token >= (this.#own?.report.token ?? 0)) this.#own = run;
+    if (hasCompleted(report)) this.#ownCompletions += 1;
     const { token, state, exit } = report;
     const failed = hasFailed(report) && (known === null || !hasFailed(known.report));
     this.#observe({ kind: "programChanged", token, state, ...exit, failed });

@@ -11,7 +11,7 @@ export function createProgramMetrics(factory: MetricFactory): ProgramMetrics {
   const states = factory.gauge(
     "tenure_program_state",
     "1 for the state of the program that tenure-run last started as the leader in this pod, 0 for the other states: " +
-      "starting, ready, not-ready or exited. Absent before the first start.",
+      "starting, ready, not-ready or exited. Absent before the first start, and after a single successful exit.",
     ["state"],
   );
   const failures = factory.counter(

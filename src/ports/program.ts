@@ -56,6 +56,10 @@ export function hasFailed({ state, exit }: Omit<ProgramReport, "token">): boolea
   return exit === null || exit.cause === "probe" || (exit.cause === "self" && exit.status !== 0);
 }
 
+export function hasCompleted({ exit }: Omit<ProgramReport, "token">): boolean {
+  return exit?.cause === "self" && exit.status === 0;
+}
+
 /** A predicate for "the program", such as "is not ready". */
 export function describeProgram({ state, exit }: Omit<ProgramReport, "token">): string {
   if (state !== "exited") return `is ${state.replace("-", " ")}`;

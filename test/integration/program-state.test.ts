@@ -96,6 +96,18 @@ describe("the state of the leader's program", () => {
     expect(status(world.follower())).not.toContain("crashed");
   });
 
+  it("is not an outage after a one-off task, unless the task completes again in the same pod", async () => {
+    const { world, overview, problems, endLeader, failures } = await startGroup();
+    const done: ProgramExit = { status: 0, cause: "self" };
+    for (const _ of world.ordinals()) await endLeader(done);
+    await world.run(15_000);
+    const leader = world.leader();
+    expect([overview(leader).sample().program, problems(leader), failures()]).toEqual([null, [], 0]);
+    const token = present(world.status(leader).token, "the leader has a token");
+    new NodeApplication(world.node(leader)).reportProgram({ token, state: "exited", exit: done });
+    expect(overview(leader).sample().program).toBe("exited");
+  });
+
   it("counts a release without a report of the exit as a crash, until that report arrives", async () => {
     const { world, candidate, report, status, endLeader, failures } = await startGroup();
     const token = present(world.status(world.leader()).token, "the leader has a token");

@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { newLoopbackAddress, RELAY_PORTS, type RelayPod, RelayPods, TENURE_RUN } from "../support/relay-pods.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
+import { waitFor } from "../support/timeout.ts";
 import { Clients } from "./support/relay-clients.ts";
 
 retryTimeouts();
@@ -189,6 +190,11 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
       for (let count = 0; count < DEFAULT_MAX_HELD / 8; count += 1) clients.write(former.address);
       await application.until("the excess to be reset", () => clients.pending <= DEFAULT_MAX_HELD);
     }
+    const counts = (): Promise<unknown> =>
+      Promise.all(
+        ["held_connections", "rejected_connections_total"].map((name) => former.sidecar.metric(`tenure_relay_${name}`)),
+      );
+    await waitFor(async () => expect(await counts()).toEqual([DEFAULT_MAX_HELD, 9 * DEFAULT_MAX_HELD]), WAIT_MS);
     rmSync(application.file("starting"));
     await application.until("all responses", () => clients.pending === 0);
     expect(clients.acknowledged.length).toBe(DEFAULT_MAX_HELD);

@@ -198,10 +198,10 @@ function leaderProgramOf(
 
 /** @param token the token with which this pod leads */
 function sampleProgram(pod: PodState, token: FencingToken | null, now: Now): Pick<NodeSample, "program" | "relay"> {
-  const { own } = pod.programs;
+  const { own, isOwnTaskDone } = pod.programs;
   const isCurrent = own?.token === token;
   const hasOtherApplication = token !== null && !isCurrent && pod.activity.wantsLock(now.monotonicMs);
-  const program = own === null || hasOtherApplication ? null : isCurrent ? own.state : "exited";
+  const program = own === null || isOwnTaskDone || hasOtherApplication ? null : isCurrent ? own.state : "exited";
   if (pod.relay === null) return { program, relay: null };
   const { held, rejected, atMs } = pod.relay;
   return { program, relay: { held: now.monotonicMs - atMs < RELAY_REPORT_TTL_MS ? held : 0, rejected } };
