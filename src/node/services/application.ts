@@ -198,7 +198,9 @@ export class NodeApplication implements Application {
   reportProgram(report: ProgramReport): void {
     const { replica, pod, options } = this.#node;
     const { token } = report;
+    // The history can lag behind a tenure that has just begun.
     const isOwn =
+      this.#currentStatus().token === token ||
       pod.programs.own?.token === token ||
       replica?.history(options.clock.now()).some((tenure) => tenure.token === token && tenure.name === options.name);
     if (isOwn !== true) throw new TenureError("not_holder", `this pod has not been the leader with token ${token}`);
