@@ -9,6 +9,7 @@ import { LockClients } from "./lock-clients.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { awaitOperatorCommands, scheduleOperatorCommands } from "./operator-commands.ts";
+import { checkProgramReports, scheduleProgramReports } from "./programs.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { checkRoles, scheduleRoleChanges, withRoles } from "./roles.ts";
 import { withScenario } from "./scenario.ts";
@@ -56,6 +57,7 @@ export function play(world: World): LivenessResult {
       world.begin();
       jobs?.start();
       scheduleOperatorCommands(env);
+      scheduleProgramReports(env);
       schedulePriorityChanges(env);
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
@@ -84,6 +86,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
   checkRecovery(world, env);
   awaitOperatorCommands(world);
+  checkProgramReports(world);
   checkRoles(world);
   checkTakeovers(world);
   checkSlowEpisodes(world);
