@@ -4,7 +4,6 @@ package relay
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -53,8 +52,9 @@ type Config struct {
 	MaxHeld  int
 	// GracePeriod is the pod's termination grace period, and StartTime the time that the probes allow for a start.
 	GracePeriod, StartTime time.Duration
-	// Workload identifies the program. A pod without one exchanges connections with every pod.
+	// Workload and Command identify the program. A pod without a workload exchanges connections with every pod.
 	Workload string
+	Command  []string
 	// PodIP is the only address at which the relay connects to the program.
 	PodIP string
 	// SidecarURL has the form http://HOST:PORT.
@@ -130,10 +130,7 @@ func (c Config) withDefaults() Config {
 	if c.isWaitDerived = c.Wait == 0; c.isWaitDerived {
 		c.Wait = max(minDefaultWait, c.GracePeriod+c.StartTime)
 	}
-	if len(c.Workload) > maxWorkloadLength {
-		digest := fmt.Sprintf("-%x", sha256.Sum256([]byte(c.Workload)))
-		c.Workload = c.Workload[:maxWorkloadLength-len(digest)] + digest
-	}
+	c.Workload = describeWorkload(c.Workload, c.Command)
 	c.MaxHeld = cmp.Or(c.MaxHeld, defaultMaxHeld)
 	return c
 }

@@ -103,9 +103,9 @@ func (r *Relay) request(peer *peer, port uint16, a attempt) (*net.TCPConn, error
 		return nil, fmt.Errorf("the relay's peer port is unreachable (a NetworkPolicy must allow it): %w", err)
 	}
 	workload, err := handshake(peer.ctx, conn, encodeRequest(port, a|flagExtended))
-	if own := r.config.Workload; workload != "" && own != "" && workload != own {
+	if mismatch := compareWorkloads(r.config.Workload, workload); mismatch != nil {
 		peer.isSameWorkload.Store(false)
-		err = fmt.Errorf("%w: %q instead of %q", errOtherWorkload, workload, own)
+		err = mismatch
 		r.log.printf("warning: not forwarding connections to the pod at %v, because %v. Give each program its own "+
 			"group, or set the same TENURE_WORKLOAD in both workloads if they run one program", peer.address, err)
 	}
