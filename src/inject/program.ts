@@ -9,7 +9,8 @@ import { neighborsOfKind, runningContainers, titleOf, type Workload } from "./wo
 
 /** s6-overlay, systemd and other init systems, which exit unless they are PID 1. */
 const INIT_SYSTEMS = /^(?:\/init|(?:\/usr)?\/sbin\/init|(?:.*\/)?(?:systemd|s6-overlay-suexec|openrc-init))$/u;
-const OWN_ELECTION = /^--?(?:enable-)?leader-elect(?:ion)?(?:=true)?$/u;
+const OWN_ELECTION = /^--?(?:enable-)?leader-elect/u;
+const NO_ELECTION = /^--?(?:enable-)?leader-elect(?:ion)?=false$/u;
 
 export interface Program {
   /** Replaces the container's `command`. */
@@ -98,7 +99,7 @@ export function checkProgram(
     report.found("pid-1", title, `${problem} Start the program itself instead, with --command.`);
   }
   const election = words.find((word) => OWN_ELECTION.test(word));
-  if (election !== undefined) {
+  if (election !== undefined && !words.some((word) => NO_ELECTION.test(word))) {
     const problem = `The program has its own leader election (${election}), which delays every failover.`;
     report.found("own-election", title, `${problem} Turn it off.`);
   }

@@ -23,6 +23,7 @@ const PROGRAMS = [
   "client.mjs",
   "journal.mjs",
   "recorder.mjs",
+  "store.mjs",
   "stubborn.mjs",
   "task.mjs",
   "writer.mjs",
