@@ -43,7 +43,7 @@ async function main(): Promise<void> {
   const argv = process.argv.slice(2);
   if (argv.length === 0 || argv[0] === "dev" || argv[0] === "run") requireSupportedPlatform();
   if (argv[0] === "dev") return runDevGroup(argv.slice(1));
-  if (argv[0] === "inject") return runInject(argv.slice(1));
+  if (argv[0] === "inject") return injectManifests(argv.slice(1));
   const result = argv.length === 0 ? readSettings(process.env, hostname()) : null;
   if (result?.kind === "settings") return run(result.settings);
   // This is a command, an invalid configuration or a legacy invocation. The modules for those are loaded lazily, so
@@ -78,14 +78,10 @@ function tolerateClosedPipe(): void {
   process.stdout.on("error", (error) => process.exit(systemCodeOf(error) === "EPIPE" ? 0 : EXIT_FAILURE));
 }
 
-async function runInject(args: readonly string[]): Promise<void> {
+async function injectManifests(args: readonly string[]): Promise<void> {
   tolerateClosedPipe();
-  const { inject } = await import("./inject/inject.ts");
-  const host = { stdin: process.stdin, env: process.env, program: process.argv[1] ?? "" };
-  const { status, stdout, stderr } = await inject(args, host);
-  process.stderr.write(stderr);
-  process.stdout.write(stdout);
-  process.exitCode = status;
+  const { runInject } = await import("./inject/inject.ts");
+  process.exitCode = await runInject(args);
 }
 
 async function runCli(argv: readonly string[]): Promise<void> {

@@ -10,6 +10,7 @@ import { printable } from "../cli/format.ts";
 import type { Environment } from "../config/environment.ts";
 import { renderGroup } from "./chart.ts";
 import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
+import { showThroughHelm } from "./helm-report.ts";
 import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
 import { Report } from "./report.ts";
@@ -73,4 +74,13 @@ export async function inject(args: readonly string[], host: Host): Promise<Resul
     if (error instanceof TenureError) return failure(EXIT.refused, error.message.split("\n").map(printable).join("\n"));
     throw error;
   }
+}
+
+/** Runs the command with the streams of this process, and resolves to the exit status. */
+export async function runInject(args: readonly string[]): Promise<number> {
+  const host = { stdin: process.stdin, env: process.env, program: process.argv[1] ?? "" };
+  const { status, stdout, stderr } = await inject(args, host);
+  if (!showThroughHelm(stderr, process.ppid)) process.stderr.write(stderr);
+  process.stdout.write(stdout);
+  return status;
 }

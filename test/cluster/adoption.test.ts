@@ -76,6 +76,8 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
   let namespace: Namespace;
   let directory: TemporaryDirectory;
   let address = "";
+  /** The outcomes of a writer that has been replaced. */
+  let previous: Outcome[] = [];
 
   const kubectl = (...args: readonly string[]): Promise<string> => namespace.kubectl(USER, ...args);
   const apply = async (text: string, ...args: readonly string[]): Promise<void> => {
@@ -105,17 +107,20 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
   }
 
   async function findViolations(): Promise<string[]> {
-    const acknowledged = (await readOutcomes()).filter(({ kind }) => kind === "acknowledged");
+    const acknowledged = [...previous, ...(await readOutcomes())].filter(({ kind }) => kind === "acknowledged");
     const read = `fetch("http://${address}/state").then((response) => response.text()).then(console.log)`;
     const state = await waitFor(() => kubectl("exec", "writer", "--", "node", "-e", read), TIMEOUT_MS, POLL_MS);
     const { items, beats } = JSON.parse(state) as { items: string[]; beats: string };
-    const stored = new Set(items);
+    // Each writer starts with the same IDs, so every write needs an item of its own.
+    const stored = Map.groupBy(items, (id) => id);
     const runs = beats
       .trim()
       .split("\n")
       .filter((run, index, all) => run !== all[index - 1]);
     return [
-      ...acknowledged.filter(({ id }) => !stored.has(id)).map(({ id }) => `the write ${id} was lost`),
+      ...acknowledged
+        .filter(({ id }) => stored.get(id)?.pop() === undefined)
+        .map(({ id }) => `the write ${id} was lost`),
       ...runs.filter((run, index) => runs.indexOf(run) < index).map((run) => `${run} ran beside another copy`),
     ];
   }
@@ -142,11 +147,15 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
   });
 
   it("upgrades it without refusing a connection", async () => {
-    const earlier = await readOutcomes();
+    // The node still tracks the attempts that failed during the adoption, and a reused source port would share their
+    // fate. A new pod has another address.
+    previous = await readOutcomes();
+    await kubectl("delete", "pod/writer");
+    await namespace.start("writer", [address, "2"]);
+    await waitUntilServing(2, 3);
     await apply(await injected(3));
     await waitUntilServing(3, 3);
-    const outcomes = (await readOutcomes()).slice(earlier.length);
-    expect(outcomes.filter(({ kind }) => kind === "refused")).toEqual([]);
+    expect((await readOutcomes()).filter(({ kind }) => kind === "refused")).toEqual([]);
   });
 
   it("removes tenure only after the pods have stopped", async () => {

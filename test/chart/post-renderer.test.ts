@@ -1,0 +1,88 @@
+/** Tests `tenure inject` with Helm: as its post-renderer, and as a user of the tenure chart. */
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "../../scripts/docs/default-group.ts";
+import { pathOf } from "../../scripts/tools.ts";
+import { runInject } from "../support/inject.ts";
+import { GROUP, service, SINGLETON, workload } from "../unit/inject/support.ts";
+import { at, needs, Rendering, ROOT } from "./support/helm.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "tenure-post-renderer-"));
+const chart = join(directory, "chart");
+
+beforeAll(() => {
+  mkdirSync(join(chart, "templates"), { recursive: true });
+  writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: wiki\nversion: 1.0.0\n");
+  const objects = { workload: workload({ container: { volumeMounts: [] } }), service: service({ targetPort: 8080 }) };
+  for (const [name, object] of Object.entries(objects)) {
+    writeFileSync(join(chart, "templates", `${name}.yaml`), JSON.stringify(object));
+  }
+  const script = `#!/bin/sh\nexec "${process.execPath}" "${join(ROOT, "src", "main.ts")}" "$@"\n`;
+  writeFileSync(join(directory, "tenure"), script, { mode: 0o755 });
+});
+
+afterAll(() => rmSync(directory, { recursive: true }));
+
+describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => {
+  needs(tool);
+
+  /** Returns the output and the errors together. A shell creates the pipe, because Node.js would create a socket. */
+  function helm(...args: readonly string[]): string {
+    const env = { PATH: directory, HOME: join(directory, tool), KUBECONFIG: "/dev/null" };
+    const pipeline = ["-c", '"$@" 2>&1 | /bin/cat', "sh", pathOf(tool), ...args];
+    return spawnSync("/bin/sh", pipeline, { env, encoding: "utf8" }).stdout;
+  }
+
+  function template(...args: readonly string[]): string {
+    const rendererArgs = ["inject", ...args].map((argument) => `--post-renderer-args=${argument}`);
+    return helm("template", "wiki", chart, "--post-renderer=tenure", ...rendererArgs);
+  }
+
+  it("injects the workload, and shows warnings and refusals", () => {
+    if (tool === "helm") expect(helm("plugin", "install", join(ROOT, "clients", "helm"))).toContain("Installed");
+    const output = template(...SINGLETON);
+    const start = output.indexOf("---\n");
+    expect(output.slice(0, start)).toContain("[local-data]");
+    const rendering = new Rendering(output.slice(start));
+    expect(at(rendering.get("Deployment"), "spec", "replicas")).toBe(3);
+    expect(at(rendering.get("Service", "wiki"), "spec", "ports", 0, "targetPort")).toBe(17400);
+    expect(rendering.all("Role")).toHaveLength(2);
+
+    const refusal = template(...SINGLETON, "--container=other");
+    expect(refusal).toMatch(/Pass --container with one of these: wiki\.\nError: /u);
+    expect(refusal).not.toContain("apiVersion");
+  });
+});
+
+describe("the group of tenure inject", () => {
+  needs("helm");
+
+  it("is the chart's: run `npm run docs` after a change", () => {
+    expect(readFileSync(DEFAULT_GROUP_FILE, "utf8")).toBe(renderDefaultGroup());
+  });
+
+  async function withValues(values: object, ...args: readonly string[]): ReturnType<typeof runInject> {
+    writeFileSync(join(directory, "values"), JSON.stringify(values));
+    const env = { HELM_BIN: pathOf("helm"), HOME: directory };
+    return runInject([workload()], [...GROUP, `--values=${join(directory, "values")}`, ...args], env);
+  }
+
+  it("reports the chart's errors, and that --values needs Helm", async () => {
+    expect((await withValues({ lease: { duration: "1" } })).stderr).toContain('lease.duration is "1"');
+    const { status, stderr } = await runInject([workload()], [...GROUP, "--values=a"]);
+    expect([status, stderr]).toEqual([1, expect.stringContaining("--values requires Helm")]);
+  });
+
+  it("needs --namespace only for an object that refers to it", async () => {
+    const values = { tls: { mode: "cert-manager" } };
+    expect((await withValues(values)).stderr).toContain("pass --namespace");
+    const certificate = new Rendering((await withValues(values, "--namespace=a")).stdout).get(
+      "Certificate",
+      "lock-peers",
+    );
+    expect(at(certificate, "spec", "dnsNames", 0)).toBe("lock-peers.a.svc.cluster.local");
+  });
+});
