@@ -1,6 +1,6 @@
 /**
- * Runs one table of programs through the chart, the admission policy and `tenure inject`. A real API server fills in the
- * defaults of the three pods, which must then agree.
+ * Runs one table of programs through the chart, the admission policy and `tenure inject`. A real API server fills in
+ * the defaults of the three pods, which must then agree.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -6,7 +6,15 @@ import { at, Rendering } from "../../chart/support/helm.ts";
 import { runInject } from "../../support/inject.ts";
 import { refused, service, SINGLETON, workload } from "./support.ts";
 
-const OTHER = `# A comment.\napiVersion:   v1\nkind: ConfigMap\nmetadata: {name: a,   name: b}\ndata:\n    a: |+\n      ---\n\n`;
+const OTHER = `# A comment.
+apiVersion:   v1
+kind: ConfigMap
+metadata: {name: a,   name: b}
+data:
+    a: |+
+      ---
+
+`;
 const DEPLOYMENT = `# Source: wiki
 apiVersion: apps/v1
 kind: Deployment
