@@ -9,7 +9,7 @@ function nameOfProcess(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/comm`, "utf8");
   } catch {
-    // macOS has no /proc.
+    // Only Linux has /proc.
     return spawnSync("/bin/ps", ["-o", "comm=", "-p", String(pid)], { encoding: "utf8" }).stdout ?? "";
   }
 }

@@ -76,7 +76,9 @@ function forPolicy(program: Program): object {
   const { group = "lock", isSingleton = true, served, stopSignal } = program;
   const stopping = stopSignal === undefined ? {} : { "tenure/stop-signal": stopSignal, "tenure/hooks": "program" };
   const labels = { "tenure/inject": group, "tenure/singleton": String(isSingleton) };
-  return templateOf(program, labels, { "tenure/relay": served?.join(), ...stopping });
+  const template = templateOf(program, labels, { "tenure/relay": served?.join(), ...stopping });
+  const ownerReferences = [{ apiVersion: "apps/v1", kind: "StatefulSet", name: group, uid: "1", controller: true }];
+  return { ...template, metadata: { ...(at(template, "metadata") as object), ownerReferences } };
 }
 
 /** The policy sees probes and hooks with their defaults, whereas tenure-run supplies them for the other two. */
@@ -109,7 +111,7 @@ function essenceOf(pod: unknown): object {
     readonly env?: readonly { readonly name: string }[];
   }[];
   return {
-    app: { ...app, command: [words[0], ...options, ...words.slice(words.indexOf("--"))] },
+    app: { lifecycle: {}, ...app, command: [words[0], ...options, ...words.slice(words.indexOf("--"))] },
     ...Object.fromEntries(keys.map((key) => [key, at(pod, "spec", key)])),
     initContainers: sidecars.map((each) => ({
       ...each,
@@ -140,7 +142,7 @@ describe.skipIf(skipReason !== null)(
 
     async function fromCommand(program: Program): Promise<Rendering> {
       const { group = "lock", isSingleton = true, served = [], stopSignal = "SIGTERM" } = program;
-      const metadata = { name: "web", namespace: NAMESPACE };
+      const metadata = { name: group, namespace: NAMESPACE };
       const spec = { selector: { matchLabels: { app: "web" } }, template: templateOf(program) };
       const ports = served.map((name, index) => ({ name, port: 80 + index, targetPort: name }));
       const input = [
@@ -192,7 +194,10 @@ describe.skipIf(skipReason !== null)(
       expect(pod).toEqual(await admit(forPolicy(program)));
       // The chart knows which part of the grace period belongs to the program. The other two give it the whole period.
       const grace = String(at(pod, "terminationGracePeriodSeconds"));
-      const programShare = new RegExp(`(?<=Seconds":)${grace}(?=\\}\\])|(?<="value":")${grace}(?=s")`, "gu");
+      const programShare = new RegExp(
+        `(?<=Seconds":)${grace}(?=\\}\\])|(?<=DRAIN_TIMEOUT","value":")${grace}(?=s")`,
+        "gu",
+      );
       expect(JSON.parse(JSON.stringify(pod).replaceAll(programShare, "30"))).toEqual(await admit(fromChart(program)));
     });
 
