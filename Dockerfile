@@ -16,6 +16,7 @@ FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /src
 # Install the dependencies first, so that this layer is cached until the lock file changes.
 COPY package.json package-lock.json ./
+COPY scripts/bootstrap.mjs ./scripts/
 RUN npm ci --no-audit --no-fund
 COPY tsconfig.json LICENSE ./
 COPY scripts ./scripts

@@ -33,6 +33,8 @@ const TASKS = {
   ],
   docs: [["scripts/docs.ts"]],
   tools: [["scripts/tools.ts"]],
+  // npm runs this task before it packs the project or installs it from a Git URL.
+  prepare: [["scripts/build.ts", "--package"]],
 };
 
 /** The long-running checks of `npm run verify -- NAME` (see docs/internals/verification.md). */
@@ -50,6 +52,9 @@ const VERIFY_TASKS = {
 /** These tasks start sidecars, which run only on Linux. */
 const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos", "bank", "rollout"]);
 
+/** npm passes its own options to `prepare` in the environment. These would keep `npm ci` from installing here. */
+const LOCAL_NPM = { npm_config_global: "false", npm_config_dry_run: "false" };
+
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 /** Returns `PATH` with the project's tools first, or without them while an install is about to replace them. */
@@ -64,7 +69,7 @@ function run(program, args, ownTools) {
     const child = spawn(program, args, {
       cwd: ROOT,
       stdio: "inherit",
-      env: { ...process.env, PATH: searchPath(ownTools) },
+      env: { ...process.env, ...LOCAL_NPM, PATH: searchPath(ownTools) },
     });
     // A supervisor signals only this process, but a terminal also signals the child, which must not get it twice.
     const fromTerminal = process.stdin.isTTY ? ["SIGINT", "SIGHUP"] : [];
@@ -112,6 +117,8 @@ async function install(hash) {
 }
 
 async function main(task = "", ...args) {
+  // `npm ci` runs `prepare` too, but only to install dependencies. The image has no sources at that point.
+  if (task === "prepare" && process.env.npm_command === "ci") return 0;
   if (task === "verify") return runTask(VERIFY_TASKS, "npm run verify --", args);
   return runTask({ ...TASKS, verify: [] }, "node scripts/bootstrap.mjs", [task, ...args]);
 }

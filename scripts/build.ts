@@ -176,6 +176,8 @@ export async function buildDist(): Promise<void> {
 }
 
 async function run(args: readonly string[]): Promise<void> {
+  // The npm package is the same on every platform, so it omits the Go programs.
+  if (args.includes("--package")) return buildDist();
   if (args.includes("--if-stale")) {
     if (isStale()) await buildDist();
     if (isOlder(ROOT, "dist/tenure-run", "clients/go")) buildTenureRun();
