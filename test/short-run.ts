@@ -38,6 +38,7 @@ const COMPILING = [
 /** The suites that need other tools, and the slow tests of the project's own tooling. */
 export const EXTENDED: readonly string[] = [
   ...COMPILING,
+  "test/process/package.test.ts",
   "test/chart/**/*.test.ts",
   "test/{fuzz,mutants,support,unit/playground}/**/*.test.ts",
   "test/tidy/{bootstrap,build,closing-line,purity,retry,spawn}.test.ts",

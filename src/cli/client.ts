@@ -58,10 +58,6 @@ export async function callSidecar<Path extends keyof Responses>(
   body?: object,
   query?: URLSearchParams,
 ): Promise<Responses[Path]> {
-  if (!("withResolvers" in Promise)) {
-    const advice = "In a clone, run node_modules/.bin/node dist/main.js";
-    throw new Error(`commands require Node.js 22 or later; found ${process.versions.node}. ${advice}`);
-  }
   const { target: address, variable } = sidecarAddress(env);
   const location = "host" in address ? `${address.host}, port ${address.port}` : `the socket ${address.socketPath}`;
   let value: unknown;

@@ -70,7 +70,8 @@ describe("the image", () => {
       .map((line) => line.slice(1).replace(/\/$/u, ""));
     const copied = instructions("COPY")
       .filter((line) => !line.startsWith("--from="))
-      .flatMap((line) => line.split(" ").slice(0, -1));
-    expect(copied.toSorted()).toEqual(allowed.toSorted());
+      .flatMap((line) => line.split(" ").slice(0, -1))
+      .map((path) => path.replace(/^scripts\/.*/u, "scripts"));
+    expect([...new Set(copied)].toSorted()).toEqual(allowed.toSorted());
   });
 });

@@ -1,0 +1,45 @@
+/** Packs the project from a local Git repository, installs the tarball, and runs `tenure` outside of the checkout. */
+import { execFile, spawn } from "node:child_process";
+import { cpSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { missingProgram } from "../support/example-worker.ts";
+import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+
+const ROOT = join(import.meta.dirname, "..", "..");
+const SOURCES = ["package.json", "package-lock.json", "tsconfig.json", ".gitignore", "LICENSE", "scripts", "src"];
+const INSTALL_TIMEOUT_MS = 400_000;
+
+describe.skipIf(missingProgram(["git"]) !== null)("the installed package (needs git)", () => {
+  let directory: TemporaryDirectory;
+  const pathOf = (...parts: readonly string[]): string => join(directory.path, ...parts);
+  const shell = async (script: string): Promise<string> =>
+    (await promisify(execFile)("sh", ["-ec", script], { cwd: directory.path })).stdout;
+
+  beforeAll(async () => {
+    directory = await createTemporaryDirectory();
+    for (const path of SOURCES) cpSync(join(ROOT, path), pathOf("repository", path), { recursive: true });
+    await shell(`
+      (cd repository && git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test)
+      npm pack --silent --prefer-offline "git+file://$PWD/repository"
+      npm install --silent --prefer-offline --no-audit --global --prefix "$PWD/prefix" ./tenure-*.tgz`);
+  }, INSTALL_TIMEOUT_MS);
+  afterAll(() => directory.remove());
+
+  it("contains only the bundle", () => {
+    const files = readdirSync(pathOf("prefix", "lib", "node_modules", "tenure"));
+    expect(files.toSorted()).toEqual(["LICENSE", "dist", "node_modules", "package.json"]);
+  });
+
+  it("runs `tenure dev`, with its status page", async () => {
+    const child = spawn(pathOf("prefix", "bin", "tenure"), ["dev", "--port=0"], { cwd: directory.path });
+    onTestFinished(() => void child.kill());
+    let output = "";
+    child.stdout.on("data", (bytes: Buffer) => (output += bytes.toString()));
+    const url = (): string => /http:\/\/127\.0\.0\.1:\d+\//u.exec(output)?.[0] ?? "";
+    await expect.poll(async () => (await fetch(`${url()}leader`)).status).toBe(200);
+    const page = await fetch(url(), { headers: { accept: "text/html" } });
+    expect(await page.text()).toContain("<title>");
+  });
+});
