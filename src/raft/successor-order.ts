@@ -14,6 +14,8 @@ const MAX_MISSING_CONNECTIONS = 16;
 const ROLLOUT_MS = 300_000;
 /** The Deployment's name, the hash of its pod template in the alphabet of Kubernetes, and a random suffix. */
 const DEPLOYMENT_POD = /^(?<replicaSet>.+-[4-9bcdf]{6,10})-[a-z0-9]{5}$/u;
+/** Kubernetes truncates a longer prefix to 58 characters, which removes the last hyphen and part of the hash. */
+const TRUNCATED_POD = /^(?<replicaSet>.{58})[a-z0-9]{5}$/u;
 
 export function successorOrder(state: CoreState, now: Now): (a: Progress, b: Progress) => number {
   const learners = state.log.configuration.learners.length;
@@ -46,5 +48,5 @@ function newReplicaSet({ leadership, self }: CoreState): string | null {
 
 /** Returns null for the pods of other workloads, whose names do not reveal their revision. */
 function replicaSetOf({ name }: Member): string | null {
-  return DEPLOYMENT_POD.exec(name)?.groups?.["replicaSet"] ?? null;
+  return (DEPLOYMENT_POD.exec(name) ?? TRUNCATED_POD.exec(name))?.groups?.["replicaSet"] ?? null;
 }

@@ -34,6 +34,12 @@ it("a connected voter of the new ReplicaSet precedes a voter that was just promo
   expect(successorOf(LEADER, pods)).toBe(`${NEW}-ccccc`);
 });
 
+it("the ReplicaSet is recognized in a truncated pod name", () => {
+  const pod = (replicaSet: string, suffix: string): string => `${"a".repeat(48)}${replicaSet}`.slice(0, 58) + suffix;
+  const pods = { [pod(OLD, "bbbbb")]: 50_000, [pod(NEW, "ccccc")]: 5_000, [pod(NEW, "ddddd")]: null };
+  expect(successorOf(pod(OLD, "aaaaa"), pods)).toBe(pod(NEW, "ccccc"));
+});
+
 it("a learner of the new ReplicaSet precedes the voters that the rollout has yet to stop", () => {
   expect(successorOf(LEADER, { [`${OLD}-bbbbb`]: 50_000, [`${NEW}-ccccc`]: null })).toBe(`${NEW}-ccccc`);
 });
