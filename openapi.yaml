@@ -1775,6 +1775,7 @@ components:
           type: [string, "null"]
           description: Null while this pod is not in a group.
         self: { type: string }
+        namespace: { type: string, description: "The pod's namespace. Absent outside of Kubernetes. Added in 0.8.0." }
         term: { type: integer, format: int64, minimum: 0 }
         leader:
           type: [string, "null"]

@@ -41,6 +41,7 @@ const EXIT_CONFIGURATION = 2;
 
 async function main(): Promise<void> {
   const argv = process.argv.slice(2);
+  requireSupportedNode();
   if (argv.length === 0 || argv[0] === "dev" || argv[0] === "run") requireSupportedPlatform();
   if (argv[0] === "dev") return runDevGroup(argv.slice(1));
   if (argv[0] === "inject") return injectManifests(argv.slice(1));
@@ -55,6 +56,14 @@ async function main(): Promise<void> {
   const { renderConfigErrors: renderFaults } = await import("./cli/config-errors.ts");
   process.stderr.write(`${renderFaults(invocation.faults)}\n`);
   process.exitCode = EXIT_CONFIGURATION;
+}
+
+/** An installed command runs on the user's Node.js, and npm only warns if that is too old. */
+function requireSupportedNode(): void {
+  if ("withResolvers" in Promise) return;
+  const advice = "In a clone, run node_modules/.bin/node dist/main.js";
+  process.stderr.write(`tenure: commands require Node.js 22 or later; found ${process.versions.node}. ${advice}\n`);
+  process.exit(EXIT_FAILURE);
 }
 
 function requireSupportedPlatform(): void {
@@ -179,12 +188,14 @@ async function startSidecar(
   const node = new TenureNode({
     ...settings,
     timing: settings,
+    // A Service's name has the form SERVICE.NAMESPACE.svc.DOMAIN.
+    namespace: /^[^.]+\.(?<namespace>[^.]+)\.svc\b/u.exec(settings.service)?.groups?.["namespace"],
     limits: { maxLocks: settings.maxLocks },
     version: VERSION,
     clock,
     storage: await openStorage(settings.dataDir, observer),
     transport,
-    groupLease: await openGroupLease(settings.groupLease, settings.group).then(legacy?.guard),
+    groupLease: await openGroupLease(settings.groupLease, settings.group, observer).then(legacy?.guard),
     isThrowaway,
     // A throwaway group must not contact sidecars outside its own process.
     addresses: async () =>

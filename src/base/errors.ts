@@ -40,6 +40,7 @@ export const ERRORS = {
   // The group lease
   group_lease_unavailable: { status: 0, meaning: "The group lease could not be read or written, because the API server is unavailable or the pod lacks RBAC permissions for the Lease. Locks keep working until the group lease expires." },
   group_lease_foreign: { status: 0, meaning: "The Lease named by TENURE_GROUP_LEASE belongs to another program, such as the application's own leader election. Choose a different name." },
+  group_lease_replaced: { status: 0, meaning: "The group's Lease was deleted or replaced while the pod was running. The group rewrites it, but the operation is unsafe during a network partition. Exclude the Lease from backups, restores and cleanup jobs." },
   // The Kubernetes API server
   kubernetes_unreachable: { status: 0, meaning: "A request to the Kubernetes API server timed out or returned an unexpected response. The request is retried." },
   kubernetes_forbidden: { status: 0, meaning: "The Kubernetes API server denied a request. Check the Role of the pod's service account and any admission policies. The message names the missing permission." },

@@ -2,11 +2,11 @@
  * Diagnoses problems from a `/cluster` response and suggests commands to run next. Used by `status` and the status
  * page.
  *
- * A healthy group of several voters produces no diagnosis. Every hint can be run as it is, given the right
- * namespace.
+ * A healthy group of several voters produces no diagnosis. Every hint can be run as it is.
  */
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
 import { describeProgramProblem } from "./program.ts";
+import { inNamespace } from "./format.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";
 
 export interface Diagnosis {
@@ -45,7 +45,9 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
     checkRedundancy,
     checkThisPod,
     checkVersions,
-  ].flatMap((check) => check(cluster) ?? []);
+  ]
+    .flatMap((check) => check(cluster) ?? [])
+    .map(({ kind, text, hints }) => ({ kind, text, hints: hints.map((hint) => inNamespace(hint, cluster)) }));
 }
 
 /** The command that shows the pod's latest log lines. */

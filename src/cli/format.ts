@@ -61,3 +61,8 @@ export function formatJson(value: unknown): string {
     found === "\n" ? found : found.split("").map(escape).join(""),
   );
 }
+
+/** Adds the pod's namespace to a kubectl command. */
+export function inNamespace(command: string, { namespace }: { readonly namespace?: string }): string {
+  return namespace === undefined ? command : command.replace(/^kubectl/u, () => `kubectl -n ${namespace}`);
+}

@@ -8,6 +8,7 @@
  */
 import type { ClusterResponse, Survivor } from "../ports/application.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
+import { inNamespace } from "./format.ts";
 
 /** The running members that this pod knows of. If this pod is a member, it comes first. */
 export function knownSurvivors({ members, groupLease }: ClusterResponse): readonly Survivor[] {
@@ -53,7 +54,7 @@ export function describeLeaderRisk(
   if (!wasLeader) return null;
   return (
     `${first.name}, the last leader, is still running, and this pod cannot tell whether it is the only voter. ` +
-    `Stop it, or run the command there: kubectl exec ${first.name} -c tenure -- tenure recover`
+    `Stop it, or run the command there: ${inNamespace(`kubectl exec ${first.name} -c tenure -- tenure recover`, view)}`
   );
 }
 

@@ -14,6 +14,7 @@ import {
   GUARD_GROUP_ID,
   type Pair,
 } from "../ports/group-lease.ts";
+import type { Observer } from "../ports/observer.ts";
 import { decodeJobs, encodeJobs } from "./job-records.ts";
 
 export interface KubernetesGroupLeaseOptions {
@@ -21,6 +22,8 @@ export interface KubernetesGroupLeaseOptions {
   readonly name: string;
   /** The group's name, for a label that the Lease shares with the group's pods. */
   readonly group: string;
+  /** Receives a fault when the Lease has been deleted or replaced. */
+  readonly observer?: Observer | undefined;
   /** A path prefix for the service account directory, for tests. */
   readonly root?: string;
 }
@@ -65,7 +68,7 @@ export async function openKubernetesGroupLease(options: KubernetesGroupLeaseOpti
       "docs/install/helm-dependency.md has the complete manifests.";
     throw new TenureError(error.code, `${error.message} ${rbac}`, { cause: error });
   });
-  return new KubernetesGroupLease(api, options.name, options.group);
+  return new KubernetesGroupLease(api, options.name, options.group, options.observer);
 }
 
 export class KubernetesGroupLease implements GroupLeaseStore {
@@ -73,11 +76,13 @@ export class KubernetesGroupLease implements GroupLeaseStore {
   readonly #collectionPath: string;
   readonly #name: string;
   readonly #group: string;
+  readonly #observer: Observer | undefined;
   /** The Lease as last read or written. */
   #lastSeen: Lease | null = null;
   #isClosed = false;
 
-  constructor(api: KubernetesApi, name: string, group: string) {
+  constructor(api: KubernetesApi, name: string, group: string, observer?: Observer) {
+    this.#observer = observer;
     this.#api = api;
     this.#collectionPath = `/apis/coordination.k8s.io/v1/namespaces/${api.namespace}/leases`;
     this.#name = name;
@@ -113,12 +118,23 @@ export class KubernetesGroupLease implements GroupLeaseStore {
   async #request(send: () => Promise<unknown>, expectedCodes: readonly string[]): Promise<Lease | null> {
     try {
       if (this.#isClosed) throw new Error("the group lease is closed");
-      this.#lastSeen = v.parse(LeaseSchema, await send());
+      this.#remember(v.parse(LeaseSchema, await send()));
       return this.#lastSeen;
     } catch (error) {
+      if (error instanceof TenureError && error.code === "kubernetes_not_found") this.#remember(null);
       if (error instanceof TenureError && expectedCodes.includes(error.code)) return null;
       throw new TenureError("group_lease_unavailable", messageOf(error), { cause: error });
     }
+  }
+
+  #remember(lease: Lease | null): void {
+    const previous = this.#lastSeen;
+    this.#lastSeen = lease;
+    if (previous === null || previous.metadata.uid === lease?.metadata.uid) return;
+    const message =
+      `The Lease ${this.#name} was deleted or replaced while this pod was running, which can give the locks two ` +
+      "holders during a network partition. Exclude the Lease from backups, restores and cleanup jobs.";
+    this.#observer?.observe({ kind: "fault", code: "group_lease_replaced", where: "the group lease", message });
   }
 
   #recordOf({ metadata: { annotations }, spec }: Lease): GroupRecord | null {
@@ -181,7 +197,8 @@ export class KubernetesGroupLease implements GroupLeaseStore {
         name: this.#name,
         uid,
         resourceVersion,
-        labels: { "tenure/group": this.#group },
+        // A restored Lease delays the next group, and can hide one that is still running.
+        labels: { "tenure/group": this.#group, "velero.io/exclude-from-backup": "true" },
         annotations: annotationsOf(record, now, version !== null),
       },
       // The holder and the transitions are informational, for operators and tools.

@@ -66,6 +66,8 @@ export interface NodeOptions {
   readonly name: string;
   /** Null outside of Kubernetes. */
   readonly podUid: string | null;
+  /** The pod's namespace, for the commands that a diagnosis suggests. */
+  readonly namespace?: string | undefined;
   readonly timing: LeaseTiming;
   /** Null selects a duration by the size of the group; see group-lease/duration.ts. */
   readonly groupLeaseDurationMs: number | null;

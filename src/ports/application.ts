@@ -149,6 +149,8 @@ export interface ClusterResponse {
   readonly group: string;
   readonly groupId: string | null;
   readonly self: string;
+  /** Absent outside of Kubernetes. */
+  readonly namespace?: string;
   readonly term: Term;
   readonly leader: string | null;
   readonly holder: string | null;

@@ -67,7 +67,9 @@ export class NodeOverview implements Overview {
       currentLeaseDurationMs: Math.round(replica?.core.lockView(now).leaderLeaseMs ?? leaseDurationMs),
       maxLeaseDurationMs: leaseDurationMs * maxStretchOf(timing),
     };
-    const base = { group, groupId, self: name, tokenBase, ...durations, standing: status, faults: this.#faults() };
+    const { namespace } = this.#node.options;
+    const names = { group, groupId, self: name, ...(namespace !== undefined && { namespace }) };
+    const base = { ...names, tokenBase, ...durations, standing: status, faults: this.#faults() };
     const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
     const groupLease = {
       leftMs: replica?.groupLeaseLeftMs(now) ?? null,

@@ -396,3 +396,9 @@ describe("formatElapsed", () => {
     expect(formatElapsed(durationMs)).toBe(expected);
   });
 });
+
+it("suggested commands name the pod's namespace", () => {
+  const output = text({ cluster: { namespace: "shop", trouble: "waiting for the API server" } });
+  expect(output).toContain("kubectl -n shop logs app-1");
+  expect(output).not.toMatch(/kubectl (?!-n shop )/u);
+});

@@ -4,6 +4,7 @@ import { messageOf } from "../../../src/base/errors.ts";
 import { MAX_LOG_TEXT_LENGTH } from "../../../src/base/limits.ts";
 import { openKubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
 import type { GroupLeaseStore, GroupRecord } from "../../../src/ports/group-lease.ts";
+import type { Observer } from "../../../src/ports/observer.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
@@ -60,7 +61,7 @@ describe("KubernetesGroupLease", () => {
       apiVersion: "coordination.k8s.io/v1",
       kind: "Lease",
       metadata: {
-        labels: { "tenure/group": "app" },
+        labels: { "tenure/group": "app", "velero.io/exclude-from-backup": "true" },
         annotations: { ...ANNOTATIONS, "tenure/leader": "[fd00::7]:7400", "tenure/token": "268435460" },
       },
       spec: { holderIdentity: "app-0", leaseDurationSeconds: 300, leaseTransitions: 1 },
@@ -165,6 +166,22 @@ describe("KubernetesGroupLease", () => {
     expect(message).toContain("automountServiceAccountToken: true");
     expect(message).toContain(`"get" and "patch" on the Lease ${name}, and "create" on leases`);
     expect(message.replace(root, "").length).toBeLessThanOrEqual(MAX_LOG_TEXT_LENGTH);
+  });
+
+  it("reports each deletion or replacement of the Lease once", async () => {
+    const observer = { observe: vi.fn<Observer["observe"]>() };
+    const store = await openKubernetesGroupLease({ name: "app-tenure", group: "app", root: directory.path, observer });
+    await store.read();
+    await store.write(RECORD, await store.write(RECORD, null));
+    expect(observer.observe).not.toHaveBeenCalled();
+    put(ANNOTATIONS, { leaseDurationSeconds: 300 });
+    await store.read();
+    server.objects.delete(PATH);
+    await store.read();
+    await store.read();
+    await store.write(RECORD, null);
+    const fault = { kind: "fault", code: "group_lease_replaced" };
+    expect(observer.observe.mock.calls).toMatchObject([[fault], [fault]]);
   });
 
   it("truncates a long group name to a valid label value", async () => {
