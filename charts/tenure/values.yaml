@@ -130,9 +130,11 @@ lease:
 leader:
   priorityByLabel:
     # Pod label that determines a pod's priority, such as app.kubernetes.io/version or topology.kubernetes.io/zone.
+    # Pods have the zone label by default only from Kubernetes 1.35.
     # The pod label `tenure/priority` and `workloads.<name>.priority` take precedence.
     name: ""
-    # Priority from 0 to 100 for each value of that label. Other pods have priority 0.
+    # Priority from 0 to 100 for each value of that label. Other pods have priority 0. Quote versions, because YAML
+    # reads the key 1.10 as 1.1.
     # @schema {additionalProperties: {type: integer, minimum: 0, maximum: 100}, propertyNames: {pattern: "^[-_.A-Za-z0-9]+$"}}
     values: {}
   # If set, leadership moves to a pod with a higher priority after that pod has been ready to lead for this long, from

@@ -46,6 +46,12 @@ describe("several workloads", () => {
     expect(conform(KUBERNETES_VERSIONS.at(-1) ?? "", rendering.text)).toMatchObject({ status: 0 });
   });
 
+  it("keep their service accounts during an uninstall, so that the last pod can release the group lease", () => {
+    for (const name of ["shop-web", "shop-worker", "shop-report"]) {
+      expect(at(shop().get("ServiceAccount", name), "metadata", "annotations", "helm.sh/resource-policy")).toBe("keep");
+    }
+  });
+
   it("make a Job's pods locks-only unless their entry says otherwise", () => {
     const isLocksOnly = (tenure: object): boolean =>
       settingsOf(shop(tenure).get("CronJob", "shop-report"), JOB_LABEL).locksOnly;

@@ -1,6 +1,6 @@
 /**
  * Installs the tenure-inject policies, which are cluster-wide. Several test files share them, possibly at the same
- * time. They are never uninstalled, because the API server detects no new group after a reinstallation.
+ * time. They are therefore never uninstalled.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
