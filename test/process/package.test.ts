@@ -1,14 +1,27 @@
 /** Packs the project from a local Git repository, installs the tarball, and runs `tenure` outside of the checkout. */
 import { execFile, spawn } from "node:child_process";
-import { cpSync, readdirSync } from "node:fs";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { pathOf as pathOfTool, toolSkipReason } from "../../scripts/tools.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
-const SOURCES = ["package.json", "package-lock.json", "tsconfig.json", ".gitignore", "LICENSE", "scripts", "src"];
+const SOURCES = [
+  ["package.json", "package-lock.json", "tsconfig.json", ".gitignore", "LICENSE"],
+  ["scripts", "src", "charts", "clients/helm"],
+].flat();
+const DEPLOYMENT = {
+  apiVersion: "apps/v1",
+  kind: "Deployment",
+  metadata: { name: "web", namespace: "shop" },
+  spec: {
+    selector: { matchLabels: { app: "web" } },
+    template: { metadata: { labels: { app: "web" } }, spec: { containers: [{ name: "web", image: "web" }] } },
+  },
+};
 const INSTALL_TIMEOUT_MS = 400_000;
 
 describe.skipIf(missingProgram(["git"]) !== null)("the installed package (needs git)", () => {
@@ -21,15 +34,24 @@ describe.skipIf(missingProgram(["git"]) !== null)("the installed package (needs 
     directory = await createTemporaryDirectory();
     for (const path of SOURCES) cpSync(join(ROOT, path), pathOf("repository", path), { recursive: true });
     await shell(`
-      (cd repository && git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test)
+      (cd repository && git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm a)
       npm pack --silent --prefer-offline "git+file://$PWD/repository"
       npm install --silent --prefer-offline --no-audit --global --prefix "$PWD/prefix" ./tenure-*.tgz`);
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
-  it("contains only the bundle", () => {
+  it("contains no sources", () => {
     const files = readdirSync(pathOf("prefix", "lib", "node_modules", "tenure"));
-    expect(files.toSorted()).toEqual(["LICENSE", "dist", "node_modules", "package.json"]);
+    expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "node_modules", "package.json"]);
+  });
+
+  it("runs `tenure inject`, with the chart in the package", async ({ skip }) => {
+    skip(toolSkipReason("helm") !== null, "needs helm");
+    writeFileSync(pathOf("web.json"), JSON.stringify(DEPLOYMENT));
+    writeFileSync(pathOf("values.yaml"), "lease: { duration: 7s }");
+    const inject = "prefix/bin/tenure inject --group lock --image example.com/tenure:1 < web.json";
+    expect(await shell(inject)).toContain("example.com/tenure:1");
+    expect(await shell(`HELM_BIN="${pathOfTool("helm")}" ${inject} --values values.yaml`)).toMatch(/\b7s\b/u);
   });
 
   it("runs `tenure dev`, with its status page", async () => {
