@@ -1,5 +1,5 @@
 /** Writes the responses of the lock API. Every response has `Cache-Control: no-store`, and none has a CORS header. */
-import { readFile } from "node:fs/promises";
+import { readFile, realpath } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
 import { AssertionError } from "../base/assert.ts";
@@ -71,7 +71,9 @@ export function sendJson(res: ServerResponse, status: number, value: unknown, he
  * cached. The rest of its content security policy is in the page itself.
  */
 export async function sendStatusPage(res: ServerResponse): Promise<void> {
-  const page = await readFile(join(dirname(process.argv[1] ?? ""), "status.html"));
+  // npm installs the command as a link to the bundle.
+  const program = await realpath(process.argv[1] ?? "");
+  const page = await readFile(join(dirname(program), "status.html"));
   res.writeHead(200, {
     "Content-Type": "text/html; charset=utf-8",
     "Cache-Control": "no-store",

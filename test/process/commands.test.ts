@@ -65,7 +65,7 @@ describe("status", () => {
       const { status, stdout } = await runMain(["status"], addressOf(other));
       if (!stdout.includes("no quorum: 1 of 3 voters")) return null;
       expect(status).toBe(3);
-      expect(stdout).toContain(`kubectl get pod ${holder.name} -o wide`);
+      expect(stdout).toContain(`kubectl -n default get pod ${holder.name} -o wide`);
       return true;
     });
   });

@@ -38,7 +38,7 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     expect(await page.locator("#troubles li").count()).toBe(0);
     await holder.crash();
     await page.locator("#troubles .trouble", { hasText: `not connected to this pod: ${holder.name}` }).waitFor();
-    expect(await page.locator("#troubles pre").textContent()).toContain(`kubectl get pod ${holder.name}`);
+    expect(await page.locator("#troubles pre").textContent()).toContain(`kubectl -n default get pod ${holder.name}`);
     await page.locator("#holder:not(.trouble)", { hasNotText: holder.name }).waitFor();
     await page.locator("#tenures .current", { hasNotText: holder.name }).waitFor();
     expect(await page.locator("#tenures i").count()).toBeGreaterThan(1);
