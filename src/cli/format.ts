@@ -63,6 +63,6 @@ export function formatJson(value: unknown): string {
 }
 
 /** Adds the pod's namespace to a kubectl command. */
-export function inNamespace(command: string, { namespace }: { readonly namespace?: string }): string {
+export function inNamespace(command: string, { namespace }: { readonly namespace?: string | undefined }): string {
   return namespace === undefined ? command : command.replace(/^kubectl/u, () => `kubectl -n ${namespace}`);
 }

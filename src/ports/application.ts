@@ -150,7 +150,7 @@ export interface ClusterResponse {
   readonly groupId: string | null;
   readonly self: string;
   /** Absent outside of Kubernetes. */
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
   readonly term: Term;
   readonly leader: string | null;
   readonly holder: string | null;

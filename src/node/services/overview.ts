@@ -67,8 +67,7 @@ export class NodeOverview implements Overview {
       currentLeaseDurationMs: Math.round(replica?.core.lockView(now).leaderLeaseMs ?? leaseDurationMs),
       maxLeaseDurationMs: leaseDurationMs * maxStretchOf(timing),
     };
-    const { namespace } = this.#node.options;
-    const names = { group, groupId, self: name, ...(namespace !== undefined && { namespace }) };
+    const names = { group, groupId, self: name, namespace: this.#node.options.namespace };
     const base = { ...names, tokenBase, ...durations, standing: status, faults: this.#faults() };
     const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
     const groupLease = {
