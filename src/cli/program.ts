@@ -23,7 +23,10 @@ export function describeProgramProblem(program: LeaderProgram): string | null {
   const isLooping = recentFailures >= CRASH_LOOP_FAILURES;
   const failures = `has failed ${recentFailures} times in the last 10 minutes`;
   const suffix = isLooping ? `. It ${failures}` : "";
-  if (state === "not-ready") return `the program in ${pod} is not ready: its readiness probe is failing${suffix}`;
+  if (state === "not-ready") {
+    const cause = "its readiness probe is failing, or it refuses the relay's connections";
+    return `the program in ${pod} is not ready: ${cause}${suffix}`;
+  }
   if (state === "exited" && (hasFailed(program) || forMs > MAX_HANDOVER_MS)) {
     return `no pod is running the program. In ${pod}, it ${describeProgram(program)}${suffix}`;
   }

@@ -216,6 +216,20 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
     expect(await next.run.exited).toBe(137);
   });
 
+  it("reports a program without probes as not ready if it refuses every connection", async () => {
+    const pods = await RelayPods.start(1);
+    const clients = new Clients();
+    onTestFinished(() => pods.stop());
+    onTestFinished(() => clients.stop());
+    const { address, sidecar } = await pods.run(await pods.group.holder(), ["--relay-wait=200ms", "sleep", "1000"]);
+    const reaches = (state: string): Promise<void> =>
+      waitFor(async () => expect(await sidecar.metric(`tenure_program_state{state="${state}"}`)).toBe(1), WAIT_MS);
+    await reaches("ready");
+    clients.addEndpoint(address);
+    clients.start();
+    await reaches("not-ready");
+  });
+
   it("serves its peer port only to the addresses that the sidecar reports as other members", async () => {
     const application = await Application.start();
     const { all } = application.pods;

@@ -153,6 +153,9 @@ func (r *reporter) sendProgram() {
 	if report.Token == 0 {
 		return
 	}
+	if report.State == "ready" && r.relay.IsRefused() {
+		report.State = "not-ready"
+	}
 	err := r.sidecar.Report("/program", report, reportTimeout)
 	isAnswered := err == nil || backend.CodeOf(err) != ""
 	r.mu.Lock()

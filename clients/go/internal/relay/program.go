@@ -29,6 +29,7 @@ type program struct {
 	isReady, hasExited atomic.Bool
 	// exitedInTime means that all of the program's output was written before the deadline.
 	exitedInTime atomic.Bool
+	refusals     refusals
 
 	mu         sync.Mutex
 	isStopping bool
@@ -39,7 +40,7 @@ type program struct {
 }
 
 func newProgram(isValid func() bool) *program {
-	p := &program{isValid: isValid, settled: make(chan struct{})}
+	p := &program{isValid: isValid, settled: make(chan struct{}), refusals: refusals{open: map[uint16]bool{}}}
 	p.settle = sync.OnceFunc(func() { close(p.settled) })
 	return p
 }
@@ -116,6 +117,7 @@ func (r *Relay) dialProgram(p *program, port uint16, wasHeld bool) (*upstream, e
 		return nil, err
 	}
 	conn, err := dial(r.ctx, r.podIP, netip.AddrPortFrom(r.podIP, port))
+	p.refusals.record(port, err == nil, time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", errPortClosed, err)
 	}
