@@ -69,8 +69,9 @@ function historyVersionOf({ self, standing, program }: ClusterResponse): string 
 function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
   const holder = holderOf(cluster, history);
   const isDown = isProgramDown(cluster);
-  const suffix = isDown && holder !== null ? ", but the program is down" : "";
-  document.title = `${cluster.group}: ${isDown ? "program down" : (holder?.name ?? "no leader")}`;
+  const condition = cluster.program?.state === "ready" ? "unstable" : "down";
+  const suffix = isDown && holder !== null ? `, but the program is ${condition}` : "";
+  document.title = `${cluster.group}: ${isDown ? `program ${condition}` : (holder?.name ?? "no leader")}`;
   setText(byId("group"), cluster.group);
   setText(byId("self"), `as seen by ${cluster.self}, term ${cluster.term}`);
   setText(byId("holder"), `${holder?.name ?? "No pod"} holds the lock${suffix}`);

@@ -33,11 +33,11 @@ async function startGroup() {
     problems: (pod: number) => diagnose(overview(pod).cluster()).map(({ text }) => text),
     failures: () => world.events.filter(({ event }) => event.kind === "programChanged" && event.failed).length,
     /** Ends the leader's application. Without `exit`, it reports nothing, like a tenure-run that is killed. */
-    async endLeader(exit: ProgramExit | null): Promise<number> {
+    async endLeader(exit: ProgramExit | null, settleMs = SETTLE_MS): Promise<number> {
       const leader = world.leader();
       if (exit !== null) report("exited", exit);
       candidate(leader).stop();
-      await world.run(SETTLE_MS);
+      await world.run(settleMs);
       return leader;
     },
   };
@@ -84,6 +84,17 @@ describe("the state of the leader's program", () => {
     for (const pod of world.ordinals()) {
       expect(problems(pod).join()).toMatch(/no pod is running the program.*status 1. It has failed 3 times/u);
       expect(status(pod).match(/crashed \(status 1\)/gu)).toHaveLength(3);
+    }
+  });
+
+  it("shows a crash loop without a gap while the lock passes to a pod whose application has just exited", async () => {
+    const { world, problems, endLeader } = await startGroup();
+    await endLeader(CRASH);
+    await endLeader(CRASH);
+    await endLeader(CRASH, 100);
+    for (let step = 0; step < 20; step += 1) {
+      for (const pod of world.ordinals()) expect(problems(pod).join()).toContain("no pod is running the program");
+      await world.run(250);
     }
   });
 

@@ -19,6 +19,7 @@ import type {
   PeerError,
 } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
+import { hasFailed } from "../../ports/program.ts";
 import { allMembers } from "../../raft/entry.ts";
 import type { CoreView } from "../../raft/view.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
@@ -101,7 +102,7 @@ export class NodeOverview implements Overview {
         (usesNamedLocks(pod, now) ? null : describeIdleApplication(pod.activity, status.isLeader, now)) ??
         this.#externalProblem(),
       members,
-      program: leaderProgramOf(pod, view, members),
+      program: leaderProgramOf(pod, view, members, leaseDurationMs),
     };
   }
 
@@ -187,6 +188,7 @@ function leaderProgramOf(
   { programs }: PodState,
   { current }: CoreView,
   members: readonly ClusterMember[],
+  leaseDurationMs: number,
 ): LeaderProgram | null {
   const { latest, recentFailures } = programs;
   if (latest === null) return null;
@@ -194,7 +196,10 @@ function leaderProgramOf(
   // While every container waits for its restart, a sidecar holds the lock without an application.
   const isIdle =
     token === null || members.some(({ role, wantsLeadership }) => role === "leader" && wantsLeadership === false);
-  return latest.token === token || (latest.state === "exited" && isIdle) ? { ...latest, recentFailures } : null;
+  // An application that has exited counts as requesting the lock for one more lease, which must not hide a crash loop.
+  const isLooping = hasFailed(latest) && recentFailures > 1 && latest.forMs < 2 * leaseDurationMs;
+  const isCurrent = latest.token === token || (latest.state === "exited" && isIdle) || isLooping;
+  return isCurrent ? { ...latest, recentFailures } : null;
 }
 
 /** @param token the token with which this pod leads */

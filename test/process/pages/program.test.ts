@@ -61,5 +61,8 @@ describe.skipIf(needs !== "")(`the leader's program on the status page${needs}`,
     await shows("#troubles .trouble", "ended without an exit status. It has failed 3 times");
     await reaches("tenure_program_failures_total", 3);
     await reaches('tenure_program_state{state="exited"}', 1);
+
+    startTenureRun(urlOf(worker), SLEEPER);
+    await shows("#holder.trouble", "the program is unstable");
   });
 });
