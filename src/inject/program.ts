@@ -12,6 +12,11 @@ const INIT_SYSTEMS = /^(?:\/init|(?:\/usr)?\/sbin\/init|(?:.*\/)?(?:systemd|s6-o
 const OWN_ELECTION = /^--?(?:enable-)?leader-elect/u;
 const NO_ELECTION = /^--?(?:enable-)?leader-elect(?:ion)?=false$/u;
 
+const SIGNALS = { HUP: 1, INT: 2, QUIT: 3, ABRT: 6, USR1: 10, USR2: 12, ALRM: 14, TERM: 15, WINCH: 28, PWR: 30 };
+const REAL_TIME_SIGNALS = Array.from({ length: 30 }, (_, index) => [`RTMIN+${index + 1}`, index + 35]);
+/** The names and Linux numbers that tenure-run accepts. With any other, every pod would fail to start. */
+const STOP_SIGNALS = new Set([...Object.entries(SIGNALS), ...REAL_TIME_SIGNALS].flat().map(String));
+
 export interface Program {
   /** Replaces the container's `command`. */
   readonly command: readonly string[];
@@ -78,7 +83,7 @@ export function findProgram(
     stopSignal: options.stopSignal ?? container.lifecycle?.stopSignal ?? undefined,
   };
   const { command, stopSignal = "SIGTERM" } = completeFromImage(workload, container, known, env, report);
-  if (/^(?:(?:SIG)?(?:KILL|STOP|CHLD|URG|PIPE)|9)$/iu.test(stopSignal)) {
+  if (!STOP_SIGNALS.has(stopSignal.toUpperCase().replace(/^SIG/u, ""))) {
     report.needs(workload.title, `tenure-run cannot use the stop signal ${stopSignal}. Pass another as --stop-signal.`);
   }
   return { command, stopSignal: /^(?:(?:SIG)?TERM|15)$/iu.test(stopSignal) ? undefined : stopSignal };

@@ -281,3 +281,16 @@ describe("--check for the admission policy", () => {
     expect(await refused([workload()], ["--check"])).toContain("No workload has the pod label tenure/inject");
   });
 });
+
+describe("the stop signal", () => {
+  const argsFor = (signal: string): string[] => [...SINGLETON, `--stop-signal=${signal}`];
+
+  it.each(["SIGQIUT", "SIGKILL", "SIGTSTP", "SIGRTMIN", "RTMIN+31", "19", "34", "65"])("cannot be %s", async (name) => {
+    expect(await refused([workload()], argsFor(name))).toContain(`cannot use the stop signal ${name}.`);
+  });
+
+  it.each(["quit", "SIGWINCH", "SIGRTMIN+3", "2", "37"])("can be %s", async (name) => {
+    const { container } = await injected([workload()], argsFor(name));
+    expect(container).toHaveProperty("command", expect.arrayContaining([`--stop-signal=${name}`]));
+  });
+});
