@@ -67,6 +67,17 @@ function nodeOf(value: unknown): yaml.Node {
   return Object.assign(new yaml.Scalar(String(value)), { type });
 }
 
+/**
+ * Keeps a scalar's style unless the `yaml` package prints it incorrectly. It adds a line break before a folded line of
+ * spaces, and omits the indentation indicator that Kubernetes needs before a leading tab.
+ */
+function styleOf({ type, value }: yaml.Scalar): yaml.Scalar["type"] {
+  const text = String(value);
+  const isMisprinted =
+    (type === "BLOCK_FOLDED" && /^[ \t]+$/mu.test(text)) || (type?.startsWith("BLOCK") && /^\n*\t/u.test(text));
+  return isMisprinted ? "QUOTE_DOUBLE" : type;
+}
+
 function withComments(node: yaml.Node, original: unknown): yaml.Node {
   if (!yaml.isNode(original)) return node;
   const { comment, commentBefore, spaceBefore } = original;
@@ -168,6 +179,7 @@ export class ManifestDocument {
       this.#count(pair.key, depth);
       if (!yaml.isScalar(key))
         throw this.#invalid(key ?? map, "a key is not a string. Is this an unrendered template?");
+      if (key.value === "" && key.type === "PLAIN") throw this.#invalid(key, "a key is empty");
       if (key.value !== "<<" || key.type !== "PLAIN") {
         entries.set(String(key.value), pair);
         continue;
@@ -202,7 +214,7 @@ export class ManifestDocument {
       const node = this.#follow(previous);
       const isKept = yaml.isScalar(node) && node.value !== "" && Object.is(valueOfScalar(node), value);
       if (!isKept) return withComments(nodeOf(value), previous);
-      return withComments(Object.assign(new yaml.Scalar(node.value), { type: node.type, tag: node.tag }), previous);
+      return withComments(Object.assign(new yaml.Scalar(node.value), { type: styleOf(node), tag: node.tag }), previous);
     }
     const origin = this.#origins.get(value);
     const node = Array.isArray(value) ? this.#writeList(value, origin) : this.#writeMap(value, origin);

@@ -17,7 +17,7 @@ export function resolvePlain(text: string): string | number | bigint | boolean |
   if (!/^[-+.\d]/u.test(text)) return text;
   const digits = text.replaceAll("_", "");
   const [, sign, magnitude] = INTEGER.exec(digits) ?? [];
-  if (magnitude === undefined) return FLOAT.test(digits) ? Number(digits) : text;
+  if (magnitude === undefined) return FLOAT.test(digits) && Number.isFinite(Number(digits)) ? Number(digits) : text;
   const integer = BigInt(magnitude.replace(/^0(?=\d)/u, "0o")) * (sign === "-" ? -1n : 1n);
   return Number.isSafeInteger(Number(integer)) ? Number(integer) : integer;
 }

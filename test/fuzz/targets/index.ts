@@ -21,6 +21,7 @@ export const TARGETS = {
   session: async () => (await import("./session.ts")).open(),
   dns: async () => (await import("./dns.ts")).open(),
   settings: async () => (await import("./settings.ts")).open(),
+  manifests: async () => (await import("./manifests.ts")).open(),
 } as const satisfies Readonly<Record<string, () => Promise<Target>>>;
 
 export type TargetName = keyof typeof TARGETS;

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { Manifests, MAX_INPUT_BYTES } from "../../../src/inject/manifests.ts";
 import { resolvePlain } from "../../../src/inject/scalars.ts";
+import { AnyObject } from "../../../src/inject/schemas.ts";
 import { at, Rendering } from "../../chart/support/helm.ts";
 import { runInject } from "../../support/inject.ts";
 import { refused, service, SINGLETON, workload } from "./support.ts";
@@ -149,5 +150,26 @@ describe("invalid input", () => {
 
   it("that is truncated JSON is reported", async () => {
     expect(await refused(`${JSON.stringify(workload())}\n{"kind":\n"a`)).toContain("document 2, line 3: invalid YAML");
+  });
+});
+
+describe("a changed document", () => {
+  const HEADER = "apiVersion: v1\nkind: A\n";
+
+  it.each([
+    ["a folded string with a line of spaces", ">\n  a\n    \n  b", '"a\\n  \\nb\\n"'],
+    ["a string that starts with a tab", "|2\n  \ta", '"\\ta\\n"'],
+  ])("keeps the value of %s", (_, scalar, printed) => {
+    const manifests = new Manifests(Buffer.from(`${HEADER}metadata: {}\ntext: ${scalar}\n`));
+    for (const object of manifests.objects) object.as(AnyObject).metadata.name = "a";
+    expect(manifests.print([])).toContain(`text: ${printed}\n`);
+  });
+
+  it("cannot have an empty key", async () => {
+    expect(await refused(`${HEADER}: a\n`)).toContain("line 3: a key is empty");
+  });
+
+  it("has a string in place of a number that is out of range, as in Kubernetes", () => {
+    expect(resolvePlain("1e393")).toBe("1e393");
   });
 });
