@@ -31,7 +31,10 @@ describe("a group's PodTemplate", () => {
     }
     const [program, run] = [own, template].map((spec) => at(spec, "containers", 0));
     expect([...(at(run, "command") as readonly string[]), "shop"]).toEqual(at(program, "command"));
-    for (const key of ["env", "volumeMounts"]) expect(at(run, key), key).toEqual(at(program, key));
+    expect(at(run, "volumeMounts")).toEqual(at(program, "volumeMounts"));
+    // The workload's name is not part of the template, because it is known only during injection.
+    const name = { name: "TENURE_WORKLOAD", value: "app" };
+    expect([...(at(run, "env") as readonly unknown[]), name]).toEqual(at(program, "env"));
   });
 
   it("replaces the workload, and comes with permissions for the pods' service account", () => {
