@@ -2082,6 +2082,11 @@ components:
             True if this pod was the leader and lost leadership involuntarily, as counted in `tenure_lease_lapses_total`.
             `end` is `released` if the client stopped and resigned just before the expiry. Otherwise absent, also in
             the responses of other pods. Added in 0.7.0.
+        cause:
+          type: [string, "null"]
+          description: |
+            Why this leadership began, such as `transfer`, `signal`, `failure` or `failover`; see
+            docs/guides/choosing-the-leader.md. Null if this pod did not learn the cause. Added in 0.8.0.
         firstSeenMs:
           type: [integer, "null"]
           format: int64

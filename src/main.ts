@@ -12,6 +12,7 @@ import { memberId } from "./base/types.ts";
 import { VERSION } from "./base/version.ts";
 import { platformProblem } from "./config/platform.ts";
 import { SystemClock } from "./clock/system-clock.ts";
+import { podRevisionOf } from "./config/environment.ts";
 import { readSettings } from "./config/read-settings.ts";
 import type { Settings } from "./config/variables.ts";
 import { createDnsDiscovery } from "./discovery/dns-discovery.ts";
@@ -95,8 +96,9 @@ async function injectManifests(args: readonly string[]): Promise<void> {
 
 async function runCli(argv: readonly string[]): Promise<void> {
   tolerateClosedPipe();
-  const { runLegacyCommand } = await import("./compat/commands.ts");
-  process.exitCode = await runLegacyCommand(argv, process.env, VERSION);
+  const [{ runCommand }, legacy] = await Promise.all([import("./cli/run-command.ts"), import("./compat/commands.ts")]);
+  const dispatch = legacy.isLegacyInvocation(argv) ? legacy.runLegacyCommand : runCommand;
+  process.exitCode = await dispatch(argv, process.env, VERSION);
 }
 
 type Log = ReturnType<typeof createLogObserver>;
@@ -179,17 +181,15 @@ async function startSidecar(
   const peerFaults = createPeerFaults(() => clock.monotonic());
   let announcer: Announcer | null = null;
   const observer = combineObservers([log, metrics, peerFaults, { observe: (event) => announcer?.observe(event) }]);
-  const discovery = createDnsDiscovery({
-    service: settings.service,
-    defaultPort: settings.peerPort,
-    server: settings.dnsServer,
-  });
+  const { service, peerPort, dnsServer } = settings;
+  const discovery = createDnsDiscovery({ service, defaultPort: peerPort, server: dnsServer });
   const transport = createTransport(settings);
   const node = new TenureNode({
     ...settings,
     timing: settings,
     // A Service's name has the form SERVICE.NAMESPACE.svc.DOMAIN.
     namespace: /^[^.]+\.(?<namespace>[^.]+)\.svc\b/u.exec(settings.service)?.groups?.["namespace"],
+    podRevision: podRevisionOf(process.env),
     limits: { maxLocks: settings.maxLocks },
     version: VERSION,
     clock,
@@ -262,6 +262,7 @@ async function announceHolder(
     podUid,
     token: () => application.status().token,
     isVacant: () => holder() === null,
+    cause: () => overview.cause(),
     onError: ({ code, message }, where) => observer.observe({ kind: "fault", code, where, message }),
   });
   application.onChange(() => announcer.notifyChanged());

@@ -82,6 +82,12 @@ export const PEER_PING_INTERVAL_MS = 1_500;
 export const PEER_PING_TIMEOUT_MS = 2_500;
 /** A newly promoted voter connects to one learner per interval. */
 export const LEARNER_CONNECT_INTERVAL_MS = 250;
+
+/** How long a pod ranks last as a successor after its application has failed as the leader. */
+export const FAILURE_MEMORY_MS = 1_800_000;
+
+/** A pod's revision is the value of a Kubernetes label. */
+export const MAX_POD_REVISION_LENGTH = 63;
 /**
  * How often the certificate files are checked for changes. The kubelet updates a mounted Secret about once a minute.
  */

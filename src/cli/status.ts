@@ -146,7 +146,7 @@ export function memberRow(member: ClusterMember, { holder, members }: ClusterRes
   return [name, labels.join(", "), voter ? "voter" : "learner", contact, version ?? "-", String(matchIndex ?? "-")];
 }
 
-const TENURE_HEADERS = ["TOKEN", "HOLDER", "STATE", "FIRST SEEN", "SEEN FOR"];
+const TENURE_HEADERS = ["TOKEN", "HOLDER", "STATE", "FIRST SEEN", "SEEN FOR", "CAUSE"];
 
 function tenureRow(tenure: PastTenure, isHeld: boolean): readonly string[] {
   const { token, name, end, lapsed, firstSeenMs, lastSeenMs } = tenure;
@@ -154,5 +154,5 @@ function tenureRow(tenure: PastTenure, isHeld: boolean): readonly string[] {
   // The Raft log does not record the expiry of a lease.
   const outcome = lapsed === true || (end === "current" && !isHeld) ? "lapsed" : end;
   const seen = isSeen ? [`${formatElapsed(firstSeenMs)} ago`, formatElapsed(firstSeenMs - lastSeenMs)] : ["-", "-"];
-  return [String(token), name, outcomeOf(tenure) ?? outcome, ...seen];
+  return [String(token), name, outcomeOf(tenure) ?? outcome, ...seen, tenure.cause ?? "-"];
 }

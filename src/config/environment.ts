@@ -13,6 +13,7 @@
  * The second line also applies to the names of settings: a Service named `tenure-http` produces TENURE_HTTP_PORT, with
  * a URL that cannot be mistaken for a port.
  */
+import { MAX_POD_REVISION_LENGTH } from "../base/limits.ts";
 import { KEYS, VARIABLES, type Key } from "./variables.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -47,6 +48,15 @@ export function readEnvironment(env: Environment): {
     else if (!APPLICATION_VARIABLES.has(name)) unknown.push(name);
   }
   return { given, unknown };
+}
+
+/**
+ * The value of the label by which a Deployment, a StatefulSet or a DaemonSet identifies the pod's template. These
+ * variables lack the prefix of the settings, so that an older sidecar starts with the same manifest.
+ */
+export function podRevisionOf(env: Environment): string | null {
+  const values = [env["POD_TEMPLATE_HASH"], env["POD_CONTROLLER_REVISION_HASH"]];
+  return values.find((value = "") => value !== "" && value.length <= MAX_POD_REVISION_LENGTH) ?? null;
 }
 
 function isServiceLink(name: string, text: string): boolean {

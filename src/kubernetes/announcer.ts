@@ -25,6 +25,8 @@ export interface AnnouncerOptions {
   readonly token: () => number | null;
   /** Whether the lock is free, as far as this pod knows. */
   readonly isVacant: () => boolean;
+  /** Why the current tenure began, if that is known. */
+  readonly cause?: () => string | null;
   readonly onError: (error: TenureError, where: string) => void;
   /** A path prefix for the service account directory, for tests. */
   readonly root?: string;

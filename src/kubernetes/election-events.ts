@@ -15,6 +15,8 @@ export interface ElectionEventsOptions {
   readonly token: () => number | null;
   /** Whether the lock is free, as far as this pod knows. */
   readonly isVacant: () => boolean;
+  /** Why the current tenure began, if that is known. */
+  readonly cause?: () => string | null;
 }
 
 export class ElectionEvents {
@@ -34,9 +36,11 @@ export class ElectionEvents {
     const { pod, token, isVacant } = this.#options;
     const currentToken = token();
     if (currentToken === this.#announcedToken) return;
+    const cause = this.#options.cause?.() ?? null;
+    const why = cause === null ? "" : ` (cause: ${cause})`;
     try {
       // If another pod holds the lock, that pod announces the change.
-      if (currentToken !== null) await this.#create(`${pod} became leader, with token ${currentToken}`);
+      if (currentToken !== null) await this.#create(`${pod} became leader, with token ${currentToken}${why}`);
       else if (isVacant()) await this.#create(`${pod} stopped leading, and there is no new leader`);
       this.#announcedToken = currentToken;
     } catch (error) {

@@ -158,18 +158,12 @@ export function describeIdleApplication(
   return isHolder ? `${message} This pod keeps the lock because no other pod has an active application.` : message;
 }
 
-/** Explains why leadership cannot be handed over to a learner. */
-export function describeLearnerTarget({ member: { name }, locksOnly, eligible }: PeerView): string {
-  if (locksOnly) return `"${name}" cannot become the leader because TENURE_LOCKS_ONLY is true there; name another pod`;
-  if (!eligible) return `"${name}" is ineligible or shutting down; name another pod`;
-  return `"${name}" is a learner. If it is connected, run "tenure transfer --to ${name}", which promotes it`;
-}
-
 export function historyOf({ history }: CoreView, watch: HolderWatch, now: Now): readonly PastTenure[] {
   return history.map(({ holder, token, term, claim, released }, position): PastTenure => {
     const end = released ? "released" : position === 0 ? "current" : "superseded";
     const observed = {
       ...watch.seenAgo(claim, now.monotonicMs),
+      cause: watch.causeOf(claim),
       ...(watch.hasLapsed(token) && { lapsed: true as const }),
     };
     return { name: holder.name, id: holder.id, token, term, end, ...observed };

@@ -38,6 +38,8 @@ export function toNodeEvent(
       return null;
     case "transferStarted":
       return { kind: "transferStarted", target: event.target.name, term: event.term };
+    case "successorChosen":
+      return { ...event, target: event.target.name };
     case "configurationChanged": {
       const { voters, learners } = event.configuration;
       return { kind: "configurationChanged", voters: voters.map(nameOfMember), learners: learners.map(nameOfMember) };

@@ -3,8 +3,10 @@
  *
  * Invariants: each tenure is reported once, and the total time without a holder never decreases.
  */
-import type { FencingToken, LogIndex, MonotonicMs } from "../base/types.ts";
+import type { FencingToken, LogIndex, MonotonicMs, Now } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
+import type { ChangeCause } from "../ports/application.ts";
+import type { Core } from "../raft/core.ts";
 
 export interface TenureSeen {
   readonly holder: string;
@@ -12,6 +14,7 @@ export interface TenureSeen {
   /** How long this node knew of no holder before this tenure. Null for the first tenure since the node started. */
   readonly leaderlessMs: number | null;
   readonly handover: boolean;
+  readonly cause: ChangeCause | null;
 }
 
 /** How long ago this node first and last observed a tenure as current. Both are null if it never did. */
@@ -20,13 +23,24 @@ export interface SeenAgo {
   readonly lastSeenMs: number | null;
 }
 
+/** Why the current tenure began. Null if this node has just joined, or an older version took part in the handover. */
+export function causeOfChange(core: Core, current: Tenure, now: Now): ChangeCause | null {
+  const previous = core.view(now).history.find(({ claim }) => claim < current.claim);
+  if (previous === undefined) return core.handoverCause ?? "bootstrap";
+  if (!core.wasReleased(previous.claim)) return "failover";
+  return core.handoverCause ?? (previous.term === current.term ? null : "election");
+}
+
 export class HolderWatch {
   readonly #maxHistory: number;
   #current: Tenure | null = null;
   #last: Tenure | null = null;
   #vacantSince: MonotonicMs;
   /** Keyed by the log index of the claim, oldest first. */
-  readonly #seen = new Map<LogIndex, { readonly first: MonotonicMs; last: MonotonicMs }>();
+  readonly #seen = new Map<
+    LogIndex,
+    { readonly first: MonotonicMs; last: MonotonicMs; readonly cause: ChangeCause | null }
+  >();
   /** The tokens that this node has lost involuntarily, newest first. */
   #lapsed: readonly FencingToken[] = [];
   #leaderlessMs = 0;
@@ -41,7 +55,12 @@ export class HolderWatch {
    *
    * @param released Whether the previously observed tenure ended with a release, which makes this change a handover.
    */
-  update(current: Tenure | null, released: boolean, now: MonotonicMs): TenureSeen | null {
+  update(
+    current: Tenure | null,
+    released: boolean,
+    now: MonotonicMs,
+    cause: ChangeCause | null = null,
+  ): TenureSeen | null {
     const previous = this.#current;
     this.#current = current;
     if (previous !== null && current === null) this.#vacantSince = now;
@@ -56,12 +75,12 @@ export class HolderWatch {
       seen.last = now;
       return null;
     }
-    this.#seen.set(current.claim, { first: now, last: now });
+    this.#seen.set(current.claim, { first: now, last: now, cause });
     for (const claim of this.#seen.keys()) if (this.#seen.size > this.#maxHistory) this.#seen.delete(claim);
     const first = this.#last === null;
     this.#last = current;
     const leaderlessMs = first ? null : gapMs;
-    return { holder: current.holder.name, token: current.token, leaderlessMs, handover: released };
+    return { holder: current.holder.name, token: current.token, leaderlessMs, handover: released, cause };
   }
 
   /** The most recently observed tenure, which may have ended. */
@@ -73,6 +92,10 @@ export class HolderWatch {
     const seen = this.#seen.get(claim);
     if (seen === undefined) return { firstSeenMs: null, lastSeenMs: null };
     return { firstSeenMs: Math.round(now - seen.first), lastSeenMs: Math.round(now - seen.last) };
+  }
+
+  causeOf(claim: LogIndex): ChangeCause | null {
+    return this.#seen.get(claim)?.cause ?? null;
   }
 
   recordLapse(token: FencingToken): void {

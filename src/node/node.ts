@@ -28,10 +28,10 @@ import {
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
 import { unexpired } from "../job-records/rules.ts";
+import { API_PROBE_INTERVAL_MS } from "../succession/takeover.ts";
 import { NodeGroupHealth } from "./group-health.ts";
 import { PodState } from "./pod-state.ts";
 import { describeJoinWait } from "./cluster-view.ts";
-import { API_PROBE_INTERVAL_MS } from "./default-lock/takeover.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
@@ -43,6 +43,7 @@ import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
+import { revisionInName } from "./revision.ts";
 import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */
@@ -241,7 +242,7 @@ export class TenureNode {
 
   async #release(replica: Replica, withTicket: boolean): Promise<void> {
     const { clock, timing } = this.options;
-    const { core, namedLocks } = replica;
+    const { core } = replica;
     // Before the release, stop admitting pods and reporting the group lease as valid, even across a restart.
     await this.replicas.retire();
     // Until the replica had stopped, an append could extend the pledge or discard the ticket.
@@ -249,7 +250,7 @@ export class TenureNode {
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
     const jobs = unexpired(core.latestJobRecords(), unixMs(clock));
     const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
-    const overhangMs = namedLocks.state.overhangMs(clock.now());
+    const overhangMs = replica.overhangMs(clock.now());
     const release = { inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
     await this.#leaseManager.release(replica, release, withTicket ? ticket : null);
   }
@@ -400,9 +401,10 @@ export class TenureNode {
       return this.pod.programs.merge(message.runs);
     }
     if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
-    if (isLockMessage(message)) return replica.namedLocks.step({ kind: "message", from, message });
+    if (isLockMessage(message)) return this.pod.locks.onMessage(from, message);
     const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];
-    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch })) return;
+    const assumedRevision = revisionInName(from.name);
+    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch, assumedRevision })) return;
     this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
   }
 
@@ -485,11 +487,10 @@ export class TenureNode {
     if (eventKinds.includes("removed")) return this.#onRemoved();
     if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
     const isOlder = (member: Member): boolean => !this.peers.supportsRevision(MIN_REVISION_LARGE_TABLES, member);
-    replica.namedLocks.setMixed(replica.core.members.some(isOlder));
+    this.pod.locks.setMixed(replica.core.members.some(isOlder));
     replica.reconcileMembership(now);
-    replica.checkApplicationActivity(now);
     const manager = this.#leaseManager;
-    replica.takeovers.tick(now, manager.observed?.lastResponseAt ?? null);
+    replica.triggers.tick(now, manager.observed?.lastResponseAt ?? null);
     const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
     replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
     const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);

@@ -81,6 +81,8 @@ export interface NodeOptions {
   readonly handoverOnApiLoss?: boolean;
   /** The pod uses named locks, but never holds the default lock. */
   readonly locksOnly?: boolean;
+  /** The hash of this pod's template, from its labels. */
+  readonly podRevision?: string | null;
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;

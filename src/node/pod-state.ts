@@ -5,11 +5,19 @@
  * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
  */
 import type { RelayReport } from "../ports/program.ts";
+import type { FencingToken, MonotonicMs } from "../base/types.ts";
+import type { Clock } from "../ports/clock.ts";
+import { Backoff } from "../succession/backoff.ts";
 import { ApplicationActivity } from "./client-liveness.ts";
 import { JobOperations } from "./jobs/operations.ts";
 import { LocalLocks, type LocalLocksOptions } from "./locks/local-locks.ts";
 import { ProgramRuns } from "./program-runs.ts";
 import { Workloads } from "./workloads.ts";
+
+interface Failure {
+  readonly token: FencingToken;
+  readonly at: MonotonicMs;
+}
 
 export class PodState {
   readonly activity: ApplicationActivity;
@@ -23,12 +31,16 @@ export class PodState {
   priorityOverride: number | null = null;
   /** The pod never holds the default lock. Unlike eligibility, this is fixed and does not affect named locks. */
   readonly locksOnly: boolean;
+  readonly backoff = new Backoff();
+  readonly #clock: Pick<Clock, "monotonic">;
+  #failure: Failure | null = null;
   #eligible = true;
   #stopping = false;
 
   constructor(options: Omit<LocalLocksOptions, "jobs"> & { readonly locksOnly?: boolean | undefined }) {
     const { clock, applicationTimeoutMs, limits } = options;
     const { leaseDurationMs } = options.timing;
+    this.#clock = clock;
     this.locksOnly = options.locksOnly ?? false;
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
@@ -48,6 +60,15 @@ export class PodState {
 
   get mayHold(): boolean {
     return this.#eligible && !this.#stopping;
+  }
+
+  /** The last tenure in which the application crashed or timed out. A resignation is not a failure. */
+  get failure(): Failure | null {
+    return this.#failure;
+  }
+
+  recordFailure(token: FencingToken): void {
+    if (token > (this.#failure?.token ?? 0)) this.#failure = { token, at: this.#clock.monotonic() };
   }
 
   setEligible(eligible: boolean, drainTimeoutMs: number): void {

@@ -214,7 +214,7 @@ export class ReplicaManager {
   /** Only the first group of a throwaway group lease is known to have no earlier grants (N5). */
   #skipGracePeriodIfFirst(predecessor: GroupRecord | null, previous: Replica | null): void {
     if (this.#options.node.isThrowaway !== true || predecessor !== null || previous !== null) return;
-    this.#replica?.namedLocks.step({ kind: "skipGracePeriod" });
+    this.#options.pod.locks.skipGracePeriod();
   }
 
   /** Leaves a group that has ended or has removed this member, and starts a new incarnation. */

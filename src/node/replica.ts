@@ -7,7 +7,7 @@
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
-import type { PastTenure } from "../ports/application.ts";
+import type { ChangeCause, PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot, Storage, StoredState } from "../ports/storage.ts";
@@ -16,23 +16,23 @@ import { Core } from "../raft/core.ts";
 import type { Effects, Input } from "../raft/effect.ts";
 import type { TicketPolicy } from "../raft/ticket-state.ts";
 import { historyOf } from "./cluster-view.ts";
-import { CatchUp } from "./default-lock/catch-up.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
-import { IdleHandover } from "./default-lock/idle-handover.ts";
-import { ManualTransfers } from "./default-lock/manual-transfers.ts";
-import { TakeoverDriver } from "./default-lock/takeover-driver.ts";
+import { HandoverDriver } from "./default-lock/handover-driver.ts";
+import { HandoverTriggers } from "./default-lock/handover-triggers.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
 import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-timing.ts";
-import { HolderWatch } from "./holder-watch.ts";
+import { causeOfChange, HolderWatch } from "./holder-watch.ts";
 import { JobDriver } from "./jobs/driver.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { checkIntervalMs, JoinRequests } from "./membership/join-requests.ts";
+import { needsDiskProbe } from "./membership/policy.ts";
 import { SeatRequests } from "./membership/seat-requests.ts";
 import { NamedLockDriver } from "./locks/driver.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
+import { revisionInName } from "./revision.ts";
 import { CoreRunner } from "./runner.ts";
 import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
 import { DeadlineTimer, Debouncer } from "./timers.ts";
@@ -62,6 +62,7 @@ type NodeDependencies = Pick<
   | "handoverOnApiLoss"
   | "limits"
   | "locksOnly"
+  | "podRevision"
   | "priority"
   | "priorityTakeoverDelayMs"
   | "storage"
@@ -104,8 +105,8 @@ export class Replica {
   readonly tokenBase: number;
   readonly core: Core;
   readonly lock: DefaultLock;
-  readonly takeovers: TakeoverDriver;
-  readonly transfers: ManualTransfers;
+  readonly handovers: HandoverDriver;
+  readonly triggers: HandoverTriggers;
   readonly namedLocks: NamedLockDriver;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
@@ -119,11 +120,11 @@ export class Replica {
   readonly #runner: CoreRunner;
   readonly #holderWatch: HolderWatch;
   readonly #statusTimer: DeadlineTimer;
-  readonly #idleHandover: IdleHandover;
   readonly #shutdown: GracefulShutdown;
   /** The policy that was last submitted to the core, if this incarnation supports tickets. */
   #ticketPolicy: TicketPolicy | undefined;
   readonly #unsent: UnsentMessages;
+  #nextDiskProbeAtMs = -Infinity;
   #isStopped = false;
 
   constructor(options: ReplicaOptions) {
@@ -164,27 +165,28 @@ export class Replica {
       fail,
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
-    const catchUp = new CatchUp(core, clock, timing);
-    const lock = this.#createLock(catchUp);
+    const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
+    const lock = new DefaultLock({ ...options, core, clock, usableMs });
     this.lock = lock;
-    this.takeovers = this.#createTakeovers(catchUp);
-    this.transfers = new ManualTransfers({ core, clock, timing, lock, seats: this.seats, catchUp, fail });
+    const handovers = this.#createHandovers();
+    this.handovers = handovers;
+    this.triggers = new HandoverTriggers({ node, pod, core, lock, handovers, offer: (input) => this.offer(input) });
     this.jobs = this.#createJobs();
     this.namedLocks = this.#createNamedLocks();
-    this.#idleHandover = new IdleHandover({ node, pod, lock, catchUp, offer: (input) => this.offer(input) });
     this.#shutdown = new GracefulShutdown({
       core,
       clock,
       perform,
       lock,
-      namedLocks: this.namedLocks,
+      handovers,
+      namedLocks: pod.locks,
       jobs: pod.jobs,
     });
     this.#statusTimer = new DeadlineTimer(
       clock,
       (now) => this.lock.nextChangeAt(now),
       () => {
-        this.lock.releaseIfOwnerGone(clock.now());
+        handovers.releaseIfOwnerGone(clock.now());
         changed();
       },
     );
@@ -206,7 +208,7 @@ export class Replica {
 
   onClientDisconnected(): void {
     const now = this.#clock.now();
-    this.lock.releaseIfOwnerGone(now);
+    this.handovers.releaseIfOwnerGone(now);
     this.#statusTimer.rearm(now);
   }
 
@@ -225,6 +227,11 @@ export class Replica {
     return current === null ? null : (this.#holderWatch.seenAgo(current.claim, now.monotonicMs).firstSeenMs ?? 0);
   }
 
+  get cause(): ChangeCause | null {
+    const { last } = this.#holderWatch;
+    return last === null ? null : this.#holderWatch.causeOf(last.claim);
+  }
+
   history(now: Now): readonly PastTenure[] {
     return historyOf(this.core.view(now), this.#holderWatch, now);
   }
@@ -239,6 +246,11 @@ export class Replica {
     return this.#holderWatch.leaderlessMs(now.monotonicMs);
   }
 
+  /** See `overhangMs` in src/lock-protocol. It remains available after the replica has stopped. */
+  overhangMs(now: Now): number {
+    return this.namedLocks.state.overhangMs(now);
+  }
+
   syncingMs(now: Now): number {
     return this.#runner.syncingMs(now.monotonicMs);
   }
@@ -247,6 +259,11 @@ export class Replica {
   reconcileMembership(now: Now): void {
     const change = this.joinRequests.reconcile(now, this.#options.publishedTickets());
     if (change !== null) this.offer({ kind: "change", change });
+    const { voters, learners } = this.core.configuration;
+    if (voters.length > 1 || learners.length === 0 || now.monotonicMs < this.#nextDiskProbeAtMs) return;
+    const { timing } = this.#options.node;
+    this.#nextDiskProbeAtMs = now.monotonicMs + timing.heartbeatIntervalMs;
+    if (needsDiskProbe(this.core.view(now), timing, now)) this.offer({ kind: "reserve", entries: 1 });
   }
 
   /** Notifies the core if the facts that determine which recovery tickets are wanted have changed. */
@@ -319,11 +336,6 @@ export class Replica {
     return this.#groupLeaseDuration.update(this.core.configuration, monotonicMs, this.core.hasLocksOnlyMember);
   }
 
-  /** Advertises whether the application is active, and hands the lock over if it is idle. */
-  checkApplicationActivity(now: Now): void {
-    this.#idleHandover.tick(now);
-  }
-
   /**
    * Whether this member may have been removed without being notified. Either an uncommitted configuration omits it, or
    * it is a learner without a Raft leader, and may have been evicted while it was unreachable.
@@ -354,7 +366,7 @@ export class Replica {
   stop(keepsNamedLocks = false): Promise<void> {
     const { jobs } = this.#options.pod;
     this.#isStopped = true;
-    this.lock.stop();
+    this.handovers.stop();
     this.#shutdown.onRemoved();
     this.#statusTimer.stop();
     if (!keepsNamedLocks) this.stopNamedLocks();
@@ -367,35 +379,14 @@ export class Replica {
     this.#options.pod.locks.detach(this.namedLocks);
   }
 
-  #createLock(catchUp: CatchUp): DefaultLock {
-    const { node, pod, observe, changed } = this.#options;
-    const { clock, timing, drainTimeoutMs } = node;
-    return new DefaultLock({
+  #createHandovers(): HandoverDriver {
+    return new HandoverDriver({
+      ...this.#options,
       core: this.core,
-      clock,
+      lock: this.lock,
       perform: (input) => this.perform(input),
       requestSeat: (name) => this.seats.request(name),
-      seatTimeoutMs: timing.heartbeatIntervalMs,
-      recentSyncMs: () => this.#runner.recentSyncMs(clock.monotonic()),
-      catchUp,
-      drainTimeoutMs,
-      usableMs: usableLeaseMs(timing.leaseDurationMs, timing.clockDrift),
-      pod,
-      observe,
-      changed,
-    });
-  }
-
-  #createTakeovers(catchUp: CatchUp): TakeoverDriver {
-    const { core, lock } = this;
-    return new TakeoverDriver({
-      ...this.#options,
-      core,
-      lock,
-      catchUp,
-      offer: (input) => this.offer(input),
-      requestSeat: (name) => this.seats.request(name),
-      history: (now) => this.history(now),
+      recentSyncMs: () => this.#runner.recentSyncMs(this.#clock.monotonic()),
     });
   }
 
@@ -476,7 +467,7 @@ export class Replica {
     this.#watchHolder(now);
     this.jobs.afterBatch(batch, now);
     this.#shutdown.wake();
-    this.seats.wake();
+    this.handovers.tick();
     // After a handover, this sends the lock table directly behind the handover message.
     this.namedLocks.step({ kind: "tick" });
     after(batch, now);
@@ -488,8 +479,11 @@ export class Replica {
     const { current } = this.core.lockView(now);
     const { last } = this.#holderWatch;
     const released = last !== null && this.core.wasReleased(last.claim);
-    const seen = this.#holderWatch.update(current, released, now.monotonicMs);
-    if (seen !== null) this.#options.observe({ kind: "tenureSeen", ...seen });
+    const cause = current === null || current.claim === last?.claim ? null : causeOfChange(this.core, current, now);
+    const seen = this.#holderWatch.update(current, released, now.monotonicMs, cause);
+    if (seen === null) return;
+    this.#options.pod.backoff.onTenure(seen.holder, released, now.monotonicMs);
+    this.#options.observe({ kind: "tenureSeen", ...seen });
   }
 }
 
@@ -505,6 +499,7 @@ function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolic
     timing,
     priority,
     locksOnly: node.locksOnly,
+    revision: node.podRevision ?? revisionInName(self.name),
     seed,
     ...start,
     tokenCeiling,

@@ -9,9 +9,10 @@ import type { Core } from "../raft/core.ts";
 import type { Input } from "../raft/effect.ts";
 import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
+import type { HandoverDriver } from "./default-lock/handover-driver.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";
 import type { JobOperations } from "./jobs/operations.ts";
-import type { NamedLockDriver } from "./locks/driver.ts";
+import type { LocalLocks } from "./locks/local-locks.ts";
 import { Sleeper } from "./timers.ts";
 
 /** A stopping member gives up after this long without a Raft leader, because only a leader can remove it. */
@@ -25,7 +26,8 @@ export interface GracefulShutdownOptions {
   readonly core: Core;
   readonly clock: Clock;
   readonly lock: DefaultLock;
-  readonly namedLocks: NamedLockDriver;
+  readonly handovers: HandoverDriver;
+  readonly namedLocks: LocalLocks;
   readonly jobs: Pick<JobOperations, "isIdle">;
   /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
@@ -70,8 +72,8 @@ export class GracefulShutdown {
    * @param drainTimeoutMs How long to keep the lease for an application that does not confirm that it has stopped.
    */
   async leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
-    const { core, clock, lock, perform } = this.#options;
-    await lock.leave(drainTimeoutMs);
+    const { core, clock, lock, handovers, perform } = this.#options;
+    await handovers.leave(drainTimeoutMs);
     let isLeaving = false;
     while (!this.#removed) {
       const now = clock.now();
@@ -84,16 +86,13 @@ export class GracefulShutdown {
       const hasStopped = lock.haveDeadlinesPassed(now);
       const isFinishedLeader = isLeaving && role === "leader" && hasStopped;
       if (isFinishedLeader && this.#isLastMember(now)) {
-        await perform({ kind: "resign", to: null, stopped: true });
+        await handovers.depart();
         return "asLastMember";
       }
       // The leader of a group that has ended cannot revoke tickets, so it might never remove the other members.
       if (isFinishedLeader && outlook.hasGroupEnded(now)) break;
       // Without a successor, this node remains the Raft leader and removes the other members that are leaving.
-      if (role === "leader" && !revoked && this.#hasSuccessor(now)) {
-        await lock.seatSuccessor();
-        await perform({ kind: "resign", to: lock.successor, stopped: hasStopped });
-      }
+      if (role === "leader" && !revoked && this.#hasSuccessor(now)) await handovers.depart();
       if (role !== "leader" && lock.isLeaderless(now)) {
         const ticket = outlook.ticket(now);
         if (ticket === "usable" && isLeaving && hasStopped) return "withTicket";
@@ -110,11 +109,11 @@ export class GracefulShutdown {
    */
   #areNamedLocksReleased({ monotonicMs }: Now): boolean {
     const { namedLocks, jobs } = this.#options;
-    if (namedLocks.state.isIdle && jobs.isIdle) return true;
-    if (namedLocks.state.holds.length > 0) return false;
+    if (namedLocks.isIdle && jobs.isIdle) return true;
+    if (namedLocks.holds.length > 0) return false;
     if (this.#releaseReportedAt === null) {
       this.#releaseReportedAt = monotonicMs;
-      namedLocks.step({ kind: "stop" });
+      namedLocks.reportStop();
     }
     return monotonicMs - this.#releaseReportedAt >= RELEASE_ACK_TIMEOUT_MS;
   }

@@ -43,6 +43,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   jobForgotten: { level: "info", text: "reset the record of a job at an operator's request" },
   locksLapsed: { level: "warn", text: "lost named locks: they expired before they could be renewed" },
   transferStarted: { level: "info", text: "handing over leadership" },
+  successorChosen: { level: "info", text: "chose the next leader" },
   transferFailed: { level: "warn", text: "handover failed; stepping down" },
   draining: { level: "info", text: "draining: holding the lease until the application has stopped" },
   drained: { level: "info", text: "drain complete: the application has stopped" },

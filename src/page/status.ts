@@ -122,7 +122,7 @@ function memberRow(member: ClusterMember, { holder, members }: ClusterResponse):
     member.name,
     member.name === holder ? `${role}, holds the lock` : eligible === false ? `${role}, ineligible` : role,
     self ? "this pod" : connected ? "connected" : isMissing ? lost : "",
-    voter ? "voter" : "learner",
+    `${voter ? "voter" : "learner"}${(member.priority ?? 0) === 0 ? "" : `, priority ${member.priority}`}`,
     version ?? "",
   ];
   return element("tr", isMissing ? "trouble" : "", ...cells.map((text) => element("td", "", text)));

@@ -8,6 +8,7 @@ import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
 import type { ProgramReport, ProgramRun, RelayReport } from "./program.ts";
+import type { HandoverCause } from "../raft/message.ts";
 
 /** The reasons that apply to the default lock and to named locks alike. */
 export const COMMON_REASONS = [
@@ -184,6 +185,12 @@ export interface LeaderProgram extends ProgramRun {
   readonly recentFailures: number;
 }
 
+/**
+ * Why a tenure began: the cause for which the previous holder gave up the lock, or `failover` if it lost the lock,
+ * `election` if it found no successor, and `bootstrap` for the first tenure of a group.
+ */
+export type ChangeCause = HandoverCause | "failover" | "election" | "bootstrap";
+
 export interface PastTenure {
   readonly name: string;
   readonly id: MemberId;
@@ -195,6 +202,8 @@ export interface PastTenure {
   readonly lapsed?: true;
   /** The program that ran under this token, if `tenure-run` has reported one. */
   readonly program?: Pick<ProgramReport, "state" | "exit">;
+  /** Null if this pod did not observe the tenure or learn the cause. Absent before 0.8.0. */
+  readonly cause?: ChangeCause | null;
   /** Time since this node first and last saw the tenure as current. Null if it has not since joining the group. */
   readonly firstSeenMs: number | null;
   readonly lastSeenMs: number | null;

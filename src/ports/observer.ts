@@ -7,7 +7,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
 import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
-import type { ListedOutcome } from "./application.ts";
+import type { ChangeCause, ListedOutcome } from "./application.ts";
 import type { ProgramExit, ProgramState, RelayReport } from "./program.ts";
 
 export { ROLES, type Role };
@@ -43,6 +43,7 @@ export type NodeEvent =
       readonly token: FencingToken;
       readonly leaderlessMs: number | null;
       readonly handover: boolean;
+      readonly cause?: ChangeCause | null;
     }
   /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
   | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
@@ -71,6 +72,12 @@ export type NodeEvent =
   /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
   | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] }
   | { readonly kind: "transferStarted"; readonly target: string; readonly term: Term }
+  | {
+      readonly kind: "successorChosen";
+      readonly target: string;
+      readonly cause: ChangeCause | null;
+      readonly why: string;
+    }
   | { readonly kind: "transferFailed"; readonly term: Term }
   | {
       readonly kind: "draining";

@@ -88,7 +88,7 @@ function yieldIfBlocked(state: CoreState, leadership: Leadership, now: Now, out:
     .find(({ name }) => transferTarget(state, name, now) !== null);
   if (successor === undefined) return;
   tickets.yieldedAt = now.holderMs;
-  resign(state, { to: successor.name, stopped: false }, now, out);
+  resign(state, { to: successor.name, stopped: false, cause: "api_access" }, now, out);
 }
 
 function appendConfiguration(

@@ -29,6 +29,7 @@ import { onAppendReply, onPersisted } from "./leader.ts";
 import { expectBacklogIfLate, leaseEnd, quorumDeadline } from "./leadership.ts";
 import type { Configuration, CoreSnapshot } from "./entry.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
+import type { HandoverCause } from "./message.ts";
 import { Outbox } from "./outbox.ts";
 import { reserveTokens } from "./reserve.ts";
 import { compactWhenDue, onInstallSnapshot, snapshotOf } from "./snapshot.ts";
@@ -49,6 +50,8 @@ import {
   runLeaderTasks,
   pendingSuccessor,
   preferredLearner,
+  rankMembers,
+  recordCause,
   resign,
   transferTarget,
 } from "./transfer.ts";
@@ -143,6 +146,17 @@ export class Core {
   /** Returns the learner that would be a better successor than every voter, or null if there is none. */
   preferredLearner(now: Now): Member | null {
     return preferredLearner(this.#state, now);
+  }
+
+  /** Returns the other members, the best successor first. Empty unless this node is the leader. */
+  ranking(now: Now): readonly Member[] {
+    return rankMembers(this.#state, now);
+  }
+
+  /** Why the predecessor of the current holder gave up the lock, if the leader has reported that. */
+  get handoverCause(): HandoverCause | null {
+    const { leadership, leaderCause } = this.#state;
+    return leadership === null ? leaderCause : leadership.cause;
   }
 
   /** Returns the fencing token of a claim at this index. */
@@ -294,6 +308,7 @@ export class Core {
       case "resign":
         return resign(state, input, now, out);
       case "reclaim":
+        recordCause(state, input.cause);
         return reclaim(state, out);
       case "reserve":
         return reserveTokens(state, input.entries, now, out);
@@ -315,6 +330,7 @@ export class Core {
       case "setPreference":
         state.priority = input.priority;
         state.hasApiAccess = input.hasApiAccess;
+        state.failedAt = input.failedAt;
         return;
       case "leave":
         state.leaving = true;
@@ -326,12 +342,14 @@ export class Core {
     }
   }
 
-  #receive({ from, message, isLegacy = false, supportsStretch = false }: PeerInput, now: Now, out: Outbox): void {
+  #receive(input: PeerInput, now: Now, out: Outbox): void {
+    const { from, message, isLegacy = false, supportsStretch = false, assumedRevision = null } = input;
     const state = this.#state;
     const progress = state.leadership?.progress.get(from.id);
     if (progress !== undefined) {
       progress.isLegacy = isLegacy;
       progress.supportsStretch = supportsStretch;
+      progress.revision ??= assumedRevision;
     }
     if (state.voters.length === 2 && state.isVoter(from.id)) state.tickets.otherVoterContactAt = now.monotonicMs;
     switch (message.kind) {

@@ -20,12 +20,12 @@
  *
  * The core has no timers. `Core.wakeAt` returns the time at which it next needs a `tick`.
  */
-import type { HolderMs, LogIndex, Member, MemberId, Term } from "../base/types.ts";
+import type { HolderMs, LogIndex, Member, MemberId, MonotonicMs, Term } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { Configuration, CoreSnapshot, Entry } from "./entry.ts";
 import type { JobOperation, JobResult, LeaderClocks } from "../job-records/operation.ts";
 import type { RunOutcome } from "../job-records/table.ts";
-import type { Message } from "./message.ts";
+import type { HandoverCause, Message } from "./message.ts";
 import type { TicketPlan, TicketPolicy } from "./ticket-state.ts";
 
 export type Input =
@@ -41,7 +41,7 @@ export type Input =
    * The client that held the lock has released it, or has disappeared and its last deadline has passed. The leader ends
    * the tenure and claims again for another client in its pod (L6).
    */
-  | { readonly kind: "reclaim" }
+  | { readonly kind: "reclaim"; readonly cause?: HandoverCause }
   /** Appends up to MAX_APPEND_ENTRIES no-ops, whose indexes become fencing tokens of named locks. */
   | { readonly kind: "reserve"; readonly entries: number }
   | JobBatch
@@ -57,8 +57,13 @@ export type Input =
    * (`hasClientId`). Every append reply passes both on to the leader.
    */
   | { readonly kind: "setDemand"; readonly wantsLock: boolean; readonly hasClientId: boolean }
-  /** Changes how this node ranks as a successor (succession.ts). Every append reply passes both on to the leader. */
-  | { readonly kind: "setPreference"; readonly priority: number; readonly hasApiAccess: boolean | null }
+  /** Changes how this node ranks as a successor (succession.ts). Every append reply passes it on to the leader. */
+  | {
+      readonly kind: "setPreference";
+      readonly priority: number;
+      readonly hasApiAccess: boolean | null;
+      readonly failedAt: MonotonicMs | null;
+    }
   /** This node is shutting down permanently. From now on, its replies request its removal from the group. */
   | { readonly kind: "leave" }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */
@@ -73,8 +78,7 @@ export interface ResignRequest {
    * the latest deadline that could have been issued.
    */
   readonly stopped: boolean;
-  /** An operator requested the change of leader. */
-  readonly isManual?: boolean;
+  readonly cause?: HandoverCause;
 }
 
 export interface PeerInput {
@@ -85,6 +89,8 @@ export interface PeerInput {
   readonly isLegacy?: boolean;
   /** The sender runs 0.7.0 or later. */
   readonly supportsStretch?: boolean;
+  /** The sender's revision, as far as the node can tell without a report from the sender. */
+  readonly assumedRevision?: string | null;
 }
 
 /** Operations on job records from one pod. They are ignored unless the given leadership is still current. */
@@ -164,6 +170,13 @@ export type CoreEvent =
     }
   | JobEvent
   | { readonly kind: "transferStarted"; readonly target: Member; readonly term: Term }
+  /** Accompanies `transferStarted`. `why` explains the choice of the target. */
+  | {
+      readonly kind: "successorChosen";
+      readonly target: Member;
+      readonly cause: HandoverCause | null;
+      readonly why: string;
+    }
   | { readonly kind: "transferFailed"; readonly term: Term }
   | { readonly kind: "configurationChanged"; readonly configuration: Configuration }
   /** A configuration was committed, and can no longer be rolled back. */

@@ -6,7 +6,7 @@
  * accepts an append or a snapshot (L2).
  */
 import { assert } from "../base/assert.ts";
-import { MAX_GROUP_LEASE_DURATION_MS } from "../base/limits.ts";
+import { FAILURE_MEMORY_MS, MAX_GROUP_LEASE_DURATION_MS } from "../base/limits.ts";
 import { type LogIndex, logIndex, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { commitTo } from "./commit.ts";
@@ -25,6 +25,7 @@ export function onAppendRequest(state: CoreState, from: Member, request: AppendR
   state.ineligible = request.ineligible ?? null;
   state.isLeaderIdle = request.isIdle ?? false;
   state.isLeaderGroupLeaseExpired = request.isGroupLeaseExpired ?? false;
+  state.leaderCause = request.cause ?? null;
 
   const entries = entriesAfterSnapshot(state, request);
   if (entries !== null) storeEntries(state, entries, out);
@@ -150,6 +151,7 @@ function reply(
   const leftMs = (state.groupLeaseEnd ?? now.holderMs) - now.holderMs;
   const groupLeaseLeftMs = Math.min(Math.max(0, leftMs), MAX_GROUP_LEASE_DURATION_MS);
   const origin = { bootId: state.bootId, at: now.holderMs };
+  const failedAgoMs = Math.round(now.monotonicMs - (state.failedAt ?? -Infinity));
   const status = {
     eligible,
     ...(state.locksOnly && { locksOnly: state.locksOnly }),
@@ -157,6 +159,8 @@ function reply(
     ...(hasClientId ? { hasClientId } : {}),
     ...(state.hasApiAccess !== null && { hasApiAccess: state.hasApiAccess }),
     priority,
+    ...(failedAgoMs < FAILURE_MEMORY_MS && { failedAgoMs }),
+    ...(state.revision !== null && { podRevision: state.revision }),
     leaving,
     groupLeaseLeftMs,
     origin,

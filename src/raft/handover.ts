@@ -30,8 +30,9 @@ export function handOver(
   // at the usable lease, because no promise lasts longer than that from the round that obtained it.
   const leftMs = (leaseEnd(state) ?? originReceivedAt) - originReceivedAt;
   const leaseLeftMs = Math.max(0, Math.min(leftMs, usableLeaseMs(state.leaderLeaseMs, state.timing.clockDrift)));
-  const manual = state.leadership?.resignation?.isManual === true && { isManual: true as const };
-  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin, ...manual });
+  const cause = state.leadership?.resignation?.cause ?? null;
+  const why = { ...(cause === "transfer" && { isManual: true as const }), ...(cause !== null && { cause }) };
+  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin, ...why });
   out.event({ kind: "transferStarted", target: member, term });
   // The message may be lost, so the successor is not recorded as the leader until it sends an append.
   becomeFollower(state, term, null, now, out);
@@ -59,6 +60,7 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
   const leadership = initLeadership(state, now.monotonicMs, { round, end }, now, out);
   leadership.isManual = message.isManual === true;
+  leadership.cause = message.cause ?? (leadership.isManual ? "transfer" : null);
   appendClaim(state, leadership, now, out);
   if (previous?.holder.id === from.id && previous.term === term && !previous.released)
     appendRelease(state, previous.claim, out);

@@ -11,6 +11,7 @@ import {
   logIndex,
   type Member,
   type MonotonicMs,
+  monotonicMs,
   type Now,
   type Term,
 } from "../base/types.ts";
@@ -18,13 +19,13 @@ import { HolderLease, type TransferredLease } from "../lease/holder-lease.ts";
 import { largestOfMajority } from "../lease/majority.ts";
 import { ClaimState } from "../lease/claim-state.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
-import { trackLag } from "./catch-up.ts";
 import { appendClaim, onLeaderCommit } from "./claim.ts";
 import { commitTo } from "./commit.ts";
 import { leaseEnd } from "./leadership.ts";
 import type { AppendReply } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
+import { trackLag } from "./responsiveness.ts";
 import { observeDurableIndex, observeRenewal } from "./stalls.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
@@ -75,6 +76,7 @@ export function initLeadership(
     tookOver: transferred !== null,
     previousLeaseMs: state.leaderLeaseMs,
     isManual: false,
+    cause: null,
     // The existing log was durable before this node requested votes or was handed the term.
     persisted: log.lastIndex,
     progress: new Map(),
@@ -109,6 +111,8 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   progress.hasClientId = reply.hasClientId ?? false;
   progress.hasApiAccess = reply.hasApiAccess ?? null;
   progress.priority = reply.priority;
+  progress.failedAt = reply.failedAgoMs === undefined ? null : monotonicMs(now.monotonicMs - reply.failedAgoMs);
+  progress.revision = reply.podRevision ?? progress.revision;
   // The next append has a leaving voter discard its ticket, which its removal waits for (R5).
   const needsWaiver = reply.leaving && !progress.leaving && progress.ticket !== null;
   progress.leaving = reply.leaving;
@@ -127,12 +131,13 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   renewLease(state, leadership, from, reply.round, now, out);
   adoptGroupLease(state, leadership, reply);
   onPledgeReply(state, leadership, progress, reply);
-  if (reply.matchIndex > progress.match) {
+  const hasAdvanced = reply.matchIndex > progress.match;
+  if (hasAdvanced) {
     assert(reply.matchIndex <= state.log.lastIndex, "a follower's match index is within the leader's log");
     progress.match = reply.matchIndex;
     progress.next = logIndex(reply.matchIndex + 1);
   }
-  trackLag(state, progress, now);
+  trackLag(state, progress, hasAdvanced, now);
   advanceCommit(state, leadership, now, out);
   const hasMoreToSend = progress.match < state.log.lastIndex && progress.match >= progress.sent;
   if ((hasMoreToSend || needsWaiver) && state.leadership !== null) sendAppend(state, progress, now, out);

@@ -19,6 +19,20 @@ export interface OriginTimestamp {
   readonly at: HolderMs;
 }
 
+/** Why a leader gave up the lock; src/succession/causes.ts defines their effects. The names are public. */
+export const HANDOVER_CAUSES = [
+  "transfer",
+  "signal",
+  "ineligible",
+  "api_access",
+  "priority",
+  "idle",
+  "failure",
+  "expiry",
+  "resign",
+] as const;
+export type HandoverCause = (typeof HANDOVER_CAUSES)[number];
+
 /** Checks whether the receiver would grant a vote, without changing its term or vote (dissertation, 9.6). */
 export interface PreVoteRequest {
   readonly kind: "preVoteRequest";
@@ -101,6 +115,8 @@ export interface AppendRequest extends LeaseTerms {
   readonly isIdle?: true;
   /** The leader's group lease has expired, so it can grant no lock. Followers display this. Added in 0.7.0. */
   readonly isGroupLeaseExpired?: true;
+  /** Why the previous holder gave up the lock, if it did. Followers display this. Added in 0.8.0. */
+  readonly cause?: HandoverCause;
   /** Absent if the group uses no tickets and the receiver is known to support them. */
   readonly pledge?: PledgeRequest;
 }
@@ -125,6 +141,10 @@ export interface AppendReply {
   /** Whether the sender can reach the API server. Absent unless it monitors that. */
   readonly hasApiAccess?: boolean;
   readonly priority: number;
+  /** The time since the sender's application failed as the leader. Absent unless that was recent. Added in 0.8.0. */
+  readonly failedAgoMs?: number;
+  /** An opaque name for the version of the sender's pod spec, if it has one. Added in 0.8.0. */
+  readonly podRevision?: string;
   /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
   /**
@@ -166,6 +186,8 @@ export interface Handover {
   readonly origin: OriginTimestamp;
   /** An operator requested the handover, so existing priorities must not undo it. Irrelevant to safety. */
   readonly isManual?: true;
+  /** Added in 0.8.0. Irrelevant to safety. */
+  readonly cause?: HandoverCause;
 }
 
 export type Message =

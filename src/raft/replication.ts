@@ -46,6 +46,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       next: logIndex(Math.max(leadership.firstIndex, state.log.baseIndex + 1)),
       sent: logIndex(0),
       lag: null,
+      slowSyncAt: null,
       addedAt: null,
       promotedAt: null,
       lastContactAt: null,
@@ -55,6 +56,8 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       hasClientId: false,
       hasApiAccess: null,
       priority: 0,
+      failedAt: null,
+      revision: null,
       joinOrder: state.log.joinOrderOf(member.id),
       leaving: false,
       isLegacy: false,
@@ -75,6 +78,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
   assert(prevTerm !== null, "the entry before an append is in the log");
   const entries = state.log.slice(progress.next, state.limits.maxAppendEntries, state.limits.maxAppendCharacters);
   progress.sent = logIndex(prevIndex + entries.length);
+  const cause = state.leadership?.cause ?? null;
   out.send(progress.member, {
     kind: "appendRequest",
     term: state.term,
@@ -88,6 +92,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
     ineligible: ineligibleOf(state),
     ...(!state.wantsLock && { isIdle: true }),
     ...(now.holderMs >= (state.groupLeaseEnd ?? Infinity) && { isGroupLeaseExpired: true }),
+    ...(cause !== null && { cause }),
     ...pledgeRequestFor(state, progress, now),
   });
 }

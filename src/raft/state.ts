@@ -27,7 +27,7 @@ import type { Configuration, Entry } from "./entry.ts";
 import { type JobRecord, JobTable } from "../job-records/table.ts";
 import { type CoreLimits, CORE_LIMITS } from "./limits.ts";
 import { type LogBase, RaftLog } from "./log.ts";
-import type { LeaseTerms, OriginTimestamp } from "./message.ts";
+import type { HandoverCause, LeaseTerms, OriginTimestamp } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { Prng } from "./random.ts";
 import { type TicketPolicy, TicketState } from "./ticket-state.ts";
@@ -42,6 +42,8 @@ export interface CoreOptions {
   readonly priority: number;
   /** This node is never eligible, and is the last choice as a voter. */
   readonly locksOnly?: boolean | undefined;
+  /** An opaque name for the version of this pod's spec; see succession.ts. */
+  readonly revision?: string | null | undefined;
   /** Any 32-bit integer. Seeds the election timeouts, and serves as the boot ID of this process. */
   readonly seed: number;
   readonly base: LogBase;
@@ -72,8 +74,10 @@ export interface Progress {
   next: LogIndex;
   /** The last index sent. An acknowledgement of a lower index does not trigger a retransmission. */
   sent: LogIndex;
-  /** Null if the member had the whole log at its last reply; see catch-up.ts. */
+  /** Null if the member had the whole log at its last reply; see responsiveness.ts. */
   lag: Lag | null;
+  /** When the member last stored entries, if that took too long for a voter on which the quorum depends. */
+  slowSyncAt: MonotonicMs | null;
   /** When this leader admitted the member, and when it made the member a voter. Null if it did not. */
   addedAt: MonotonicMs | null;
   promotedAt: MonotonicMs | null;
@@ -84,6 +88,8 @@ export interface Progress {
   hasClientId: boolean;
   hasApiAccess: boolean | null;
   priority: number;
+  failedAt: MonotonicMs | null;
+  revision: string | null;
   readonly joinOrder: number;
   leaving: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
@@ -112,8 +118,7 @@ export interface Resignation {
   readonly claim: LogIndex | null;
   /** The name of the requested successor, or null for any. */
   readonly to: string | null;
-  /** An operator requested the change of leader. */
-  readonly isManual: boolean;
+  readonly cause: HandoverCause | null;
   /** The last deadline issued to the application, or null if it has stopped or was never issued one. */
   readonly issuedDeadline: MonotonicMs | null;
   readonly startedAt: MonotonicMs;
@@ -147,6 +152,8 @@ export interface Leadership {
   readonly previousLeaseMs: number;
   /** Whether an operator requested that handover. */
   isManual: boolean;
+  /** Why the previous holder gave up the lock, if it did. */
+  cause: HandoverCause | null;
   /** The last index that is durable on the leader's own disk. */
   persisted: LogIndex;
   readonly progress: Map<MemberId, Progress>;
@@ -173,6 +180,7 @@ export class CoreState {
   readonly timing: LeaseTiming;
   readonly limits: CoreLimits;
   readonly locksOnly: boolean;
+  readonly revision: string | null;
   readonly prng: Prng;
   readonly log: RaftLog;
   readonly tokenBase: number;
@@ -203,6 +211,8 @@ export class CoreState {
   priority: number;
   /** Whether this pod can reach the API server, or null if it does not monitor that. */
   hasApiAccess: boolean | null = null;
+  /** When the local application last failed as the leader. */
+  failedAt: MonotonicMs | null = null;
   eligible: boolean;
   /** Whether the local application is polling for the lock. */
   wantsLock = false;
@@ -237,6 +247,8 @@ export class CoreState {
   isLeaderIdle = false;
   /** Whether the leader last reported that its group lease has expired. */
   isLeaderGroupLeaseExpired = false;
+  /** Why the previous holder gave up the lock, as last reported by the leader. */
+  leaderCause: HandoverCause | null = null;
   /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
   handedOverTo: Member | null = null;
   campaign: Campaign | null = null;
@@ -249,6 +261,7 @@ export class CoreState {
     this.limits = options.limits ?? CORE_LIMITS;
     this.priority = options.priority;
     this.locksOnly = options.locksOnly ?? false;
+    this.revision = options.revision ?? null;
     this.eligible = !this.locksOnly;
     this.prng = new Prng(options.seed);
     this.log = new RaftLog(options.base, options.entries);

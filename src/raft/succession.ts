@@ -1,35 +1,76 @@
 /**
- * The order in which members are preferred as the next leader (docs/guides/choosing-the-leader.md). Irrelevant to
- * safety: any voter with the whole log may take over.
+ * The ranking of voters and learners as the next leader (docs/guides/choosing-the-leader.md). Irrelevant to safety: any
+ * voter with the whole log may take over.
  */
+import { FAILURE_MEMORY_MS, LEARNER_CONNECT_INTERVAL_MS } from "../base/limits.ts";
+import type { Now } from "../base/types.ts";
+import { isPrompt } from "./responsiveness.ts";
+import type { CoreState, Progress } from "./state.ts";
 
-/** What the leader knows about a member that might succeed it. */
-export interface Candidacy {
-  readonly eligible: boolean;
-  readonly wantsLock: boolean;
-  readonly hasClientId: boolean;
-  /** Null if the member does not monitor its access to the API server. */
-  readonly hasApiAccess: boolean | null;
-  readonly priority: number;
-  /** Higher for a member that joined later; see `RaftLog.joinOrderOf`. */
-  readonly joinOrder: number;
-}
+/** A new leader opens this many connections to learners within a few seconds, even on a busy node. */
+const MAX_MISSING_CONNECTIONS = 16;
+/** If the revisions show no rollout, a member that joined within this time is assumed to belong to one. */
+const ROLLOUT_MS = 300_000;
+
+/** The member with the higher score is the better successor, for the given reason. */
+type Criterion = readonly [reason: string, score: (member: Progress) => number];
 
 /** 2 if a client with an ID requests leadership, 1 if the requests are anonymous and may be a health check, else 0. */
-export function demandRank(member: Pick<Candidacy, "eligible" | "wantsLock" | "hasClientId">): number {
+export function demandRank(member: Pick<Progress, "eligible" | "wantsLock" | "hasClientId">): number {
   return member.eligible ? Number(member.wantsLock) + Number(member.hasClientId) : 0;
 }
 
-/** Sorts the members that could do a leader's work first. */
-export function byFitness(a: Candidacy, b: Candidacy): number {
-  return (
-    Number(b.eligible) - Number(a.eligible) ||
-    demandRank(b) - demandRank(a) ||
-    Number(a.hasApiAccess === false) - Number(b.hasApiAccess === false)
-  );
+export class Ranking {
+  readonly #criteria: Criterion[];
+
+  constructor(state: CoreState, now: Now) {
+    const forgottenAt = now.monotonicMs - FAILURE_MEMORY_MS;
+    let newRevision: string | null = null;
+    this.#criteria = [
+      ["it is eligible", ({ eligible }) => Number(eligible)],
+      ["its application requests leadership", demandRank],
+      ["it has access to the API server", ({ hasApiAccess }) => Number(hasApiAccess !== false)],
+      ["it has missed no heartbeat", (member) => Number(isPrompt(member, state.timing, now))],
+      ["another pod has failed more recently", ({ failedAt }) => -Math.max(failedAt ?? -Infinity, forgottenAt)],
+      ["it has the highest priority", ({ priority }) => priority],
+      ["it is a new pod that is already connected", (member) => -connectionCost(state, member, newRevision, now)],
+      // A rollout has already replaced the pod of the newest member.
+      ["it joined most recently", ({ joinOrder }) => joinOrder],
+    ];
+    const members = [...(state.leadership?.progress.values() ?? [])];
+    const revision = members.toSorted((a, b) => this.compare(a, b))[0]?.revision ?? null;
+    if (revision !== state.revision) newRevision = revision;
+  }
+
+  /** Sorts the best successor first. */
+  compare(a: Progress, b: Progress): number {
+    const [, score] = this.#decisive(a, b) ?? [];
+    return score === undefined ? 0 : score(b) - score(a);
+  }
+
+  /** Explains the choice of a member, by what sets it apart from the best of the others. */
+  explain(chosen: Progress, others: readonly Progress[]): string {
+    const [rival] = others.toSorted((a, b) => this.compare(a, b));
+    if (rival === undefined) return "it is the only other member";
+    if (this.compare(chosen, rival) > 0) return `${rival.member.name} ranks higher, but was not ready to take over`;
+    return this.#decisive(chosen, rival)?.[0] ?? "no other member ranks higher";
+  }
+
+  #decisive(a: Progress, b: Progress): Criterion | undefined {
+    return this.#criteria.find(([, score]) => score(a) !== score(b));
+  }
 }
 
-/** Sorts the best successor first. The newest member wins a tie, because a rollout has already replaced its pod. */
-export function bySuccession(a: Candidacy, b: Candidacy): number {
-  return byFitness(a, b) || b.priority - a.priority || b.joinOrder - a.joinOrder;
+/**
+ * Only a voter is connected to the learners, whose named locks would wait for the handshakes of a new leader. That
+ * advantage counts only for a pod that the rollout will not stop. Without a new revision, only a large group risks a
+ * second change of leader for it.
+ */
+function connectionCost(state: CoreState, progress: Progress, newRevision: string | null, now: Now): number {
+  const { member, revision, addedAt, promotedAt } = progress;
+  const learners = state.log.configuration.learners.length;
+  const votingMs = state.isVoter(member.id) ? now.monotonicMs - (promotedAt ?? -Infinity) : 0;
+  const missing = Math.max(0, learners - votingMs / LEARNER_CONNECT_INTERVAL_MS);
+  if (newRevision !== null) return revision === newRevision ? missing : learners;
+  return Math.max(MAX_MISSING_CONNECTIONS, now.monotonicMs - (addedAt ?? -Infinity) < ROLLOUT_MS ? missing : learners);
 }

@@ -126,10 +126,11 @@ function pledgeMs(state: CoreState, { lease, electedAt, stretch }: Leadership, n
   return Math.max(0, fullMs - (now.holderMs - (lease.start(state.voterIds) ?? electedAt.holderMs)));
 }
 
-/** The shortest pledge with which no ticket is used (R3) before an election under a stretched lease could end. */
-function electionPledgeMs({ leaderLeaseMs, electionTimeoutMs, timing }: CoreState): number {
-  // One interval has passed since the round from which a pledge counts, and the other is for the election.
-  return Math.min(2 * leaderLeaseMs - electionTimeoutMs + 2 * timing.heartbeatIntervalMs, MAX_LEASE_DURATION_MS);
+/** The pledge that gives an election as much time before a ticket is used (R3) as it has without a stretch. */
+function electionPledgeMs(state: CoreState): number {
+  const { leaderLeaseMs, electionTimeoutMs, timing } = state;
+  const calmMs = configuredPledgeMs(state) - timing.leaseDurationMs;
+  return Math.min(2 * leaderLeaseMs - electionTimeoutMs + calmMs, MAX_LEASE_DURATION_MS);
 }
 
 function usesTickets(state: CoreState): boolean {

@@ -7,27 +7,24 @@
  */
 import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
-import { isKeepingUp } from "./catch-up.ts";
 import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
+import type { HandoverCause } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { openRound, trackedMembers } from "./replication.ts";
+import { isKeepingUp, isPrompt, isSilent, lagMsOf } from "./responsiveness.ts";
 import { stretchWhenDue } from "./stalls.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
-import { byFitness } from "./succession.ts";
-import { successorOrder } from "./successor-order.ts";
-
-/** Replies arrive once per heartbeat interval. The rest allows for jitter. */
-const PROMPT_HEARTBEATS = 1.5;
+import { Ranking } from "./succession.ts";
 
 /**
  * Revokes the claim, and schedules a handover for as soon as one is allowed. Unless the application has stopped, the
  * tenure ends only once every issued deadline has passed, including those issued under a previous configuration.
  */
 export function resign(state: CoreState, request: ResignRequest, now: Now, out: Outbox): void {
-  const { to, stopped, isManual = false } = request;
+  const { to, stopped, cause = null } = request;
   const { leadership } = state;
   if (leadership === null || leadership.claimState.revoked) return;
   const { claim, held } = leadership.claimState;
@@ -36,10 +33,15 @@ export function resign(state: CoreState, request: ResignRequest, now: Now, out: 
   if (claim !== null && held) out.event({ kind: "released", claim, term: state.term });
   // `runLeaderTasks` completes the resignation, at the end of this step or a later one.
   const startedAt = now.monotonicMs;
-  leadership.resignation = { claim, to, isManual, issuedDeadline, startedAt, stepsDownAt: null };
+  leadership.resignation = { claim, to, cause, issuedDeadline, startedAt, stepsDownAt: null };
   // Send a round now: a learner that acknowledges it can be promoted and take over.
   const successor = pendingSuccessor(state, to, now);
   if (successor !== null && !state.isVoter(successor.id)) leadership.nextRoundAt = startedAt;
+}
+
+/** Records why the holder gave up a lock that stays in this pod, for the followers to display. */
+export function recordCause({ leadership }: CoreState, cause: HandoverCause | null = null): void {
+  if (leadership !== null) leadership.cause = cause;
 }
 
 /** From this time on, a resigned leader hands over to any voter that is ready, instead of the one that it prefers. */
@@ -57,22 +59,30 @@ function handOverWhenDue(
 ): void {
   const { claim, to, issuedDeadline, startedAt, stepsDownAt } = resignation;
   const { heartbeatIntervalMs } = state.timing;
-  if (stepsDownAt !== null) {
-    resignation.stepsDownAt = monotonicMs(Math.max(stepsDownAt, neededUntil(state, leadership, startedAt, now)));
-    if (now.monotonicMs >= resignation.stepsDownAt) becomeFollower(state, state.term, null, now, out);
-    return;
-  }
   const haveTenuresEnded =
     (issuedDeadline === null || now.monotonicMs >= issuedDeadline) && now.monotonicMs >= leadership.waitUntil;
   // The preferred successor may have just failed. Any voter that is ready is then better than an election.
   const isLate = now.monotonicMs >= fallbackTime(state, resignation);
   const candidates = rankSuccessors(state, isLate ? null : to, now);
-  const choices = isLate ? candidates.filter((progress) => isCaughtUp(state, progress)) : candidates.slice(0, 1);
+  const choices = isLate ? candidates.filter(({ match }) => match === state.log.lastIndex) : candidates.slice(0, 1);
   const successor = choices.find((progress) => !mayHaveFailed(state, progress, now));
-  if (successor !== undefined && haveTenuresEnded) handOver(state, successor, now, out);
+  if (successor !== undefined && haveTenuresEnded) {
+    const ranking = new Ranking(state, now);
+    handOver(state, successor, now, out);
+    if (state.leadership === null) {
+      const others = trackedMembers(state, leadership).filter((other) => other !== successor);
+      const why = successor.member.name === to ? "it was requested" : ranking.explain(successor, others);
+      return out.event({ kind: "successorChosen", target: successor.member, cause: resignation.cause, why });
+    }
+  }
+  if (stepsDownAt !== null) {
+    resignation.stepsDownAt = monotonicMs(Math.max(stepsDownAt, neededUntil(state, leadership, startedAt, now)));
+    if (now.monotonicMs >= resignation.stepsDownAt) becomeFollower(state, state.term, null, now, out);
+    return;
+  }
   const mayFindSuccessor = (transferTarget(state, null, now) ?? pendingSuccessor(state, to, now)) !== null;
   // An election would have to wait for the current, possibly stretched, promises.
-  if (state.leadership === null || (mayFindSuccessor && now.monotonicMs < startedAt + state.leaderLeaseMs)) return;
+  if (mayFindSuccessor && now.monotonicMs < startedAt + state.leaderLeaseMs) return;
   // No successor is available. Try to commit the release, then step down and let an election decide.
   if (claim !== null && haveTenuresEnded) appendRelease(state, claim, out);
   openRound(state, leadership, now, out);
@@ -93,11 +103,16 @@ function neededUntil(state: CoreState, leadership: Leadership, resignedAt: numbe
 
 /**
  * Returns the voter to hand over to, or null. This is the named voter, or the best of those that replied within the
- * election timeout. Voters are ranked as in succession.ts, except that one that has missed a heartbeat follows the
- * others that are equally fit. The longer log wins a tie (dissertation, 3.10).
+ * election timeout. The longer log wins a tie in the ranking (dissertation, 3.10).
  */
 export function transferTarget(state: CoreState, to: string | null, now: Now): Member | null {
   return rankSuccessors(state, to, now)[0]?.member ?? null;
+}
+
+export function rankMembers(state: CoreState, now: Now): readonly Member[] {
+  const ranking = new Ranking(state, now);
+  const members = [...(state.leadership?.progress.values() ?? [])];
+  return members.toSorted((a, b) => ranking.compare(a, b)).map(({ member }) => member);
 }
 
 function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly Progress[] {
@@ -107,15 +122,10 @@ function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly
     (progress) =>
       state.isVoter(progress.member.id) && progress.lastContactAt !== null && canTakeOver(state, progress, to, now),
   );
-  const byPreference = successorOrder(state, now);
-  const promptRank = (progress: Progress): number => (isPrompt(state, progress, now) ? 1 : 0);
+  if (candidates.length < 2) return candidates;
+  const ranking = new Ranking(state, now);
   return candidates.toSorted(
-    (a, b) =>
-      byFitness(a, b) ||
-      promptRank(b) - promptRank(a) ||
-      byPreference(a, b) ||
-      b.match - a.match ||
-      (a.member.id < b.member.id ? -1 : 1),
+    (a, b) => ranking.compare(a, b) || b.match - a.match || (a.member.id < b.member.id ? -1 : 1),
   );
 }
 
@@ -127,12 +137,12 @@ export function preferredLearner(state: CoreState, now: Now): Member | null {
   const { leadership } = state;
   const [voter] = rankSuccessors(state, null, now);
   if (leadership === null || voter === undefined) return null;
-  const prompt = trackedMembers(state, leadership).filter((progress) => isPrompt(state, progress, now));
+  const prompt = trackedMembers(state, leadership).filter((progress) => isPrompt(progress, state.timing, now));
   const learners = prompt.filter(({ member }) => !state.isVoter(member.id));
   if (1 + prompt.length - learners.length < majoritySize(state.voters.length + 1)) return null;
-  const byPreference = successorOrder(state, now);
-  const [learner] = learners.filter(({ eligible }) => eligible).toSorted(byPreference);
-  return learner !== undefined && byPreference(learner, voter) < 0 ? learner.member : null;
+  const ranking = new Ranking(state, now);
+  const [learner] = learners.filter(({ eligible }) => eligible).toSorted((a, b) => ranking.compare(a, b));
+  return learner !== undefined && ranking.compare(learner, voter) < 0 ? learner.member : null;
 }
 
 /**
@@ -151,8 +161,8 @@ export function pendingSuccessor(state: CoreState, to: string | null, now: Now):
 
 /** A member that has never replied passes the recency check. Each caller handles that case itself. */
 function canTakeOver(state: CoreState, progress: Progress, to: string | null, now: Now): boolean {
-  const { member, lastContactAt, eligible, leaving } = progress;
-  const isRecent = lastContactAt === null || lastContactAt >= now.monotonicMs - state.electionTimeoutMs;
+  const { member, eligible, leaving } = progress;
+  const isRecent = !isSilent(progress, state.electionTimeoutMs, now);
   // A leaving leader cannot remove itself, so an ineligible member may lead until an eligible one is available.
   // A locks-only leader cannot demote itself either.
   const mustYield = state.leaving || (state.locksOnly && !progress.locksOnly);
@@ -160,22 +170,10 @@ function canTakeOver(state: CoreState, progress: Progress, to: string | null, no
   return isAcceptable && isRecent && (to === null || member.name === to);
 }
 
-function isCaughtUp(state: CoreState, progress: Progress): boolean {
-  return progress.match === state.log.lastIndex;
-}
-
-/**
- * Whether the member has missed no heartbeat, and so is worth waiting for if it lacks the newest entries. In a rollout
- * the log grows all the time, and the first member to store an entry is an arbitrary one.
- */
-function isPrompt({ timing }: CoreState, { lastContactAt }: Progress, now: Now): boolean {
-  return lastContactAt !== null && now.monotonicMs - lastContactAt < PROMPT_HEARTBEATS * timing.heartbeatIntervalMs;
-}
-
 /** If every candidate has missed a heartbeat, the fault is more likely this leader's, and a handover may still help. */
 function mayHaveFailed(state: CoreState, progress: Progress, now: Now): boolean {
   const others = rankSuccessors(state, null, now);
-  return !isPrompt(state, progress, now) && others.some((other) => isPrompt(state, other, now));
+  return !isPrompt(progress, state.timing, now) && others.some((other) => isPrompt(other, state.timing, now));
 }
 
 /**
@@ -191,8 +189,9 @@ export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
   recordIssuedDeadline(state, leadership, now);
   // An ineligible leader resigns as soon as any successor has the whole log, or will once the log stops growing.
   if (!state.eligible && !leadership.claimState.held) {
-    const isReady = (progress: Progress): boolean => isCaughtUp(state, progress) || isKeepingUp(state, progress, now);
-    if (rankSuccessors(state, null, now).some(isReady)) resign(state, { to: null, stopped: false }, now, out);
+    const isReady = (progress: Progress): boolean => isKeepingUp(lagMsOf(state, progress, now), state.timing);
+    const cause = state.leaving ? "signal" : "ineligible";
+    if (rankSuccessors(state, null, now).some(isReady)) resign(state, { to: null, stopped: false, cause }, now, out);
   }
   const { resignation } = leadership;
   if (resignation !== null) handOverWhenDue(state, leadership, resignation, now, out);

@@ -14,18 +14,19 @@ import {
   type Term,
 } from "../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
-import { isKeepingUp } from "./catch-up.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import { hasBacklog, heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
+import { lagMsOf } from "./responsiveness.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
 export interface PeerView {
   readonly member: Member;
   readonly matchIndex: LogIndex;
-  /** The member trails a growing log by less than a lease duration. */
-  readonly isKeepingUp: boolean;
+  /** See responsiveness.ts. */
+  readonly lagMs: number;
+  readonly slowSyncAt: MonotonicMs | null;
   readonly lastContactAt: MonotonicMs | null;
   /**
    * The send time of the newest round that the member acknowledged. Unlike the time of receipt, this is not advanced by
@@ -44,7 +45,6 @@ export interface PeerView {
   readonly hasClientId: boolean;
   readonly hasApiAccess: boolean | null;
   readonly priority: number;
-  readonly joinOrder: number;
   /** Identifies the member's process. Null before its first reply. */
   readonly bootId: number | null;
   readonly leaving: boolean;
@@ -149,7 +149,8 @@ function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): r
     return {
       member: peer.member,
       matchIndex: peer.match,
-      isKeepingUp: isKeepingUp(state, peer, now),
+      lagMs: lagMsOf(state, peer, now),
+      slowSyncAt: peer.slowSyncAt,
       lastContactAt: peer.lastContactAt,
       ackedRoundSentAt,
       durableStretch: lease.durableStretch(peer.member.id),
@@ -161,7 +162,6 @@ function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): r
       hasClientId: peer.hasClientId,
       hasApiAccess: peer.hasApiAccess,
       priority: peer.priority,
-      joinOrder: peer.joinOrder,
       bootId: peer.origin?.bootId ?? null,
       leaving: peer.leaving,
       isLegacy: peer.isLegacy,

@@ -72,6 +72,9 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["locksOnly", 5],
   ["isIdle", 5],
   ["isGroupLeaseExpired", 5],
+  ["cause", 6],
+  ["failedAgoMs", 6],
+  ["podRevision", 6],
 ]);
 
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */

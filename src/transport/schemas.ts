@@ -9,10 +9,11 @@ import {
   MAX_HISTORY,
   MAX_LEASE_DURATION_MS,
   MAX_MEMBERS,
+  MAX_POD_REVISION_LENGTH,
 } from "../base/limits.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { PeerMessage } from "../ports/transport.ts";
-import type { AppendReply, AppendRequest, InstallSnapshot } from "../raft/message.ts";
+import { type AppendReply, type AppendRequest, HANDOVER_CAUSES, type InstallSnapshot } from "../raft/message.ts";
 import { exitFields, programState, workloadName } from "../schemas/program.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
@@ -41,6 +42,8 @@ const leaseTerms = {
   longGrantsMs: v.exactOptional(durationUpTo(namedLockTtlMs(MAX_LEASE_DURATION_MS))),
 };
 
+const cause = v.exactOptional(v.picklist(HANDOVER_CAUSES));
+
 const appendRequest: Schema<AppendRequest> = v.pipe(
   v.object({
     kind: v.literal("appendRequest"),
@@ -54,6 +57,7 @@ const appendRequest: Schema<AppendRequest> = v.pipe(
     holding: v.nullable(entryIndex),
     ineligible: v.exactOptional(list(memberId, 0, MAX_MEMBERS)),
     isGroupLeaseExpired: v.exactOptional(v.literal(true)),
+    cause,
     isIdle: v.exactOptional(v.literal(true)),
     pledge: v.exactOptional(
       v.object({
@@ -80,6 +84,8 @@ const appendReply: Schema<AppendReply> = v.object({
   hasClientId: v.exactOptional(v.literal(true)),
   hasApiAccess: v.exactOptional(flag),
   priority: integer,
+  failedAgoMs: v.exactOptional(count),
+  podRevision: v.exactOptional(v.pipe(v.string(), v.maxLength(MAX_POD_REVISION_LENGTH))),
   leaving: flag,
   groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
@@ -137,6 +143,7 @@ export const MESSAGE_SCHEMAS: {
     leaseLeftMs: durationMs,
     origin: originTimestamp,
     isManual: v.exactOptional(v.literal(true)),
+    cause,
   }),
   lockReport: lockReportSchema,
   lockUpdate: lockUpdateSchema,

@@ -1,6 +1,6 @@
 /**
  * A pod with an idle application yields the lock to one with an active application
- * (src/node/default-lock/idle-handover.ts).
+ * (src/node/default-lock/handover-triggers.ts).
  */
 import { describe, expect, it } from "vitest";
 import { monotonicMs } from "../../src/base/types.ts";

@@ -12,7 +12,7 @@ it.each([0.02, 0.2])(
     await world.kill(world.follower(), "lost");
     await world.run(fraction * D);
     const fromMs = world.clock.nowMs;
-    void world.node(leader).replica?.lock.resign(null, null);
+    void world.node(leader).replica?.handovers.resign(null, null);
     await world.until("the lock is released", () => world.holders().length === 0);
     await world.until("a pod holds the lock", () => world.holders().length === 1);
     expect(world.configuration().voters).toHaveLength(1);

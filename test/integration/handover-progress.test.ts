@@ -53,7 +53,7 @@ describe("a leader whose best successor is a learner", () => {
     expect(world.roles()).toBe("app-0 app-1 app-2 + app-3");
     if (fault === "hangs") world.syncMs = (pod) => (pod === 3 ? 1e6 : 0);
     else await world.kill(3, "lost");
-    void world.node(0).replica?.lock.resign(null, null);
+    void world.node(0).replica?.handovers.resign(null, null);
     await world.until("the other voter leads", () => world.holders()[0] === 2, 100);
   });
 

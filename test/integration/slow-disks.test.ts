@@ -18,7 +18,7 @@ it.each([3, 5])(
     let hasResponded = false;
     void world
       .node(holder)
-      .replica?.lock.resign(null, null)
+      .replica?.handovers.resign(null, null)
       .then(() => (hasResponded = true));
     await world.run(100);
     expect({ hasResponded, holders: world.holders().length }).toEqual({ hasResponded: true, holders: 1 });
@@ -31,7 +31,7 @@ it("hands over within three syncs when all five voters have slow disks", async (
   const holder = world.leader();
   world.syncMs = () => 300;
   const from = world.clock.nowMs;
-  void world.node(holder).replica?.lock.resign(null, null);
+  void world.node(holder).replica?.handovers.resign(null, null);
   await world.until("another pod holds the lock", () => world.holders().some((other) => other !== holder));
   expect(world.clock.nowMs - from).toBeLessThan(1_000);
 });

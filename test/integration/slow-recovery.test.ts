@@ -67,6 +67,9 @@ it.each([1, 2, 3])("fails over in 2 s while writes take 3 s, after renewal %i of
 });
 
 describe.each([2, 3])("the leader's node of %i pods stalls and then dies with all pods but one", (size) => {
+  // Three voters first leave time for an election under the stretched lease.
+  const boundMs = size === 2 ? 12_000 : 17_500;
+
   async function stalling(): Promise<{ world: NodeWorld; survivor: number; stall: (ms: number) => Promise<void> }> {
     const world = await settled(size);
     setApi(world, { requestMs: 75, responseMs: 75, timeoutMs: 20_000 });
@@ -88,7 +91,7 @@ describe.each([2, 3])("the leader's node of %i pods stalls and then dies with al
     await world.run(200);
     expect(published(world)).toEqual(tickets);
     await loseAllBut(world, survivor);
-    expect(await leaderlessMs(world, 15_000)).toBeLessThanOrEqual(12_000);
+    expect(await leaderlessMs(world, 20_000)).toBeLessThanOrEqual(boundMs);
   });
 
   it.each([1, 2, 3, 4])("after 10 s of stalls, seed %i", async (seed) => {
@@ -100,7 +103,7 @@ describe.each([2, 3])("the leader's node of %i pods stalls and then dies with al
       expect(published(world)).toEqual(tickets);
     }
     await loseAllBut(world, survivor);
-    expect(await leaderlessMs(world, 15_000)).toBeLessThanOrEqual(12_000);
+    expect(await leaderlessMs(world, 20_000)).toBeLessThanOrEqual(boundMs);
   });
 });
 

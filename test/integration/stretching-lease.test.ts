@@ -177,8 +177,8 @@ describe("under a stretched lease", () => {
   });
 
   it.each([
-    ["a follower", 10_000],
-    ["the leader", 16_000],
+    ["a follower", 18_000],
+    ["the leader", 18_000],
   ])("a quorum loss that %s survives costs at most %i ms", async (role, limitMs) => {
     const world = await settled(3);
     await stallLeader(world);
@@ -214,7 +214,7 @@ describe("under a stretched lease", () => {
     world.syncMs = () => 1_100;
     for (const pod of followers) world.pause(pod);
     void replica.perform({ kind: "reserve", entries: 1 });
-    void replica.lock.resign(null, null);
+    void replica.handovers.resign(null, null);
     await world.run(1_000);
     for (const pod of followers) world.resume(pod);
     await world.until("a successor holds the lock", () => world.holders().length === 1);

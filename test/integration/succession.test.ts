@@ -152,7 +152,7 @@ describe("the newest member", () => {
     await world.kill(5, "lost");
     await world.run(ms);
     const leader = world.leader();
-    void world.node(leader).replica?.lock.resign(null, null);
+    void world.node(leader).replica?.handovers.resign(null, null);
     await world.until("another holder", () => (world.holders()[0] ?? leader) !== leader, ms === 0 ? 850 : 50);
     expect(world.holders()).toHaveLength(1);
   });

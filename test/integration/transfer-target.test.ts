@@ -52,11 +52,11 @@ describe.each(["the leader's pod", "another pod"])("a transfer that is requested
 
   it("reaches a voter with a slow disk that falls behind during the drain", async () => {
     const { world, leader, target, transfer, append, holders } = await start("voters", SLOW_SYNC_MS);
-    const { lock } = present(world.node(leader).replica, "the leader is in a group");
-    const startDrain = lock.transfer.bind(lock);
-    vi.spyOn(lock, "transfer").mockImplementationOnce((to) => {
+    const { drainer } = present(world.node(leader).replica, "the leader is in a group").lock;
+    const startDrain = drainer.start.bind(drainer);
+    vi.spyOn(drainer, "start").mockImplementationOnce((...args) => {
       append();
-      return startDrain(to);
+      return startDrain(...args);
     });
     expect([await transfer(), holders()]).toEqual(["done", [target]]);
   });
@@ -83,11 +83,11 @@ describe.each(["the leader's pod", "another pod"])("a transfer that is requested
     const { world, leader, target, transfer, keepAppending } = await start("voters", SLOW_SYNC_MS);
     const third = world.configuration().voters.find(({ name }) => name !== target && name !== nameOf(leader));
     const { name } = present(third, "the group has three voters");
-    const { transfers } = present(world.node(leader).replica, "the leader is in a group");
+    const { handovers } = present(world.node(leader).replica, "the leader is in a group");
     keepAppending(500);
     await world.run(100);
     let holders: readonly string[] = [];
-    world.after(1_000, () => void transfers.run(name));
+    world.after(1_000, () => void handovers.transfer(name));
     world.after(1_300, () => (holders = world.holders().map(nameOf)));
     await transfer();
     await world.run(500);

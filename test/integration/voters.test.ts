@@ -48,8 +48,8 @@ describe("two pods", () => {
 
   it.each([
     { how: "the holder shuts down", move: () => world.stop(0) },
-    { how: "the application resigns", move: () => replicaOf(0).lock.resign(null, null) },
-    { how: "the lock is transferred", move: () => replicaOf(0).lock.transfer("app-1") },
+    { how: "the application resigns", move: () => replicaOf(0).handovers.resign(null, null) },
+    { how: "the lock is transferred", move: () => replicaOf(0).handovers.transfer("app-1") },
     {
       how: "the holder becomes ineligible",
       move: () => new NodeApplication(world.node(0)).setEligible(false),

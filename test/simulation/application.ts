@@ -8,6 +8,8 @@ import type { NodeApplication } from "../../src/node/services/application.ts";
 export class Application {
   /** The client ID. Null for an anonymous process, which is the only process in its pod. */
   readonly name: string | null;
+  /** The token with which a client library has started its work, which it does only with half a lease left. */
+  workToken: FencingToken | null = null;
   #node: NodeApplication | null = null;
   #disconnect: (() => void) | null = null;
   #actsUntil: HolderMs | null = null;

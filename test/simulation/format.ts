@@ -97,5 +97,5 @@ export function formatMessage(message: Message): string {
 }
 
 function shortName(name: string): string {
-  return name.replace(/^app-/u, "n");
+  return name.replace(/^app-(?:\w+-0{0,4})?/u, "n");
 }

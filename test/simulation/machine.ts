@@ -270,12 +270,17 @@ export class Machine {
     const { checks } = this.#env;
     process.connect(sidecar.application);
     const terms = { acceptsStretch: this.position % 3 !== 2, isContinuous: false };
-    const { isLeader, token, deadlineMonotonicNs, reason } = sidecar.application.leader(process.name, terms);
+    const response = sidecar.application.leader(process.name, terms);
+    const { isLeader, token, deadlineMonotonicNs, reason, remainingMs, leaseMs } = response;
     checks.onResponse(sidecar, process, token);
     // The processes of some pods stand for clients that never extend.
     if (reason === "draining" && this.position % 4 !== 1) this.#extendAs(sidecar, process, terms.acceptsStretch);
     if (!isLeader || token === null || deadlineMonotonicNs === null) return;
     checks.onGrant(sidecar, process, token, deadlineOnHolderClock(deadlineMonotonicNs, sidecar));
+    // A client library stops a quarter of the lease before its deadline, and gives the token up.
+    if (remainingMs > leaseMs / 2) process.workToken = token;
+    const isLibrary = process.name !== null && process.workToken === token && this.#env.swarm.applicationTimeoutMs > 0;
+    if (isLibrary && this.#env.isFaultPhase && remainingMs < leaseMs / 4) this.requests.resignExpiring(process, token);
   }
 
   /** The process sends its latest token however old that is, and acts on any deadline that it receives. */

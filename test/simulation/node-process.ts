@@ -94,7 +94,7 @@ export class NodeProcess {
       handoverOnApiLoss: swarm.handoverOnApiLoss,
       locksOnly: machine.role === "job",
       drainTimeoutMs: swarm.drainTimeoutMs,
-      applicationTimeoutMs: 0,
+      applicationTimeoutMs: swarm.applicationTimeoutMs,
       groupLease: this.groupLease,
       groupLeaseDurationMs: swarm.groupLeaseMs,
       fastRecovery: swarm.fastRecovery,

@@ -205,7 +205,7 @@ export class NodeWorld {
   /** Resigns in favor of the given pod and runs until that pod holds the lock. */
   async moveTo(ordinal: number): Promise<void> {
     const replica = present(this.node(this.leader()).replica, "the leader must be in a group");
-    const moved = replica.lock.resign(nameOf(ordinal), null);
+    const moved = replica.handovers.resign(nameOf(ordinal), null);
     await this.until(`${nameOf(ordinal)} holds`, () => this.holders()[0] === ordinal);
     await moved;
   }

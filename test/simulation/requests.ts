@@ -1,5 +1,7 @@
 /** The default-lock commands that applications and operators send to a sidecar's API. */
 import { TenureError } from "../../src/base/errors.ts";
+import type { FencingToken } from "../../src/base/types.ts";
+import type { Application } from "./application.ts";
 import type { NodeProcess } from "./node-process.ts";
 import type { Machine } from "./machine.ts";
 import type { Environment } from "./environment.ts";
@@ -41,6 +43,13 @@ export class Requests {
       const isNamed = application.name !== null || prng.happens(0.5);
       return api.resign(to, isLate ? previousToken : isNamed ? token : null);
     });
+  }
+
+  /** `POST /resign?expiring=true`. */
+  resignExpiring(process: Application, token: FencingToken): void {
+    process.stop();
+    process.workToken = null;
+    this.#send(({ application: api }) => api.resign(null, token, true));
   }
 
   /** `POST /transfer`: an operator moves the lock, and the application drains. */

@@ -42,7 +42,13 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   return suitsDefaults && prng.happens(0.6) ? withSlowEpisodes(swarm, 3) : withTakeovers(swarm, prng);
 }
 
-/** Only a process with a client ID counts as requesting leadership here, because the application timeout is off. */
+/** Most seeds have the default application timeout of ten leases, and the pod names of a Deployment. */
+export function withDeployment(swarm: Swarm, prng: Prng): Swarm {
+  const applicationTimeoutMs = prng.happens(0.8) ? 10 * swarm.paceMs : 0;
+  return { ...swarm, applicationTimeoutMs, replicaSets: prng.pick([0, 1, 2, 2]) };
+}
+
+/** Only a process with a client ID counts as requesting leadership at once. */
 function withTakeovers(swarm: Swarm, prng: Prng): Swarm {
   if (swarm.processes === 0 || !prng.happens(0.6)) return swarm;
   return { ...swarm, takeoverDelayMs: swarm.unitMs * prng.logUniform(0.5, 4), handoverOnApiLoss: prng.happens(0.4) };

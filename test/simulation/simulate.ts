@@ -12,7 +12,7 @@ import { awaitOperatorCommands, scheduleOperatorCommands } from "./operator-comm
 import { checkProgramReports, scheduleProgramReports } from "./programs.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { checkRoles, scheduleRoleChanges, withRoles } from "./roles.ts";
-import { withScenario } from "./scenario.ts";
+import { withDeployment, withScenario } from "./scenario.ts";
 import { checkSlowEpisodes } from "./slow-episodes.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 import { checkTakeovers, schedulePriorityChanges } from "./takeovers.ts";
@@ -104,7 +104,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
   assertOutsideMicrotasks();
   const prng = new Prng(seed + SCENARIO_STREAM);
-  const configure = (drawn: Swarm): Swarm => alter(withRoles(withScenario(drawn, prng), prng));
+  const configure = (drawn: Swarm): Swarm => alter(withDeployment(withRoles(withScenario(drawn, prng), prng), prng));
   const world = new World(seed, configure, WIRE_CHECKS);
   let violation: Violation | null = null;
   let liveness: LivenessResult | null = null;

@@ -1,10 +1,19 @@
 /** Checks that the documented times under slow conditions are those of the simulation, and runs each of them once. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { isVoter } from "./disturbances.ts";
 import { faultless } from "./faultless.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { DEFAULT_TIMING, withSlowEpisodes } from "./scenario.ts";
-import { BOUNDS, boundMsOf, type Condition, CONDITIONS, type Failure, runSlowEpisode } from "./slow-episodes.ts";
+import {
+  BOUNDS,
+  boundMsOf,
+  type Condition,
+  CONDITIONS,
+  type Failure,
+  runSickFollower,
+  runSlowEpisode,
+} from "./slow-episodes.ts";
 import { World } from "./world.ts";
 
 const PAGE = new URL("../../docs/concepts/failure-modes.md", import.meta.url);
@@ -28,6 +37,19 @@ describe.each([
     const table = [["Failure", ...conditions], ["---", ...conditions.map(() => "---:")], ...rows];
     expect(readFileSync(PAGE, "utf8")).toContain(table.map((cells) => `| ${cells.join(" | ")} |\n`).join(""));
   });
+
+  it.each([1_000, 3_500, 5_000, 8_000, 15_000])(
+    "include no outage if one follower's syncs take %i ms",
+    async (syncMs) => {
+      const world = healthyGroup(pods);
+      await outsideMicrotasks(() => {
+        runSickFollower(world, syncMs);
+        world.runUntil(world.scheduler.nowMs + 3 * syncMs + 10_000);
+      });
+      // The follower regains its seat once its disk has recovered.
+      expect(world.machines.filter(isVoter)).toHaveLength(pods);
+    },
+  );
 
   it.each(Object.keys(bounds) as Failure[])("hold for this failure: %s", async (failure) => {
     for (const condition of conditions) {

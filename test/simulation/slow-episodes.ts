@@ -44,7 +44,7 @@ interface Victims {
 /** Keyed by the row headings of the documented table. */
 export const FAILURES = {
   None: () => undefined,
-  "A follower pauses for 1 s": ({ follower }, { scheduler }) => {
+  "A follower pauses for 1 s": ({ follower }: Pick<Victims, "follower">, { scheduler }) => {
     follower.pause();
     scheduler.after(1_000, () => follower.resume());
   },
@@ -95,18 +95,30 @@ export function checkSlowEpisodes(world: World): void {
     runSlowEpisode(world, condition, failure, boundMs / (1 - swarm.driftBound));
     env.counters.slowEpisode += 1;
   }
+  if (swarm.slowEpisodes > 0 && machines.length > 1) runSickFollower(world, env.prng.logUniform(1_000, 15_000));
+}
+
+/** A follower with a slow disk pauses once. Its death would not stop the leader, so neither may this. */
+export function runSickFollower(world: World, syncMs: number): void {
+  const { env, scheduler, machines } = world;
+  const undos = [slowDownApi(env, {})];
+  awaitCalm(world);
+  const follower = env.prng.pick(machines.filter((machine) => !machine.leads && isVoter(machine)));
+  scheduler.after(0, () => {
+    undos.push(slowDownDisks([follower], () => syncMs));
+    FAILURES["A follower pauses for 1 s"]({ follower }, env);
+  });
+  observe(world, 3 * syncMs + OBSERVED_MS, 0, `the syncs of one follower take ${Math.round(syncMs)} ms`);
+  recover(world, undos);
 }
 
 /** Injects the failure while the condition lasts, and returns the total time without a leader. */
 export function runSlowEpisode(world: World, condition: Condition, failure: Failure, boundMs: number): number {
   const { env, scheduler, machines } = world;
   const undos = [slowDownApi(env, {})];
-  waitUntil(world, () => isCalm(world), {
-    untilMs: scheduler.nowMs + SETTLE_MS,
-    stepMs: DEFAULT_TIMING.leaseDurationMs,
-    rule: "slow faults",
-    missing: "a calm group with all its tickets",
-  });
+  awaitCalm(world);
+  const groupOf = (): string | undefined => env.groupLease.object?.record?.groupId;
+  const groupId = groupOf();
   const failsInMs = env.prng.between(ONSET_MS, 2 * ONSET_MS);
   scheduler.after(0, () => undos.push(CONDITIONS[condition](env)));
   scheduler.after(failsInMs, () => {
@@ -114,23 +126,47 @@ export function runSlowEpisode(world: World, condition: Condition, failure: Fail
     const follower = env.prng.pickOrUndefined(machines.filter((machine) => machine !== leader && isVoter(machine)));
     if (leader !== undefined && follower !== undefined) FAILURES[failure]({ leader, follower }, env);
   });
+  const cause = `${condition}; failure: ${failure}`;
+  const withoutLeaderMs = observe(world, failsInMs + boundMs + OBSERVED_MS, boundMs, cause);
+  const hasMajority = machines.length > 2 && failure !== "A majority dies";
+  check(!hasMajority || groupOf() === groupId, "slow faults", () => `a live majority replaced its group (${cause})`);
+  recover(world, undos);
+  return withoutLeaderMs;
+}
+
+function awaitCalm(world: World): void {
+  waitUntil(world, () => isCalm(world), {
+    untilMs: world.scheduler.nowMs + SETTLE_MS,
+    stepMs: DEFAULT_TIMING.leaseDurationMs,
+    rule: "slow faults",
+    missing: "a calm group with all its tickets",
+  });
+}
+
+/** Runs for the given time, and returns for how much of it there was no leader. */
+function observe(world: World, durationMs: number, boundMs: number, cause: string): number {
+  const { scheduler } = world;
   let withoutLeaderMs = 0;
-  for (const endMs = scheduler.nowMs + failsInMs + boundMs + OBSERVED_MS; scheduler.nowMs < endMs;) {
+  for (const endMs = scheduler.nowMs + durationMs; scheduler.nowMs < endMs;) {
     world.runUntil(scheduler.nowMs + STEP_MS);
     if (!hasLeader(world)) withoutLeaderMs += STEP_MS;
     check(
       withoutLeaderMs <= boundMs + TOLERANCE_MS,
       "slow faults",
-      () => `no leader for more than ${boundMs} ms (${condition}; failure: ${failure}); ${describeNodes(world)}`,
+      () => `no leader for more than ${boundMs} ms (${cause}); ${describeNodes(world)}`,
     );
   }
+  return withoutLeaderMs;
+}
+
+function recover(world: World, undos: readonly Undo[]): void {
+  const { env, scheduler, machines } = world;
   scheduler.after(0, () => {
     for (const undo of undos) undo();
     for (const machine of machines) machine.start();
   });
   world.runUntil(scheduler.nowMs);
   checkRecovery(world, env);
-  return withoutLeaderMs;
 }
 
 /** Whether a sidecar holds the lock. It may be stalled, as long as its lease is valid. */

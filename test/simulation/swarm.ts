@@ -205,6 +205,7 @@ export interface NodeSettings {
       | "locksOnly"
       | "drainTimeoutMs"
       | "applicationTimeoutMs"
+      | "podRevision"
       | "renewalTimeoutMs"
       | "priority"
       | "priorityTakeoverDelayMs"
@@ -278,6 +279,10 @@ export interface Swarm {
   readonly operatorEveryMs: number;
   /** The delay of a priority takeover; 0 disables takeovers and changes of priority. */
   readonly takeoverDelayMs: number;
+  /** 0 disables it, and the applications then do not resign when their deadline is about to expire. */
+  readonly applicationTimeoutMs: number;
+  /** The number of ReplicaSets over which the pods' names are spread; 0: the names of a StatefulSet. */
+  readonly replicaSets: number;
   readonly handoverOnApiLoss: boolean;
   /** The shortest pledge for a recovery ticket; 0: the default. */
   readonly minPledgeMs: number;
@@ -359,6 +364,8 @@ export const NO_SCENARIO = {
   limits: {},
   operatorEveryMs: 0,
   takeoverDelayMs: 0,
+  applicationTimeoutMs: 0,
+  replicaSets: 0,
   handoverOnApiLoss: false,
   minPledgeMs: 0,
   maxLeaseStretch: 0,

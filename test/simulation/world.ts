@@ -33,6 +33,11 @@ const BUSY_EVENTS = 100_000;
 const BUSY_MS = 2_000;
 const TOKEN_BASE = 1_000_000;
 
+function podName(position: number, replicaSets: number): string {
+  if (replicaSets === 0) return `app-${position}`;
+  return `app-657cdd9${4 + (position % replicaSets)}-${String(position).padStart(5, "0")}`;
+}
+
 export class World {
   readonly scheduler: Scheduler;
   readonly transcript = new Transcript();
@@ -55,7 +60,7 @@ export class World {
     const scheduler = new Scheduler(() => this.#afterEvent());
     const { transcript, counters } = this;
     const machines: Machine[] = [];
-    const names = swarm.nodes.map((_, position) => `app-${position}`);
+    const names = swarm.nodes.map((_, position) => podName(position, swarm.replicaSets));
     const network = new Network(names.length, swarm.link, scheduler, prng, counters);
     const members = new IncarnationRegistry();
     const clocksInBound = swarm.rates !== "dishonest";

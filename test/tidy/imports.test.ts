@@ -12,7 +12,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ["src/base"],
   ["src/lease", "src/job-records"],
   ["src/raft"],
-  ["src/lock-protocol"],
+  ["src/lock-protocol", "src/succession"],
   ["src/ports"],
   ["src/net", "src/schemas"],
   ["src/kubernetes"],
@@ -38,6 +38,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["write-queue.ts", "held-messages.ts", "connection-pacer.ts", "unsent-messages.ts"],
   [
     "options.ts",
+    "revision.ts",
     "event.ts",
     "timers.ts",
     "runner.ts",

@@ -49,6 +49,7 @@ between workloads from the pod's labels.
 {{/* The sidecar's variables that come from pod labels. A missing label gives an empty variable, which counts as unset. */}}
 {{- define "tenure.labelVariables" -}}
 {{- $labels := dict "TENURE_JOB_NAME" "batch.kubernetes.io/job-name" "TENURE_LOCKS_ONLY" "tenure/locks-only" "TENURE_PRIORITY" "tenure/priority" -}}
+{{- $labels = merge $labels (dict "POD_TEMPLATE_HASH" "pod-template-hash" "POD_CONTROLLER_REVISION_HASH" "controller-revision-hash") -}}
 {{- with .Values.leader.priorityByLabel.name }}{{ $_ := set $labels "TENURE_PRIORITY_KEY" . }}{{ end -}}
 {{- /* Kubernetes sets this label by itself, so an older sidecar could not start in any Job. */ -}}
 {{- if include "tenure.isOldImage" . }}{{ $_ := unset $labels "TENURE_JOB_NAME" }}{{ end -}}

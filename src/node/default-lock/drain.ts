@@ -9,39 +9,32 @@
  *   stopped. Failing that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the
  *   owner's session has expired. SIGTERM, a closed connection and inactivity are not confirmations.
  */
+import { assert } from "../../base/assert.ts";
 import { type FencingToken, type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { type Extension, extensionOf } from "../../lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
+import type { Intent } from "../../succession/causes.ts";
 import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
 import type { DeadlineIssuer } from "./status.ts";
 
-/**
- * Why a drain started. The values appear in logs.
- * - `signal`: the sidecar received SIGTERM.
- * - `ineligible`: the pod was made ineligible.
- * - `transfer`: an operator moves the lock. The pod stays eligible.
- * - `resign`: the application releases the lock.
- * - `silence`: the application is idle, or the session of the owner has expired. The pod stays eligible.
- * - `priority`, `api_access`: a better pod takes over; see takeover.ts. The pod stays eligible.
- */
-export type DrainCause = "signal" | "ineligible" | "transfer" | "resign" | "silence" | "priority" | "api_access";
+/** The causes in the `draining` log line. A resignation has nothing to drain, and is not logged. */
+type LoggedCause = Extract<NodeEvent, { kind: "draining" }>["cause"] | "resign";
+
+function loggedCause({ cause, hasStopped = false }: Intent): LoggedCause {
+  if (hasStopped || cause === "expiry") return "resign";
+  return cause === "idle" || cause === "failure" ? "silence" : cause;
+}
 
 export class Drain {
-  readonly cause: DrainCause;
   /** The token of the tenure that is ending. */
   readonly token: FencingToken;
   /** How long the application is given to stop. */
   readonly timeoutMs: number;
   #issuedDeadline: MonotonicMs | null;
-  /** Prevents another process in this pod from acquiring the lock next. */
-  mustLeavePod = false;
-  /** An operator has requested a transfer. */
-  isManual = false;
   #timeoutAt: number;
   #confirmed = false;
-  #target: string | null = null;
 
   /**
    * @param issuedDeadline The last deadline issued to the application. If there is none or it has passed, the drain is
@@ -50,14 +43,12 @@ export class Drain {
    *   could finish under the lock if there were no drain.
    */
   constructor(
-    cause: DrainCause,
     token: FencingToken,
     startedAt: Now,
     timeoutMs: number,
     issuedDeadline: MonotonicMs | null,
     isOwnerAlive = false,
   ) {
-    this.cause = cause;
     this.token = token;
     this.#issuedDeadline = isOwnerAlive || (issuedDeadline ?? 0) > startedAt.monotonicMs ? issuedDeadline : null;
     this.timeoutMs = timeoutMs;
@@ -73,22 +64,8 @@ export class Drain {
     return this.#confirmed;
   }
 
-  /** The most recently requested successor, or null for the best candidate. */
-  get target(): string | null {
-    return this.#target;
-  }
-
-  setTarget(target: string | null): void {
-    this.#target = target ?? this.#target;
-  }
-
-  clearTarget(): void {
-    this.#target = null;
-  }
-
-  confirm(target: string | null): void {
+  confirm(): void {
     this.#confirmed = true;
-    this.setTarget(target);
   }
 
   /** Makes the timeout elapse no later than `timeoutMs` from now. */
@@ -120,10 +97,6 @@ export interface DrainerOptions {
   readonly clock: Clock;
   readonly pod: PodState;
   readonly issued: DeadlineIssuer;
-  /** Called once the application has stopped. Resolves when the lock has been released. */
-  readonly release: (drain: Drain, now: Now) => Promise<void>;
-  /** Called after the release, from which point this pod may acquire the lock again. */
-  readonly onReleased: () => void;
   readonly observe: (event: NodeEvent) => void;
   readonly changed: () => void;
 }
@@ -132,7 +105,6 @@ export class Drainer {
   readonly #options: DrainerOptions;
   readonly #sleeper: Sleeper;
   #drain: Drain | null = null;
-  #drained: Promise<void> | null = null;
   #stopped = false;
 
   constructor(options: DrainerOptions) {
@@ -145,33 +117,27 @@ export class Drainer {
     return this.#drain;
   }
 
-  /** Returns the running drain, or a new one that has yet to be passed to `begin`. */
-  currentOrNew(cause: DrainCause, token: FencingToken, timeoutMs: number, now: Now): Drain {
-    const { issued } = this.#options;
+  /** Resolves once the application has stopped. The drain continues to hide the lock until `finish` is called. */
+  start(intent: Intent, token: FencingToken, now: Now): Promise<void> {
+    const { issued, changed } = this.#options;
+    assert(this.#drain === null, "one drain runs at a time");
     const isOwnerAlive = issued.owner?.token === token && !issued.isOwnerGone(token, now);
-    return this.#drain ?? new Drain(cause, token, now, timeoutMs, issued.until, isOwnerAlive);
+    this.#drain = new Drain(token, now, intent.drainTimeoutMs, issued.until, isOwnerAlive);
+    if (intent.hasStopped === true) this.#drain.confirm();
+    const drained = this.#run(this.#drain, loggedCause(intent));
+    changed();
+    return drained;
   }
 
-  /** Starts the drain, or re-evaluates it if it is already running. Resolves once it has finished. */
-  async begin(drain: Drain): Promise<void> {
-    if (this.#drain === drain) {
-      this.wake();
-    } else {
-      this.#drain = drain;
-      this.#drained = this.#run(drain);
-      this.#options.changed();
-    }
-    await this.#drained;
+  /** Call this once the lock has been released. */
+  finish(): void {
+    this.#drain = null;
+    this.#options.changed();
   }
 
   /** Re-evaluates whether the running drain is complete. */
   wake(): void {
     this.#sleeper.wake();
-  }
-
-  /** Resolves once the running drain, if any, has finished. */
-  async finished(): Promise<void> {
-    await this.#drained;
   }
 
   /** Abandons the running drain without releasing the lock. */
@@ -185,12 +151,15 @@ export class Drainer {
     const { pod, issued, observe } = this.#options;
     const client = issued.owner?.token === token ? issued.owner.name : null;
     const setting = pod.activity.exceededTimeout(client, now.monotonicMs);
-    if (setting !== null) observe({ kind: "clientTimedOut", client, lock: null, setting });
+    if (setting === null) return;
+    // An application that has not used this tenure was idle before it, and has not failed as the leader.
+    if (issued.until !== null) pod.recordFailure(token);
+    observe({ kind: "clientTimedOut", client, lock: null, setting });
   }
 
-  async #run(drain: Drain): Promise<void> {
-    const { clock, pod, issued, release, onReleased, observe, changed } = this.#options;
-    const { cause, timeoutMs, token } = drain;
+  async #run(drain: Drain, cause: LoggedCause): Promise<void> {
+    const { clock, issued, observe } = this.#options;
+    const { timeoutMs, token } = drain;
     if (cause !== "resign") observe({ kind: "draining", cause, timeoutMs });
     let now = clock.now();
     if (cause === "silence") this.#reportTimeout(token, now);
@@ -203,13 +172,5 @@ export class Drainer {
     if (cause !== "silence" && !drain.isComplete(now)) this.#reportTimeout(token, now);
     if (cause !== "resign" && drain.mayHaveBeenWorking) observe({ kind: "drained", confirmed: drain.confirmed });
     issued.clear();
-    // During a shutdown, shutdown.ts hands over once a successor is available.
-    if (pod.stopping) return;
-    await release(drain, now);
-    if (this.#stopped) return;
-    this.#drain = null;
-    this.#drained = null;
-    onReleased();
-    changed();
   }
 }

@@ -5,7 +5,7 @@
  * It outlives the pod's groups. While the pod is in none, requests wait, and their reason is the state of the node.
  */
 import { TenureError } from "../../base/errors.ts";
-import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import type { FencingToken, Member, MonotonicMs, Now } from "../../base/types.ts";
 import type {
   LocalHold,
   LockFootprint,
@@ -16,6 +16,7 @@ import type {
 } from "../../lock-protocol/effect.ts";
 import type { Interest, LockInterest, PermitInterest, ShareInterest, Topic } from "../../lock-protocol/interest.ts";
 import type { RenewalGroup, RenewedGrant } from "../../lock-protocol/member/renewal-group.ts";
+import type { LockMessage } from "../../lock-protocol/message.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LockNotification, LockReason } from "../../ports/named-locks.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
@@ -87,6 +88,30 @@ export class LocalLocks {
   /** Has no effect if another driver has been attached since. */
   detach(driver: NamedLockDriver): void {
     if (this.#requests.driver === driver) this.#replaceDriver(null);
+  }
+
+  onMessage(from: Member, message: LockMessage): void {
+    this.#requests.driver?.step({ kind: "message", from, message });
+  }
+
+  /** See `NamedLockDriver.setMixed`. */
+  setMixed(isMixed: boolean): void {
+    this.#requests.driver?.setMixed(isMixed);
+  }
+
+  /** Only for a group that is known to have no predecessor (N5). */
+  skipGracePeriod(): void {
+    this.#requests.driver?.step({ kind: "skipGracePeriod" });
+  }
+
+  /** Reports to the leader that this pod holds and wants no lock, because it is shutting down. */
+  reportStop(): void {
+    this.#requests.driver?.step({ kind: "stop" });
+  }
+
+  /** Whether the pod uses no lock, and the leader has acknowledged that. */
+  get isIdle(): boolean {
+    return this.#requests.driver?.state.isIdle ?? true;
   }
 
   /** A change in the group can change the reason in the status of any request. */

@@ -11,6 +11,7 @@ import { majoritySize } from "../../lease/majority.ts";
 import { type LeaseTiming, usableLeaseMs } from "../../lease/timing.ts";
 import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
+import { isKeepingUp, isResponsive as hasResponded, responseTimeoutMs } from "../../raft/responsiveness.ts";
 import { demandRank } from "../../raft/succession.ts";
 import { ownerOf } from "../../raft/tickets.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
@@ -69,7 +70,7 @@ interface Group extends MembershipInput {
 export function nextChange(input: MembershipInput): MemberChange | null {
   const group = groupOf(input);
   // Without a quorum no other change could commit, and it would block this one.
-  if (!hasResponsiveQuorum(group.voters)) return demoteUnresponsive(group);
+  if (!hasResponsiveQuorum(group.voters)) return demoteSilentPartner(group) ?? demoteUnresponsive(group);
   return (
     demoteSilentPartner(group) ??
     promoteSuccessor(group) ??
@@ -82,6 +83,13 @@ export function nextChange(input: MembershipInput): MemberChange | null {
     addJoiner(group) ??
     demoteSurplus(group)
   );
+}
+
+/** Whether a sole voter should append an entry, to find out if a learner's disk is still too slow for a seat. */
+export function needsDiskProbe(view: CoreView, timing: LeaseTiming, now: Now): boolean {
+  const isDue = ({ slowSyncAt, lagMs, locksOnly }: PeerView): boolean =>
+    slowSyncAt !== null && lagMs === 0 && !locksOnly && now.monotonicMs - slowSyncAt > timing.leaseDurationMs;
+  return view.configuration.voters.length === 1 && mayHold(view) && view.peers.some(isDue);
 }
 
 /**
@@ -151,7 +159,9 @@ function removeLost({ view, self, others, voters, timing }: Group): MemberChange
  * fewer. Two voters are the exception: with its recovery ticket either can continue alone (src/raft/tickets.ts),
  * but only once both have the configuration, so the second must have acknowledged the latest round.
  */
-function promoteStandby({ voters, standbys }: Group): MemberChange | null {
+function promoteStandby({ voters, standbys: all }: Group): MemberChange | null {
+  // Only the second voter can commit its own promotion, and until then the leader could not demote it again.
+  const standbys = all.filter(({ slowSyncAt }) => voters.length > 0 || slowSyncAt === null);
   const staying = 1 + voters.filter(({ leaving, locksOnly }) => !leaving && !locksOnly).length;
   const [first] = standbys;
   const missing =
@@ -300,11 +310,6 @@ function newestLearner(others: readonly PeerState[], { member }: PeerState): Pee
   return others.findLast((other) => !other.isVoter && other.member.name === member.name);
 }
 
-/** Shorter than the usable lease, which leaves time to demote an unresponsive voter before the lease expires. */
-function responseTimeoutMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): number {
-  return Math.min(3 * heartbeatIntervalMs, usableLeaseMs(leaseDurationMs, clockDrift) - heartbeatIntervalMs);
-}
-
 /**
  * The response timeout for a voter that has not acknowledged the whole log, and so may be syncing it to disk. Its lower
  * bound scales with the lease, so that frequent heartbeats do not cause a voter with a slow disk to be demoted.
@@ -345,11 +350,9 @@ function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, pe
   // For a member that has never responded, count from the election or from its addition, whichever is later.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
   const sinceContactMs = now.monotonicMs - (lastContactAt ?? knownSince);
-  // Measured from the sending of the round, like the lease: a late reply does not renew it, so no quorum may rely on
-  // one.
-  const isResponsive = ackedRoundSentAt !== null && now.holderMs - ackedRoundSentAt <= responseTimeoutMs(timing);
+  const isResponsive = hasResponded(ackedRoundSentAt, timing, now);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
-  const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || peer.isKeepingUp);
+  const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || isKeepingUp(peer.lagMs, timing));
   const [isRequested, recentDemand] = [claims.requested === member.id, claims.recentDemandOf(member.id)];
   return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp, isRequested, recentDemand };
 }

@@ -34,14 +34,10 @@ function revoke(node: TenureNode, name: string, token: FencingToken, from: Membe
   return PENDING;
 }
 
-async function transfer(
-  { replica, options }: TenureNode,
-  token: FencingToken,
-  to: string | null,
-): Promise<OperatorResult> {
+function transfer({ replica, options }: TenureNode, token: FencingToken, to: string | null): OperatorResult {
   if (replica?.core.lockView(options.clock.now()).held?.tenure.token !== token) return ENDED;
   try {
-    await replica.transfers.poll(token, to, CALL_TIMEOUT_MS);
+    replica.handovers.poll(token, to, CALL_TIMEOUT_MS);
   } catch (error) {
     if (!(error instanceof TenureError)) throw error;
     if (error.code === "unknown_target") return { kind: "rejected", message: error.message };

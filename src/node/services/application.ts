@@ -17,7 +17,7 @@ import type {
   LeaderResponse,
   PollTerms,
 } from "../../ports/application.ts";
-import type { ProgramReport, RelayReport } from "../../ports/program.ts";
+import { hasFailed, type ProgramReport, type RelayReport } from "../../ports/program.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
@@ -60,8 +60,10 @@ export class NodeApplication implements Application {
       this.#node.observe({ kind: "leadershipRefused", client });
     }
     if (client !== null) activity.sessions.touch(client);
+    const now = options.clock.now();
+    replica?.handovers.releaseIfOwnerGone(now);
     const status = this.#recordStatus(
-      replica?.lock.issueStatus(options.clock.now(), client, terms?.acceptsStretch) ?? statusWithoutGroup(this.#node),
+      replica?.lock.issueStatus(now, client, terms?.acceptsStretch) ?? statusWithoutGroup(this.#node),
     );
     if (client === null) return this.#toResponse(status);
     const own = statusForClient(client, status);
@@ -157,7 +159,7 @@ export class NodeApplication implements Application {
   async resign(to: string | null, token: FencingToken | null, isExpiring = false): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
-    await replica.lock.resign(to, token, isExpiring);
+    await replica.handovers.resign(to, token, isExpiring);
   }
 
   extend(token: FencingToken, acceptsStretch: boolean): ExtensionResponse {
@@ -169,7 +171,7 @@ export class NodeApplication implements Application {
   async transfer(to: string | null): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
-    await replica.transfers.run(to);
+    await replica.handovers.transfer(to);
   }
 
   async setEligible(eligible: boolean): Promise<void> {
@@ -177,7 +179,7 @@ export class NodeApplication implements Application {
     if (pod.eligible !== eligible) this.#node.observe({ kind: "eligibilityChanged", eligible });
     pod.setEligible(eligible, options.drainTimeoutMs);
     this.#node.notifyChange();
-    await replica?.lock.onEligibilityChanged();
+    await replica?.handovers.onEligibilityChanged();
   }
 
   eligible(): boolean {
@@ -205,6 +207,7 @@ export class NodeApplication implements Application {
       replica?.history(options.clock.now()).some((tenure) => tenure.token === token && tenure.name === options.name);
     if (isOwn !== true) throw new TenureError("not_holder", `this pod has not been the leader with token ${token}`);
     pod.programs.report(report);
+    if (hasFailed(report)) pod.recordFailure(token);
     // A repeated report is sent too, which replaces a message that was dropped.
     this.#node.announceProgram(pod.programs.runOf(token));
   }

@@ -17,7 +17,7 @@ import {
   type RevokeResponse,
   type TransferResponse,
 } from "../../ports/operator.ts";
-import { CATCH_UP_LEASES } from "../default-lock/catch-up.ts";
+import { CATCH_UP_LEASES } from "../../succession/causes.ts";
 import { forgetJob } from "../jobs/forget.ts";
 import type { TenureNode } from "../node.ts";
 import { runCommand } from "../operator/commands.ts";

@@ -10,6 +10,7 @@ import type { JobRecord } from "../../job-records/table.ts";
 import type {
   Application,
   ClusterMember,
+  ChangeCause,
   ClusterResponse,
   HistoryResponse,
   JobListResponse,
@@ -113,6 +114,11 @@ export class NodeOverview implements Overview {
       return run === null ? tenure : { ...tenure, program: { state: run.state, exit: run.exit } };
     });
     return { group: options.group, tenures };
+  }
+
+  /** Why the most recent tenure that this pod has observed began. */
+  cause(): ChangeCause | null {
+    return this.#node.replica?.cause ?? null;
   }
 
   jobs(): JobListResponse {

@@ -267,6 +267,10 @@ spec:
             - { name: TENURE_OPS_PORT, value: "9464" }
             - { name: TENURE_TLS_DIR, value: /etc/tenure/tls }
             - { name: TENURE_LOG_LEVEL, value: info }
+            - name: POD_CONTROLLER_REVISION_HASH
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['controller-revision-hash']" } }
+            - name: POD_TEMPLATE_HASH
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['pod-template-hash']" } }
             - name: TENURE_JOB_NAME
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['batch.kubernetes.io/job-name']" } }
             - name: TENURE_LOCKS_ONLY

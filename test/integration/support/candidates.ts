@@ -29,6 +29,11 @@ export class Candidate {
   /** Exits gracefully, as on SIGTERM. */
   stop(): void {
     this.#resign();
+    this.crash();
+  }
+
+  /** Exits without a resignation. */
+  crash(): void {
     this.#disconnect?.();
     this.#disconnect = null;
   }

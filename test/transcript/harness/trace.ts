@@ -188,6 +188,8 @@ export function describeEvent(event: CoreEvent): string {
       return `tenure of ${event.tenure.holder.name} with token ${event.tenure.token}`;
     case "transferStarted":
       return `handover to ${event.target.name}`;
+    case "successorChosen":
+      return `chose ${event.target.name}: ${event.why}`;
     case "transferFailed":
       return `handover failed in term ${event.term}`;
     case "configurationChanged":

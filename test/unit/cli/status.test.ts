@@ -141,8 +141,8 @@ app-2  follower              voter    lost, 2 min 5 s ago  -        -
 app-3  learner               learner  connected            0.0.9    -
 app-4  learner               learner  never                0.1.0    -
 
-TOKEN            HOLDER  STATE    FIRST SEEN  SEEN FOR
-251301442093057  app-0   current  59 s ago    59 s
+TOKEN            HOLDER  STATE    FIRST SEEN  SEEN FOR  CAUSE
+251301442093057  app-0   current  59 s ago    59 s      -
 
 trouble   not connected to this pod: app-2
 try       kubectl get pod app-2 -o wide
@@ -310,7 +310,7 @@ trouble   no quorum
     const tenures = [tenure("app-0", TOKEN, "current", 9_000, 5_000)];
     const own = text({ holder: null, leader, cluster: { leader: "app-1", members: ineligible }, tenures });
     expect(own).toContain("\ntrouble   no pod holds the lock: all pods are ineligible (app-0, app-1)\n");
-    expect(own, "the Raft log does not record the expiry").toContain("app-0   lapsed  9 s ago     4 s\n");
+    expect(own, "the Raft log does not record the expiry").toContain("app-0   lapsed  9 s ago     4 s       -\n");
     const members = [member(0, { eligible: null }), member(1, { self: true, eligible: false })];
     const other = text({ holder: null, leader, cluster: { leader: "app-0", members } });
     expect(other).toContain("\ntry       kubectl exec app-0 -c tenure -- node dist/main.js status\n");
@@ -365,17 +365,17 @@ describe("the table of past tenures", () => {
   it("shows the last five, newest first", () => {
     const older = Array.from({ length: 9 }, (_, at) => tenure("app-0", 50 - at, "superseded"));
     const tenures = [
-      tenure("app-1", 1_057, "current", 65_000, 100),
+      { ...tenure("app-1", 1_057, "current", 65_000, 100), cause: "signal" as const },
       tenure("app-2", 60, "released", 3_605_000, 67_000),
       ...older,
     ];
     expect(text({ tenures })).toContain(`
-TOKEN  HOLDER  STATE       FIRST SEEN     SEEN FOR
- 1057  app-1   current     1 min 5 s ago  1 min 4 s
-   60  app-2   released    1 h ago        58 min 58 s
-   50  app-0   superseded  -              -
-   49  app-0   superseded  -              -
-   48  app-0   superseded  -              -
+TOKEN  HOLDER  STATE       FIRST SEEN     SEEN FOR     CAUSE
+ 1057  app-1   current     1 min 5 s ago  1 min 4 s    signal
+   60  app-2   released    1 h ago        58 min 58 s  -
+   50  app-0   superseded  -              -            -
+   49  app-0   superseded  -              -            -
+   48  app-0   superseded  -              -            -
 `);
   });
 });

@@ -2,7 +2,16 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { readEnvironment } from "../../../src/config/environment.ts";
+import { podRevisionOf, readEnvironment } from "../../../src/config/environment.ts";
+
+it.each([
+  [{ POD_TEMPLATE_HASH: "657cdd9d", POD_CONTROLLER_REVISION_HASH: "" }, "657cdd9d"],
+  [{ POD_TEMPLATE_HASH: "", POD_CONTROLLER_REVISION_HASH: "db-5948bb7464" }, "db-5948bb7464"],
+  [{ POD_TEMPLATE_HASH: "x".repeat(64) }, null],
+  [{}, null],
+])("the revision of a pod with the variables %j is %s", (env, revision) => {
+  expect(podRevisionOf(env)).toBe(revision);
+});
 
 describe("readEnvironment", () => {
   it("ignores variables without the TENURE_ prefix", () => {

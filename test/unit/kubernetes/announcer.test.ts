@@ -36,6 +36,7 @@ describe("Announcer", () => {
       podUid: `uid-${pod}`,
       token: () => held,
       isVacant: () => isVacant,
+      cause: () => (held === 6 ? "transfer" : null),
       onError: ({ code }, where) => failures.push(`${where}: ${code}`),
       root: directory.path,
     });
@@ -96,7 +97,7 @@ describe("Announcer", () => {
     second(6);
     await expectSelected("app-1");
     await eventuallyAdvancing(() => expect(messages()).toHaveLength(2));
-    expect(messages()).toContain("app-1 became leader, with token 6");
+    expect(messages()).toContain("app-1 became leader, with token 6 (cause: transfer)");
     expect(failures).toEqual([]);
   });
 

@@ -57,6 +57,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     tookOver: false,
     previousLeaseMs: 1_000,
     isManual: false,
+    cause: null,
     persisted: logIndex(4),
     progress: new Map(),
     lease: new HolderLease(SELF.id, U, { round: 0, end: null }, MAX_OPEN_ROUNDS),

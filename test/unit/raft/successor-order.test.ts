@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
+import { revisionInName } from "../../../src/node/revision.ts";
 import type { CoreState, Progress } from "../../../src/raft/state.ts";
-import { successorOrder } from "../../../src/raft/successor-order.ts";
+import { Ranking } from "../../../src/raft/succession.ts";
 import { nowOf } from "../../support/entries.ts";
+import { TIMING } from "../../support/timing.ts";
 
 const NOW_MS = 1_000_000;
 
@@ -10,6 +12,8 @@ function successorOf(leader: string, pods: Readonly<Record<string, number | null
   const members = Object.entries(pods).map(([name, votingMs], joinOrder) => ({
     member: { id: name, name },
     promotedAt: votingMs === null ? null : NOW_MS - votingMs,
+    revision: revisionInName(name),
+    lastContactAt: NOW_MS,
     addedAt: NOW_MS - 60_000,
     eligible: true,
     wantsLock: !name.startsWith("idle"),
@@ -18,12 +22,14 @@ function successorOf(leader: string, pods: Readonly<Record<string, number | null
     joinOrder,
   })) as unknown as Progress[];
   const state = {
-    self: { name: leader },
+    revision: revisionInName(leader),
+    timing: TIMING,
     log: { configuration: { learners: members.filter(({ promotedAt }) => promotedAt === null) } },
     isVoter: (id: string) => pods[id] !== null,
     leadership: { progress: new Map(members.map((progress) => [progress.member.id, progress])) },
   } as unknown as CoreState;
-  return members.toSorted(successorOrder(state, nowOf(NOW_MS)))[0]?.member.name;
+  const ranking = new Ranking(state, nowOf(NOW_MS));
+  return members.toSorted((a, b) => ranking.compare(a, b))[0]?.member.name;
 }
 
 const [OLD, NEW] = ["web-657cdd9d", "web-8696df4559"];

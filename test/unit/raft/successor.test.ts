@@ -56,6 +56,15 @@ describe("a resigning leader whose only successor is a learner", () => {
     expect(alone.entries.at(-1)).toMatchObject({ kind: "release" });
   });
 
+  it("hands over to a successor that appears while it is about to step down", () => {
+    const node = new CoreFixture({ base: baseOf(configurationOf([0, 1])) }).hold();
+    node.receive(1, appendReply(1, { round: 0, eligible: false }));
+    node.resign();
+    expect(node.entries.at(-1)).toMatchObject({ kind: "release" });
+    node.persisted();
+    expect(sent(node.ack(1), "handover")).toHaveLength(1);
+  });
+
   it("does not wait for an ineligible learner", () => {
     const node = holder();
     node.receive(1, appendReply(1, { round: 0, eligible: false }));

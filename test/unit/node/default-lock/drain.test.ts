@@ -1,21 +1,15 @@
 /** A drain must neither end while the application may still act nor last forever (cilium#42920). */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
-import { Drain, type DrainCause } from "../../../../src/node/default-lock/drain.ts";
+import { Drain } from "../../../../src/node/default-lock/drain.ts";
 
 function at(monotonic: number, holder = monotonic): Now {
   return { monotonicMs: monotonicMs(monotonic), holderMs: holderMs(holder) };
 }
 
 /** A drain that starts at time 0. */
-function drainOf(timeoutMs: number, issuedDeadline: number | null, cause: DrainCause = "signal"): Drain {
-  return new Drain(
-    cause,
-    fencingToken(41),
-    at(0),
-    timeoutMs,
-    issuedDeadline === null ? null : monotonicMs(issuedDeadline),
-  );
+function drainOf(timeoutMs: number, issuedDeadline: number | null): Drain {
+  return new Drain(fencingToken(41), at(0), timeoutMs, issuedDeadline === null ? null : monotonicMs(issuedDeadline));
 }
 
 describe("Drain", () => {
@@ -43,10 +37,9 @@ describe("Drain", () => {
   });
 
   it("completes immediately when the application confirms", () => {
-    const drain = drainOf(10_000, 800, "ineligible");
-    drain.confirm("app-2");
+    const drain = drainOf(10_000, 800);
+    drain.confirm();
     expect(drain.isComplete(at(1))).toBe(true);
-    expect(drain.target).toBe("app-2");
   });
 
   it("can be shortened down to the last issued deadline, but never extended", () => {
@@ -57,15 +50,5 @@ describe("Drain", () => {
     expect(drain.remainingMs(at(100))).toBe(2_000);
     drain.shortenTimeout(at(100), 0);
     expect(drain.remainingMs(at(100))).toBe(700);
-  });
-
-  it("keeps the requested target when the application confirms without one", () => {
-    const drain = drainOf(10_000, 800, "transfer");
-    drain.setTarget("app-1");
-    drain.setTarget(null);
-    drain.confirm(null);
-    expect(drain.target).toBe("app-1");
-    drain.setTarget("app-2");
-    expect(drain.target, "the latest request wins").toBe("app-2");
   });
 });

@@ -116,7 +116,8 @@ export function inputOf(scenario: Scenario): MembershipInput {
       return {
         member,
         matchIndex,
-        isKeepingUp: false,
+        lagMs: behind === 0 ? 0 : Infinity,
+        slowSyncAt: null,
         lastContactAt,
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
         durableStretch: 1,
@@ -128,7 +129,6 @@ export function inputOf(scenario: Scenario): MembershipInput {
         hasClientId: false,
         hasApiAccess: null,
         priority: 0,
-        joinOrder: 0,
         bootId: 1,
         leaving: false,
         isLegacy: false,

@@ -1,0 +1,129 @@
+/**
+ * The handovers that the sidecar starts by itself: from an idle application to an active one, and the takeovers of
+ * src/succession/takeover.ts. Each member reports its own state to the Raft leader, which compares them.
+ */
+import type { MonotonicMs, Now } from "../../base/types.ts";
+import type { Core } from "../../raft/core.ts";
+import type { Input } from "../../raft/effect.ts";
+import type { Intent } from "../../succession/causes.ts";
+import { activeSuccessor } from "../../succession/successor.ts";
+import { API_LOSS_TIMEOUT_MS, type Preference, TakeoverPolicy } from "../../succession/takeover.ts";
+import type { NodeOptions } from "../options.ts";
+import type { PodState } from "../pod-state.ts";
+import type { DefaultLock } from "./default-lock.ts";
+import type { HandoverDriver } from "./handover-driver.ts";
+
+type Settings =
+  | "applicationTimeoutMs"
+  | "drainTimeoutMs"
+  | "handoverOnApiLoss"
+  | "priority"
+  | "priorityTakeoverDelayMs";
+
+export interface HandoverTriggersOptions {
+  readonly node: Pick<NodeOptions, "clock" | "timing" | Settings>;
+  readonly pod: PodState;
+  readonly core: Core;
+  readonly lock: DefaultLock;
+  readonly handovers: HandoverDriver;
+  readonly offer: (input: Input) => boolean;
+}
+
+export class HandoverTriggers {
+  readonly #options: HandoverTriggersOptions;
+  #demand = { wantsLock: false, hasClientId: false };
+  #preference: Preference & { readonly failedAt: MonotonicMs | null };
+  /** The policy of the leadership that began at `since`. */
+  #takeovers: { readonly since: MonotonicMs | null; readonly policy: TakeoverPolicy } | null = null;
+  #takeover: Intent | null = null;
+  #nextSampleAtMs = -Infinity;
+  #lastIdleAttemptAtMs = -Infinity;
+  /** The intent that has yet to be settled. */
+  #submitted: Intent | null = null;
+
+  constructor(options: HandoverTriggersOptions) {
+    this.#options = options;
+    this.#preference = { priority: options.node.priority, hasApiAccess: null, failedAt: null };
+  }
+
+  /** @param apiResponseAt When the API server last responded to this pod, or null if it never has. */
+  tick(now: Now, apiResponseAt: MonotonicMs | null): void {
+    const { node, lock, handovers } = this.#options;
+    this.#report(now, apiResponseAt);
+    this.#sampleTakeovers(now);
+    const submitted = this.#submitted;
+    if (submitted !== null) {
+      const wanted = submitted.cause === "idle" ? this.#idleIntent(now) : this.#takeover;
+      if (wanted?.target !== submitted.target) handovers.withdraw(submitted);
+      return;
+    }
+    const intent = this.#idleIntent(now) ?? this.#takeover;
+    if (intent === null || !lock.status(now).isLeader) return;
+    this.#submitted = intent;
+    handovers.submit(intent, (error) => {
+      this.#submitted = null;
+      this.#takeover = null;
+      if (intent.cause !== "idle") this.#takeovers?.policy.onAttempt(intent.target);
+      // An intent that failed has interrupted nothing, so another successor can be tried at once.
+      else if (error === null) this.#lastIdleAttemptAtMs = node.clock.monotonic();
+    });
+  }
+
+  #report({ monotonicMs }: Now, apiResponseAt: MonotonicMs | null): void {
+    const { node, pod, offer } = this.#options;
+    const { activity, failure, priorityOverride } = pod;
+    const demand = {
+      wantsLock: activity.wantsLock(monotonicMs),
+      hasClientId: activity.sessions.hasActiveClient(monotonicMs),
+    };
+    const hasApiAccess = monotonicMs - (apiResponseAt ?? -Infinity) < API_LOSS_TIMEOUT_MS;
+    const preference = {
+      priority: priorityOverride ?? node.priority,
+      hasApiAccess: node.handoverOnApiLoss === true ? hasApiAccess : null,
+      failedAt: failure?.at ?? null,
+    };
+    // A change of demand is sent to the leader at once, and must not arrive without the failure that preceded it.
+    if (differ(preference, this.#preference) && offer({ kind: "setPreference", ...preference }))
+      this.#preference = preference;
+    if (differ(demand, this.#demand) && offer({ kind: "setDemand", ...demand })) this.#demand = demand;
+  }
+
+  /**
+   * An idle holder yields to any active application, so the lock does not circulate while all are idle. A holder that
+   * has seen only anonymous requests, which may be a health check, yields to a client with an ID.
+   */
+  #idleIntent(now: Now): Intent | null {
+    const { node, pod, core, lock } = this.#options;
+    const { activity } = pod;
+    const sinceAttemptMs = now.monotonicMs - this.#lastIdleAttemptAtMs;
+    const isIdle = activity.isIdle(now.monotonicMs);
+    if (!isIdle && !activity.hasOnlyAnonymousRequests(now.monotonicMs)) return null;
+    if (sinceAttemptMs < node.timing.leaseDurationMs || !lock.status(now).isLeader) return null;
+    // The activity of a client with an ID is known immediately, whereas anonymous activity takes a timeout to judge.
+    const acceptsAnonymous = isIdle && (activity.sessions.hasSeenClient || sinceAttemptMs >= node.applicationTimeoutMs);
+    const target = activeSuccessor(core, acceptsAnonymous ? "any" : "identified", now);
+    // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
+    return target === null ? null : { cause: "idle", target, drainTimeoutMs: isIdle ? 0 : node.drainTimeoutMs };
+  }
+
+  #sampleTakeovers(now: Now): void {
+    const { node, pod, core } = this.#options;
+    const { priorityTakeoverDelayMs: delayMs = null, handoverOnApiLoss = false, drainTimeoutMs, timing } = node;
+    if ((delayMs === null && !handoverOnApiLoss) || now.monotonicMs < this.#nextSampleAtMs) return;
+    // A sample visits every member, and each member replies only once per heartbeat.
+    this.#nextSampleAtMs = now.monotonicMs + timing.heartbeatIntervalMs / 2;
+    this.#takeover = null;
+    const view = core.view(now);
+    if (view.role !== "leader") return;
+    if (this.#takeovers?.since !== view.leaderSeenAt) {
+      const policy = new TakeoverPolicy(delayMs, pod.backoff, view, this.#preference);
+      this.#takeovers = { since: view.leaderSeenAt, policy };
+    }
+    const due = this.#takeovers.policy.update(core, view, this.#preference, now);
+    if (due !== null) this.#takeover = { cause: due.cause, target: due.peer.member.name, drainTimeoutMs };
+  }
+}
+
+function differ<T extends object>(one: T, other: T): boolean {
+  return Object.entries(one).some(([key, value]) => value !== Reflect.get(other, key));
+}
