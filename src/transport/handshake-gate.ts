@@ -33,6 +33,11 @@ export class HandshakeGate extends Duplex {
     socket.on("close", () => this.destroy());
   }
 
+  /** Whether data has arrived that the rate limiter has not yet released to the TLS layer. */
+  get hasQueuedInput(): boolean {
+    return this.#queuedStep !== null;
+  }
+
   /** Lifts the limits. Call this when the TLS handshake has completed. */
   open(): void {
     this.#isOpen = true;

@@ -47,6 +47,8 @@ interface PendingConnection {
   readonly timer: NodeJS.Timeout;
   /** Set when TLS completes, or immediately for plain TCP. From then on, the connection reports its own errors. */
   connection: InboundConnection | null;
+  /** Null for plain TCP. */
+  gate: HandshakeGate | null;
 }
 
 export class Listener {
@@ -121,6 +123,7 @@ export class Listener {
           new TenureError("peer_timeout", `no hello received within ${PEER_HANDSHAKE_TIMEOUT_MS} ms`),
         );
       }, PEER_HANDSHAKE_TIMEOUT_MS),
+      gate: null,
       connection: null,
     };
     socket.on("close", () => this.#onSocketClose(pending));
@@ -136,6 +139,7 @@ export class Listener {
 
   #startTls(pending: PendingConnection, rateLimiter: HandshakeRateLimiter): void {
     const gate = new HandshakeGate(pending.socket, pending.address, rateLimiter);
+    pending.gate = gate;
     gate.on("error", (error) => {
       if (error instanceof TenureError) this.#fail(pending, error);
     });
@@ -213,6 +217,8 @@ export class Listener {
     if (!this.#removePending(pending) || pending.connection !== null) return;
     // A TCP health check that connects and disconnects is not an error.
     if (pending.socket.bytesRead === 0) return;
+    // The unread data may have completed the handshake.
+    if (pending.gate?.hasQueuedInput === true) return;
     const message = "the remote end aborted the TLS handshake: it may not accept this node's certificate; see its log";
     this.#options.events.failed(pending.address, new TenureError("peer_unreachable", message));
   }
