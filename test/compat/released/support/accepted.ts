@@ -2,11 +2,13 @@
  * Checks whether the current program still accepts a setting, flag or command of a released version. Each one is
  * executed, because the reference pages document only the current interface.
  */
+import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import { runDev } from "../../../../src/cli/dev.ts";
 import { type Settings, VARIABLES } from "../../../../src/config/variables.ts";
 import { runLegacyCommand } from "../../../../src/compat/commands.ts";
 import { type Invocation, parseInvocation } from "../../../../src/compat/invocation.ts";
+import { inject } from "../../../../src/inject/inject.ts";
 import { captureConsole } from "../../../support/console.ts";
 import { startApiFixture } from "../../../support/lock-api.ts";
 import { reserveDeadPort } from "../../../support/dead-port.ts";
@@ -64,6 +66,7 @@ function isFlagAccepted(flag: string, variable: string): boolean {
 
 async function isCommandAccepted(command: string, flag: string): Promise<boolean> {
   if (command === "dev") return isDevAccepted(flag);
+  if (command === "inject") return isInjectAccepted(flag);
   const { api, application } = await startApiFixture();
   application.hold(TOKEN);
   application.onResign(async () => application.follow("app-2"));
@@ -77,6 +80,12 @@ async function isDevAccepted(flag: string): Promise<boolean> {
   const args = [...(flag === "" ? [] : [flag, "1"]), "--help"];
   const { result } = await captureConsole(() => runDev(args, () => Promise.reject(new Error("unexpected start"))));
   return result === 0;
+}
+
+async function isInjectAccepted(flag: string): Promise<boolean> {
+  const host = { stdin: Readable.from([]), env: {}, program: "" };
+  const { stderr } = await inject([...(flag === "" ? [] : [flag]), "--help"], host);
+  return !UNKNOWN.test(stderr);
 }
 
 /** Sets up the situation that the exit status stands for, and checks that the command exits with it. */
