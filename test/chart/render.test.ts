@@ -2,17 +2,24 @@
  * Snapshots of the rendered chart, which make every change to its output visible. After an intended change, run `npx
  * vitest run test/chart/render -u`.
  */
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { type RenderOptions, CHART, needs, render, ROOT, runHelm } from "./support/helm.ts";
 
 const SNAPSHOTS = join(ROOT, "test", "chart", "snapshots");
 
-const CASES: Readonly<Record<string, RenderOptions>> = {
-  default: {},
+/** The output for these values nearly equals the default, so their snapshots contain only the differences. */
+const VARIANTS: Readonly<Record<string, RenderOptions>> = {
   ha: { preset: "ha" },
   deployment: { values: { workload: { kind: "Deployment", ports: [{ containerPort: 8080 }] } } },
   plain: { values: { sidecar: { native: false } }, kubernetes: "1.28.0" },
+};
+
+const CASES: Readonly<Record<string, RenderOptions>> = {
+  default: {},
   "cert-manager": { values: { tls: { mode: "cert-manager" } } },
   application: {
     values: {
@@ -40,6 +47,17 @@ describe("the chart", () => {
       await expect(render(input).stable).toMatchFileSnapshot(join(SNAPSHOTS, `${name}.yaml`));
     },
   );
+
+  it.each(Object.entries(VARIANTS))("renders: %s", async (name, input) => {
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const base = join(directory.path, "default.yaml");
+    writeFileSync(base, render({}).stable);
+    const { stdout } = spawnSync("diff", ["-U1", base, "-"], { input: render(input).stable, encoding: "utf8" });
+    // File names and line numbers would change for unrelated reasons.
+    const hunks = stdout.slice(stdout.indexOf("@@")).replaceAll(/^@@.*/gmu, "@@");
+    await expect(hunks).toMatchFileSnapshot(join(SNAPSHOTS, `${name}.diff`));
+  });
 
   it.each([[], ["-f", join(CHART, "values-ha.yaml")]])("passes helm lint %s", (...args) => {
     expect(runHelm(["lint", "--strict", CHART, ...args])).toMatchObject({ status: 0 });
