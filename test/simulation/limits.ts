@@ -1,7 +1,6 @@
 /**
  * The internal limits that a seed lowers, so that a small workload reaches them, like the knobs of FoundationDB. Each
- * limit is drawn independently, and otherwise keeps its production value. limits.test.ts lists the limits that are
- * never lowered.
+ * limit is drawn independently, and otherwise keeps its production value.
  */
 import { LOCK_TOKEN_RESERVE, MAX_APPEND_CHARACTERS, MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
 import type { CapacityLimits } from "../../src/node/options.ts";
