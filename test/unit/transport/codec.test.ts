@@ -114,6 +114,8 @@ describe("frame validation", () => {
     "renewsAll",
     "last",
     "workload",
+    "cause",
+    "podRevision",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
