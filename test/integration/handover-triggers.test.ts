@@ -251,6 +251,25 @@ describe("a pod whose application has failed as the leader", () => {
   });
 });
 
+it("a crash is a failure even if a stretched deadline outlasts the activity of the application", async () => {
+  const timing = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400, maxLeaseStretch: 4 };
+  const world = await NodeWorld.formed(3, { ...OPTIONS, timing });
+  const leader = world.leader();
+  const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
+  await world.run(6_000, STEP_MS);
+  world.pause(leader);
+  await world.run(1_200);
+  world.resume(leader);
+  await world.run(1_000, STEP_MS);
+  const candidate = present(candidates[leader], "the leader has an application");
+  const { token, remainingMs } = candidate.api.leader("worker", { acceptsStretch: true, isContinuous: false });
+  expect(remainingMs).toBeGreaterThan(2 * timing.leaseDurationMs);
+  candidate.crash();
+  await world.until("another leader", () => (world.holders()[0] ?? leader) !== leader);
+  expect(world.node(world.leader()).replica?.cause).toBe("failure");
+  expect(world.node(leader).pod.failure?.token).toBe(token);
+});
+
 it("a leader that dies is recorded as a failover", async () => {
   const scene = await Scene.of(3, []);
   await scene.world.kill(0);

@@ -98,7 +98,9 @@ export class HandoverTriggers {
     const sinceAttemptMs = now.monotonicMs - this.#lastIdleAttemptAtMs;
     const isIdle = activity.isIdle(now.monotonicMs);
     if (!isIdle && !activity.hasOnlyAnonymousRequests(now.monotonicMs)) return null;
-    if (sinceAttemptMs < node.timing.leaseDurationMs || !lock.status(now).isLeader) return null;
+    const { isLeader, client } = lock.status(now);
+    // An owner that has fallen silent has failed, and loses the lock as soon as its last deadline has passed.
+    if (sinceAttemptMs < node.timing.leaseDurationMs || !isLeader || client !== null) return null;
     // The activity of a client with an ID is known immediately, whereas anonymous activity takes a timeout to judge.
     const acceptsAnonymous = isIdle && (activity.sessions.hasSeenClient || sinceAttemptMs >= node.applicationTimeoutMs);
     const target = activeSuccessor(core, acceptsAnonymous ? "any" : "identified", now);
