@@ -126,7 +126,7 @@ describe("frame validation", () => {
         const field = at.at(-1);
         const isInstant = field === "at" || (field === "heard" && each.value.kind === "lockTell");
         if (String(field).endsWith("Ms") || isInstant) continue;
-        if (wrong === "" && (field === "version" || field === "client")) continue;
+        if (wrong === "" && ["version", "client", "podRevision"].includes(String(field))) continue;
         // Unknown kinds are ignored rather than rejected.
         if (at.length === 1 && field === "kind" && typeof wrong === "string" && wrong !== "") continue;
         if (wrong === -1 && ["priority", "bootId", "transfer"].includes(String(field))) continue;
