@@ -100,6 +100,19 @@ describe("6.4.1 the leader's lease", () => {
     expect(node.nowMs).toBe(holdsFrom);
   });
 
+  it("6.4.1: the winner's wait is measured on the slower clock", () => {
+    const node = new CoreFixture();
+    node.elect(640);
+    const holdsFrom = node.nowMs + 640;
+    node.persisted();
+    node.suspendedMs = 500;
+    for (; node.nowMs < holdsFrom; node.wake()) {
+      node.ack(1);
+      expect(node.view.held).toBeNull();
+    }
+    expect(node.view.held).not.toBeNull();
+  });
+
   it("6.4.1: the leases of the old and the new leader never overlap", () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const cluster = new Cluster({ size: 3, seed });
