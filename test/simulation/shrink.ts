@@ -92,7 +92,7 @@ export function shrink(failed: Outcome, seedsEach: number, onProgress: (outcome:
   let best = failedInFaultPhase
     ? simulate(seed, () => ({ ...swarm, faultPhaseMs: Math.ceil(failed.simulatedMs) + 1 }))
     : simulate(seed, () => swarm);
-  if (best.violation?.rule !== rule) best = failed;
+  if (best.violation?.rule !== rule || best.events > failed.events) best = failed;
   for (let again = true; again;) {
     again = false;
     for (const step of STEPS) {
