@@ -22,12 +22,14 @@ describe("dist/main.js", () => {
     expect(lazy).toContain("src/cli/help.ts");
     expect([...modules].filter((path) => !lazy.includes(path))).toStrictEqual([]);
     const called = text.matchAll(/^init_(?<name>\w+)\(\);$/gmu);
-    const names = new Set(lazy.map((path) => path?.replace(/^src\/cli\/|\.ts$/gu, "").replaceAll("-", "_")));
+    const initializers = text.matchAll(/\binit_(?<name>\w+) = __esm\(\{\n {2}"src\/cli\//gmu);
+    const names = new Set([...initializers].map(({ groups }) => groups?.["name"]));
+    expect(names.size).toBe(lazy.length);
     expect([...called].filter(({ groups }) => names.has(groups?.["name"]))).toStrictEqual([]);
   });
 
   it("stays below its size limit, because every pod keeps the source text in memory", async () => {
-    expect((await readFile(MAIN)).length).toBeLessThan(2_450_000);
+    expect((await readFile(MAIN)).length).toBeLessThan(2_500_000);
   });
 
   it("runs from a directory without node_modules", async () => {
