@@ -115,6 +115,11 @@ class ThreadTest(unittest.TestCase):
             with self.assertRaises(tenure.LockTimeoutError), tenure.lock("a", permits=2, timeout=0):
                 self.fail("the block ran")
 
+    def test_a_step_has_no_time_left_after_the_release(self) -> None:
+        with tenure.lock("a") as hold, hold.step() as step:
+            self.assertGreater(step.left, 0)
+        self.assertEqual(step.left, 0)
+
     def test_the_lock_is_held_until_a_step_in_another_thread_has_ended(self) -> None:
         steps: Queue[tenure.Step] = Queue()
 

@@ -256,8 +256,9 @@ class Step:
 
     @property
     def left(self) -> float:
-        """The time until the step times out, in seconds."""
-        return max(0, self.end - monotonic())
+        """The time until the step times out, in seconds. It is 0 once the lock has been released."""
+        # A thread that a cancelled task has started can outlive both the step and the hold.
+        return max(0, self.end - monotonic()) if self._hold._is_running() else 0
 
     def __enter__(self) -> Step:
         hold = self._hold
