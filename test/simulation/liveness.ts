@@ -95,10 +95,10 @@ export function checkLiveness(world: World): LivenessResult {
   // A node that was partitioned and has a newer term may force the leader to step down once.
   world.runUntil(scheduler.nowMs + longestMs);
   // A late two-voter failover can end the first holder's group while its application still has a deadline.
-  // A holder that has been made ineligible can keep working until its drain times out.
+  // A holder that has been made ineligible can keep working until its drain times out, even if it is eligible again.
   const isStillHeld = (): boolean => {
     const node = holderOf(world)?.sidecar?.node;
-    return node !== undefined && node.groupId !== null && node.pod.eligible;
+    return node !== undefined && node.groupId !== null && node.pod.eligible && node.replica?.lock.draining !== true;
   };
   waitUntil(world, isStillHeld, {
     untilMs: fromMs + 2 * boundMs,
