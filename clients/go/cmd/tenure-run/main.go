@@ -69,7 +69,7 @@ A duration is written like 90s, 1h30m, 1d or 2w. A number without a unit is in s
 TENURE_URL sets the address of the sidecar (default: http://127.0.0.1:4040).
 TENURE_POD_IP sets the address at which the probes and the relay reach the program. By default, the probes use
 127.0.0.1, and the relay uses the pod's address if it has only one.
-TENURE_WORKLOAD names the program's workload. The relay forwards nothing to a pod with another name and command.
+TENURE_WORKLOAD names the program's workload. Different names in one group are reported as a problem.
 TENURE_GRACE_PERIOD is the pod's termination grace period (default: 30s), from which the relay derives its waits.
 `
 
@@ -132,8 +132,8 @@ func run(args []string) int {
 		say("TENURE_URL: %s", words(err.Error()))
 		return fault
 	}
-	o.relay.Logf, o.relay.PodIP, o.relay.Command = say, podIP(), o.command
-	o.relay.Workload, o.relay.GracePeriod, o.relay.StartTime = workloadName(), podGracePeriod(), startTime(o.probes)
+	o.relay.Logf, o.relay.PodIP = say, podIP()
+	o.relay.GracePeriod, o.relay.StartTime = podGracePeriod(), startTime(o.probes)
 	if s.relay, err = relay.Start(o.relay); err != nil {
 		say("%v", err)
 		return fault

@@ -72,6 +72,7 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 	}
 	flags.Visit(func(option *flag.Flag) { o.given[option.Name] = true })
 	o.command = flags.Args()
+	o.relay.Workload = workloadName()
 	return o, cmp.Or(o.validate(), parseProbes())
 }
 

@@ -4,6 +4,7 @@ package relay
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -22,6 +23,7 @@ const Usage = `  --relay [FROM:]PORT
                     plus the time that the probes allow for the program's start, and at least 30s)
   --relay-max-held 1024
                     how many connections the relay holds in each pod. Further connections are reset at once
+  --relay-isolate   forward no connection to a pod with another TENURE_WORKLOAD
   --relay-peer-port 7401
                     the port on which the relays of a group connect to each other. It must be the same in all pods
 `
@@ -52,9 +54,10 @@ type Config struct {
 	MaxHeld  int
 	// GracePeriod is the pod's termination grace period, and StartTime the time that the probes allow for a start.
 	GracePeriod, StartTime time.Duration
-	// Workload and Command identify the program. A pod without a workload exchanges connections with every pod.
+	// Workload identifies the program. A pod without one exchanges connections with every pod.
 	Workload string
-	Command  []string
+	// IsIsolated keeps connections within the workload. It is optional because a blue-green deployment has two.
+	IsIsolated bool
 	// PodIP is the only address at which the relay connects to the program.
 	PodIP string
 	// SidecarURL has the form http://HOST:PORT.
@@ -84,6 +87,7 @@ func (c *Config) RegisterFlags(flags *flag.FlagSet, parseDuration func(string) (
 		}
 		return err
 	})
+	flags.BoolVar(&c.IsIsolated, "relay-isolate", false, "")
 	flags.Func("relay-max-held", "", func(text string) (err error) {
 		if c.MaxHeld, err = strconv.Atoi(strings.TrimSpace(text)); err != nil || c.MaxHeld <= 0 {
 			return errors.New("expected a positive number of connections")
@@ -97,6 +101,9 @@ func (c *Config) IsEnabled() bool { return len(c.Routes) > 0 }
 
 // Warnings describes the options that have no effect.
 func (c *Config) Warnings() []string {
+	if c.IsIsolated && (!c.IsEnabled() || c.Workload == "") {
+		return []string{"--relay-isolate has no effect without --relay and TENURE_WORKLOAD"}
+	}
 	if c.IsEnabled() || c.PeerPort == 0 && c.Wait == 0 && c.MaxHeld == 0 {
 		return nil
 	}
@@ -130,7 +137,10 @@ func (c Config) withDefaults() Config {
 	if c.isWaitDerived = c.Wait == 0; c.isWaitDerived {
 		c.Wait = max(minDefaultWait, c.GracePeriod+c.StartTime)
 	}
-	c.Workload = describeWorkload(c.Workload, c.Command)
+	if len(c.Workload) > maxWorkloadLength {
+		digest := fmt.Sprintf("-%x", sha256.Sum256([]byte(c.Workload)))
+		c.Workload = c.Workload[:maxWorkloadLength-len(digest)] + digest
+	}
 	c.MaxHeld = cmp.Or(c.MaxHeld, defaultMaxHeld)
 	return c
 }

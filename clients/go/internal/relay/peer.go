@@ -83,7 +83,7 @@ func (r *Relay) connectToPeer(port uint16, a attempt) (*upstream, error) {
 // identify compares the workloads before the first request for a port, so that another workload's program does not
 // even receive an empty connection.
 func (r *Relay) identify(peer *peer) error {
-	if r.config.Workload == "" || peer.isSameWorkload.Load() {
+	if !r.config.IsIsolated || peer.isSameWorkload.Load() {
 		return nil
 	}
 	conn, err := r.request(peer, noPort, 0)
@@ -103,9 +103,9 @@ func (r *Relay) request(peer *peer, port uint16, a attempt) (*net.TCPConn, error
 		return nil, fmt.Errorf("the relay's peer port is unreachable (a NetworkPolicy must allow it): %w", err)
 	}
 	workload, err := handshake(peer.ctx, conn, encodeRequest(port, a|flagExtended))
-	if mismatch := compareWorkloads(r.config.Workload, workload); mismatch != nil {
+	if own := r.config.Workload; r.config.IsIsolated && workload != "" && own != "" && workload != own {
 		peer.isSameWorkload.Store(false)
-		err = mismatch
+		err = fmt.Errorf("%w: %q instead of %q", errOtherWorkload, workload, own)
 		r.log.printf("warning: not forwarding connections to the pod at %v, because %v. Give each program its own "+
 			"group, or set the same TENURE_WORKLOAD in both workloads if they run one program", peer.address, err)
 	}

@@ -10,8 +10,8 @@ import (
 // startPair returns a leader whose program echoes, and a standby.
 func startPair(t *testing.T, leaderWorkload, standbyWorkload string) (leader, standby *pod, program *server) {
 	t.Parallel()
-	leader = startPod(t, newAddress(), Config{Workload: leaderWorkload, Command: []string{leaderWorkload}})
-	standby = startPod(t, newAddress(), Config{Workload: standbyWorkload, Command: []string{standbyWorkload}})
+	leader = startPod(t, newAddress(), Config{Workload: leaderWorkload})
+	standby = startPod(t, newAddress(), Config{Workload: standbyWorkload, IsIsolated: true})
 	for _, p := range []*pod{leader, standby} {
 		p.report(leader.address, leader.address, standby.address)
 	}
@@ -28,17 +28,14 @@ func TestForwardsWithinAWorkloadAndWhenEitherIsUnknown(t *testing.T) {
 	}
 }
 
-func TestForwardsInABlueGreenDeploymentAndInARolloutOfAnotherCommand(t *testing.T) {
-	blue := Config{Workload: "blue", Command: []string{"wiki"}}
-	others := []Config{{Workload: "green", Command: blue.Command}, {Workload: "blue", Command: []string{"wiki", "-v"}}}
-	for _, other := range others {
-		leader, standby := startPod(t, newAddress(), blue), startPod(t, newAddress(), other)
-		for _, p := range []*pod{leader, standby} {
-			p.report(leader.address, leader.address, standby.address)
-		}
-		leader.run(echo)
-		expectEcho(t, standby.client())
+func TestForwardsBetweenWorkloadsByDefault(t *testing.T) {
+	blue := startPod(t, newAddress(), Config{Workload: "blue"})
+	green := startPod(t, newAddress(), Config{Workload: "green"})
+	for _, p := range []*pod{blue, green} {
+		p.report(blue.address, blue.address, green.address)
 	}
+	blue.run(echo)
+	expectEcho(t, green.client())
 }
 
 func TestHoldsARequestUntilItsOwnWorkloadLeads(t *testing.T) {
