@@ -172,9 +172,11 @@ describe("losing", () => {
     const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const path = join(group.directory, "group");
-    // Retry, because a pod may be writing to the directory.
-    await rm(path, { recursive: true, maxRetries: 10 });
-    await writeFile(path, "");
+    // A pod may write to the directory, or create it again, between the two steps.
+    await vi.waitFor(async () => {
+      await rm(path, { recursive: true, force: true });
+      await writeFile(path, "");
+    }, 10_000);
     const { trouble } = await group.until("the error to be reported", async () => {
       const { groupLease } = await holder.cluster();
       return groupLease.trouble === null ? null : groupLease;
