@@ -4,7 +4,7 @@
  */
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { ClusterResponse } from "../../src/ports/application.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, incarnationOf, journalOf, startGroup } from "../support/process-test.ts";
