@@ -120,7 +120,12 @@ class Applications {
 /** Grows the group to its size, replaces every pod, and shrinks the group again. */
 export async function measureRollout(options: RolloutOptions): Promise<RolloutResult> {
   const { size, surge = Math.ceil(size * SURGE), mutexTimeoutMs, pauseMs = PAUSE_MS, minReadyMs = 0, env } = options;
-  const settings = { size: 2 * size, secure: true, defaultTiming: true, env: { TENURE_SIGTERM: "handover", ...env } };
+  const envOf = (name: string): Record<string, string> => ({
+    TENURE_SIGTERM: "handover",
+    POD_TEMPLATE_HASH: Number(name.slice("app-".length)) < size ? "old" : "new",
+    ...env,
+  });
+  const settings = { size: 2 * size, secure: true, defaultTiming: true, env: envOf };
   // All applications run in this process, which would otherwise get no more CPU time than a single sidecar.
   const group = await LocalGroup.create({ ...settings, command: () => ["nice", "--adjustment=15"] });
   const applications = new Applications(mutexTimeoutMs, pauseMs);

@@ -390,6 +390,9 @@ export const MAX_LEASE_JOBS_BYTES = 65_536;
 
 /** Timeout of a request to the API server. A busy server can queue a request for 15 s. */
 export const KUBERNETES_TIMEOUT_MS = 20_000;
+
+/** The longest that the Raft core expects a read or write of the group lease to take, whatever stores it. */
+export const GROUP_LEASE_TIMEOUT_MS = KUBERNETES_TIMEOUT_MS;
 /** Delay before a hedged copy of a request is sent, in case the first was lost. A healthy server responds within ms. */
 export const KUBERNETES_HEDGE_DELAY_MS = 3_000;
 

@@ -11,19 +11,19 @@
  * (docs/adr/0008-changes-of-members.md). src/node/membership/policy.ts decides which changes to propose.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import { KUBERNETES_TIMEOUT_MS, MAX_MEMBERS } from "../base/limits.ts";
+import { GROUP_LEASE_TIMEOUT_MS, MAX_MEMBERS } from "../base/limits.ts";
 import { logIndex, type Now } from "../base/types.ts";
 import type { MemberChange } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import type { Outbox } from "./outbox.ts";
-import { appendAsLeader, openRound, trackedMembers } from "./replication.ts";
+import { appendAsLeader, openRound } from "./replication.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { isChangeBlocked, reviewTickets } from "./ticket-list.ts";
 import { resign, transferTarget } from "./transfer.ts";
 import { awaitsRevocation } from "./view.ts";
 
 /** A node that has yielded within this time waits out its requests before it yields again. */
-const YIELD_MEMORY_MS = 6 * KUBERNETES_TIMEOUT_MS;
+const YIELD_MEMORY_MS = 6 * GROUP_LEASE_TIMEOUT_MS;
 
 /** Whether this node may append a configuration at `now`. */
 export function mayChange(state: CoreState, now: Now): boolean {
@@ -56,10 +56,8 @@ export function changeMembers(state: CoreState, change: MemberChange, now: Now, 
   const configuration = tickets === undefined || admitsLegacy ? members : { ...members, tickets };
   out.event({ kind: "configurationChanged", configuration });
   appendConfiguration(state, leadership, configuration, now, out);
-  for (const progress of trackedMembers(state, leadership)) {
-    if (change.kind === "addLearner" && change.member.id === progress.member.id) progress.addedAt = now.monotonicMs;
-    if (change.kind === "promote" && change.id === progress.member.id) progress.promotedAt = now.monotonicMs;
-  }
+  const promoted = change.kind === "promote" ? leadership.progress.get(change.id) : undefined;
+  if (promoted !== undefined) promoted.promotedAt = now.monotonicMs;
 }
 
 /** Updates the listed tickets. Runs in every step. The quorums stay the same, so it blocks no membership change. */
@@ -80,7 +78,7 @@ function yieldIfBlocked(state: CoreState, leadership: Leadership, now: Now, out:
   const { tickets, voters, self } = state;
   if (tickets.storeUnavailableSince === null || resignation !== null || !awaitsRevocation(state, now)) return;
   const hasYielded = tickets.yieldedAt !== null && now.holderMs < tickets.yieldedAt + YIELD_MEMORY_MS;
-  if (hasYielded && now.holderMs < electedAt.holderMs + KUBERNETES_TIMEOUT_MS) return;
+  if (hasYielded && now.holderMs < electedAt.holderMs + GROUP_LEASE_TIMEOUT_MS) return;
   const position = voters.findIndex(({ id }) => id === self.id);
   const inTurn = [...voters.slice(position + 1), ...voters.slice(0, position)];
   const successor = inTurn

@@ -47,7 +47,6 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       sent: logIndex(0),
       lag: null,
       slowSyncAt: null,
-      addedAt: null,
       promotedAt: null,
       lastContactAt: null,
       eligible: true,

@@ -78,8 +78,7 @@ export interface Progress {
   lag: Lag | null;
   /** When the member last stored entries, if that took too long for a voter on which the quorum depends. */
   slowSyncAt: MonotonicMs | null;
-  /** When this leader admitted the member, and when it made the member a voter. Null if it did not. */
-  addedAt: MonotonicMs | null;
+  /** When this leader made the member a voter. Null if it did not. */
   promotedAt: MonotonicMs | null;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;

@@ -7,11 +7,6 @@ import type { Now } from "../base/types.ts";
 import { isPrompt } from "./responsiveness.ts";
 import type { CoreState, Progress } from "./state.ts";
 
-/** A new leader opens this many connections to learners within a few seconds, even on a busy node. */
-const MAX_MISSING_CONNECTIONS = 16;
-/** If the revisions show no rollout, a member that joined within this time is assumed to belong to one. */
-const ROLLOUT_MS = 300_000;
-
 /** The member with the higher score is the better successor, for the given reason. */
 type Criterion = readonly [reason: string, score: (member: Progress) => number];
 
@@ -34,7 +29,7 @@ export class Ranking {
       ["another pod has failed more recently", ({ failedAt }) => -Math.max(failedAt ?? -Infinity, forgottenAt)],
       ["it has the highest priority", ({ priority }) => priority],
       ["it is a new pod that is already connected", (member) => -connectionCost(state, member, newRevision, now)],
-      // A rollout has already replaced the pod of the newest member.
+      // The newest member is the least likely to be replaced soon.
       ["it joined most recently", ({ joinOrder }) => joinOrder],
     ];
     const members = [...(state.leadership?.progress.values() ?? [])];
@@ -63,14 +58,12 @@ export class Ranking {
 
 /**
  * Only a voter is connected to the learners, whose named locks would wait for the handshakes of a new leader. That
- * advantage counts only for a pod that the rollout will not stop. Without a new revision, only a large group risks a
- * second change of leader for it.
+ * advantage counts only for a pod of the new revision, because the others are about to be replaced.
  */
 function connectionCost(state: CoreState, progress: Progress, newRevision: string | null, now: Now): number {
-  const { member, revision, addedAt, promotedAt } = progress;
+  const { member, revision, promotedAt } = progress;
   const learners = state.log.configuration.learners.length;
+  if (newRevision === null || revision !== newRevision) return learners;
   const votingMs = state.isVoter(member.id) ? now.monotonicMs - (promotedAt ?? -Infinity) : 0;
-  const missing = Math.max(0, learners - votingMs / LEARNER_CONNECT_INTERVAL_MS);
-  if (newRevision !== null) return revision === newRevision ? missing : learners;
-  return Math.max(MAX_MISSING_CONNECTIONS, now.monotonicMs - (addedAt ?? -Infinity) < ROLLOUT_MS ? missing : learners);
+  return Math.max(0, learners - votingMs / LEARNER_CONNECT_INTERVAL_MS);
 }

@@ -91,7 +91,7 @@ function handOverWhenDue(
 
 /**
  * Until when a resigned leader without a successor postpones stepping down. Only a leader can remove the members that
- * are leaving and release the group (G7), and force-deleted pods are killed before an election could end.
+ * are leaving and release the group (G7), and they may be killed before an election could end.
  */
 function neededUntil(state: CoreState, leadership: Leadership, resignedAt: number, now: Now): number {
   const { leaseDurationMs, heartbeatIntervalMs } = state.timing;

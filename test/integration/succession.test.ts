@@ -22,9 +22,10 @@ class Workload {
     world.syncMs = (pod) => 1 + (pod % 7) * 3;
   }
 
-  async create(pods: readonly number[]): Promise<void> {
+  async create(pods: readonly number[], podRevision: string | null = null): Promise<void> {
     const { world } = this;
-    for (const pod of pods) await (world.machine(pod).present ? world.start(pod) : world.add(pod, DEFAULTS));
+    const options = { ...DEFAULTS, podRevision };
+    for (const pod of pods) await (world.machine(pod).present ? world.start(pod) : world.add(pod, options));
     await world.until("the new pods have joined", () => pods.every((pod) => world.core(pod)?.isMember === true));
     for (const pod of pods) this.#startApplication(pod);
     await world.run(READINESS_MS);
@@ -113,13 +114,13 @@ it("a large group hands over to the newest voter that has had time to connect to
     [first, 27, 7_000],
     [second, 28, 0],
   ] as const) {
-    await workload.create([replacement]);
+    await workload.create([replacement], "new");
     await workload.delete([old]);
     await world.until("the seat is filled", () => voters().length === 5);
     await world.run(pauseMs);
   }
   expect(voters().slice(-2)).toEqual(["app-27", "app-28"]);
-  await workload.create([29]);
+  await workload.create([29], "new");
   await workload.delete([leader]);
   expect(holdersSince(world, start)).toEqual(["app-27"]);
 });
@@ -127,9 +128,9 @@ it("a large group hands over to the newest voter that has had time to connect to
 it("a large group hands over to the newest pod if the rollout has replaced no voter", async () => {
   const workload = await workloadOf(24, true);
   const { world } = workload;
-  await world.run(300_000);
+  await world.run(10_000);
   const start = world.events.length;
-  await workload.create([24]);
+  await workload.create([24], "new");
   await workload.delete([world.leader()]);
   expect(holdersSince(world, start)).toEqual(["app-24"]);
 });

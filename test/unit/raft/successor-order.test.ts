@@ -14,7 +14,6 @@ function successorOf(leader: string, pods: Readonly<Record<string, number | null
     promotedAt: votingMs === null ? null : NOW_MS - votingMs,
     revision: revisionInName(name),
     lastContactAt: NOW_MS,
-    addedAt: NOW_MS - 60_000,
     eligible: true,
     wantsLock: !name.startsWith("idle"),
     hasClientId: true,
