@@ -126,7 +126,7 @@ lease:
   # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1
 
-# How the leader is chosen and marked; see docs/guides/choosing-the-leader.md.
+# How the leader is chosen and marked; see docs/guides/leader-election.md.
 leader:
   priorityByLabel:
     # Pod label that determines a pod's priority, such as app.kubernetes.io/version or topology.kubernetes.io/zone.
@@ -262,14 +262,14 @@ workload:
   # @schema {type: [boolean, array], items: {type: string}}
   relay: false
   # The STOPSIGNAL of a singleton's image, such as SIGQUIT for nginx or SIGINT for PostgreSQL. If it is set, a handover
-  # stops the program exactly as a pod deletion does; see docs/guides/tenure-run.md#stop-signal.
+  # stops the program exactly as a pod deletion does; see docs/reference/tenure-run.md#stop-signal.
   # @schema {type: [string, integer]}
   stopSignal: ""
   # What the hooks in `workload.lifecycle` of a singleton follow. `pod`: the kubelet runs them once in every pod.
   # `program`: they run after each start of the program, and before each planned stop.
   # @schema {enum: [pod, program]}
   hooks: pod
-  # Additional options for the tenure-run of a singleton, such as --relay-wait=2m; see docs/guides/tenure-run.md.
+  # Additional options for the tenure-run of a singleton, such as --relay-wait=2m; see docs/reference/tenure-run.md.
   # @schema {items: {type: string}}
   runOptions: []
   # Overrides the arguments of the application image.

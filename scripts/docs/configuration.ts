@@ -27,7 +27,7 @@ export function renderConfiguration(): string {
     "",
     "An unknown variable that starts with `TENURE_` is an error, so that typos do not go unnoticed. The exceptions are",
     "the application's [own variables](command-line.md#tenure-run), the variables that Kubernetes injects for a",
-    "Service named `tenure` or `tenure-…`, and the settings of [version 0.1](../operations/upgrading-from-0.1.md).",
+    "Service named `tenure` or `tenure-…`, and the settings of [version 0.1](older-versions.md#upgrading-from-01).",
     "",
     "## Exit status",
     "",

@@ -1,6 +1,6 @@
 /**
  * Deprecated settings, flags, commands, metrics and log events, with their replacements. The table in
- * docs/operations/upgrading-from-0.1.md is generated from this file, and test/compat/released checks it against the
+ * docs/reference/older-versions.md is generated from this file, and test/compat/released checks it against the
  * releases.
  */
 import type { NodeEvent } from "../ports/observer.ts";

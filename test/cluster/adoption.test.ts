@@ -1,5 +1,5 @@
 /**
- * Tests docs/install/inject.md. A namespace administrator adopts a running program with `tenure inject`, upgrades it
+ * Tests docs/install/sidecar-injection.md. A namespace administrator adopts a running program with `tenure inject`, upgrades it
  * and removes tenure again, while a client writes to it.
  */
 import { writeFile } from "node:fs/promises";

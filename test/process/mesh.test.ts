@@ -1,6 +1,6 @@
 /**
  * Simulates a service mesh whose init container has installed its redirect rules but whose proxy is not running yet.
- * The values in docs/install/service-mesh.md must let the sidecars connect to each other.
+ * The values in docs/install/certificates.md must let the sidecars connect to each other.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
-const PAGE = readFileSync(join(import.meta.dirname, "..", "..", "docs", "install", "service-mesh.md"), "utf8");
+const PAGE = readFileSync(join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md"), "utf8");
 const NAMES = ["app-0", "app-1", "app-2"];
 const PEER_PORT = 7400;
 const missing = missingCapabilities(`mesh${process.pid}`, false).get("namespaces") ?? null;
@@ -31,7 +31,8 @@ interface Values {
 
 /** Reads the values from the page's section about this mesh. */
 function valuesFor(mesh: string): { readonly user: number; readonly ports: string } {
-  const block = new RegExp(`^## ${mesh}\n\n\`\`\`yaml\n(?<yaml>[^]*?)^\`\`\``, "mu").exec(PAGE)?.groups?.["yaml"] ?? "";
+  const block =
+    new RegExp(`^### ${mesh}\n\n\`\`\`yaml\n(?<yaml>[^]*?)^\`\`\``, "mu").exec(PAGE)?.groups?.["yaml"] ?? "";
   const { sidecar, workload } = parse(block) as Values;
   return { user: sidecar.securityContext.runAsUser, ports: Object.values(workload.podAnnotations).join(",") };
 }

@@ -24,7 +24,7 @@ function namesOfTable(tree: Tree, page: string): ReadonlySet<string> {
 }
 
 export function unknownNames(tree: Tree): readonly Finding[] {
-  const deprecated = namesOfTable(tree, "docs/operations/upgrading-from-0.1.md");
+  const deprecated = namesOfTable(tree, "docs/reference/older-versions.md");
   const settings = new Set([...namesOfTable(tree, "docs/reference/configuration.md"), ...deprecated]);
   const metrics = new Set([...namesOfTable(tree, "docs/reference/metrics.md"), ...deprecated]);
   const codes = namesOfTable(tree, "docs/reference/errors.md");
