@@ -410,3 +410,8 @@ export const CERTIFICATE_MIN_REMAINING_MS = 200 * 86_400_000;
 export const CLOCK_SKEW_MS = 3_600_000;
 /** Time for a changed Secret to reach every pod. A kubelet needs up to two minutes. */
 export const SECRET_PROPAGATION_MS = 180_000;
+
+/** A shorter trial could end before `tenure-run` has reported its program. */
+export const MIN_TRIAL_DURATION_MS = 1_000;
+/** The default progress deadline of a Deployment, after which Kubernetes reports the rollout as failed. */
+export const MAX_TRIAL_DURATION_MS = 600_000;

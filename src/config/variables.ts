@@ -243,6 +243,20 @@ export const VARIABLES = {
       "Whether a leader that cannot reach the API server hands over, after about 25 s, to a pod that can. Each pod " +
       "then reads the group lease every 5 s. Use the same value in all pods.",
   }),
+  verifyRollouts: setting({
+    name: "TENURE_VERIFY_ROLLOUTS",
+    type: booleanType,
+    default: text("false"),
+    description:
+      "Whether a pod of a new revision stays unready until that revision has led successfully, so that a broken " +
+      "release does not replace working pods. Requires POD_TEMPLATE_HASH or POD_CONTROLLER_REVISION_HASH.",
+  }),
+  trialDurationMs: setting({
+    name: "TENURE_TRIAL_DURATION",
+    type: duration(limits.MIN_TRIAL_DURATION_MS, limits.MAX_TRIAL_DURATION_MS),
+    default: text("10s"),
+    description: "With TENURE_VERIFY_ROLLOUTS, how long a new revision must lead and be healthy to be proven.",
+  }),
   jobName: setting<string | null>({
     name: "TENURE_JOB_NAME",
     type: labelValue,

@@ -8,6 +8,7 @@ import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
 import type { ProgramReport, ProgramRun, RelayReport } from "./program.ts";
+import type { RevisionStatus, TrialStatus } from "./rollout.ts";
 import type { HandoverCause } from "../raft/message.ts";
 
 /** The reasons that apply to the default lock and to named locks alike. */
@@ -178,6 +179,9 @@ export interface ClusterResponse {
    * report its state. Versions before 0.8.0 omit the field.
    */
   readonly program?: LeaderProgram | null;
+  /** The recent revisions. Like `trial`, absent unless a pod of the group has set TENURE_VERIFY_ROLLOUTS. */
+  readonly revisions?: readonly RevisionStatus[];
+  readonly trial?: TrialStatus | null;
 }
 
 export interface LeaderProgram extends ProgramRun {
