@@ -5,6 +5,7 @@
  * - `npm run tools -- NAME...` installs the named tools.
  * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO and
  *   Node-RED.
+ * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
@@ -71,6 +72,12 @@ const TABLE = {
     condaVersion: "3.4.16",
     slow: true,
   },
+  "bench-etcd": {
+    path: "go.etcd.io/etcd/server/v3",
+    version: "v3.7.4",
+    module: "go.etcd.io/etcd/server/v3",
+    slow: true,
+  },
   minio: {
     path: "github.com/minio/minio",
     version: "RELEASE.2025-01-20T14-49-07Z",
@@ -97,6 +104,7 @@ export type Requirement = ToolName | keyof typeof DIRECTORIES;
 const isTool = (name: string): name is ToolName => name in TABLE;
 const NAMES = Object.keys(TABLE).filter(isTool);
 const ALL = [...NAMES, ...Object.keys(DIRECTORIES)];
+const FOR_TESTS = ALL.filter((name) => name !== "bench-etcd");
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const FETCH_TIMEOUT_MS = 300_000;
 
@@ -242,4 +250,4 @@ function run(wanted: readonly string[]): void {
   }
 }
 
-if (import.meta.main) run(process.argv.includes("--all") ? ALL : process.argv.slice(2));
+if (import.meta.main) run(process.argv.includes("--all") ? FOR_TESTS : process.argv.slice(2));
