@@ -10,6 +10,7 @@ import { type LockApi, type LockApiOptions, startLockApi } from "./api/server.ts
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
 import { VERSION } from "./base/version.ts";
+import type * as Cli from "./cli/run-command.ts";
 import { platformProblem } from "./config/platform.ts";
 import { SystemClock } from "./clock/system-clock.ts";
 import { podRevisionOf } from "./config/environment.ts";
@@ -46,14 +47,21 @@ async function main(): Promise<void> {
   if (argv.length === 0 || argv[0] === "dev" || argv[0] === "run") requireSupportedPlatform();
   if (argv[0] === "dev") return runDevGroup(argv.slice(1));
   if (argv[0] === "inject") return injectManifests(argv.slice(1));
-  const result = argv.length === 0 ? readSettings(process.env, hostname()) : null;
-  if (result?.kind === "settings") return run(result.settings);
-  // This is a command, an invalid configuration or a legacy invocation. The modules for those are loaded lazily, so
-  // that an ordinary sidecar spends no memory on them.
+  // Commands and legacy support are loaded lazily, so that an ordinary sidecar spends no memory on them.
+  if (argv.length === 0) {
+    const result = readSettings(process.env, hostname());
+    return result.kind === "settings" ? run(result.settings) : runLegacy(argv);
+  }
+  const { isCommand, runCommand } = await import("./cli/run-command.ts");
+  return isCommand(argv) ? runCli(runCommand, argv) : runLegacy(argv);
+}
+
+/** Runs an invocation that is valid only for an earlier version, or reports its errors. */
+async function runLegacy(argv: readonly string[]): Promise<void> {
   const { parseInvocation } = await import("./compat/invocation.ts");
   const invocation = parseInvocation(argv, process.env, hostname());
   if (invocation.kind === "sidecar") return run(invocation.settings, invocation.legacy);
-  if (invocation.kind === "command") return runCli(argv);
+  if (invocation.kind === "command") return runCli((await import("./compat/commands.ts")).runLegacyCommand, argv);
   const { renderConfigErrors: renderFaults } = await import("./cli/config-errors.ts");
   process.stderr.write(`${renderFaults(invocation.faults)}\n`);
   process.exitCode = EXIT_CONFIGURATION;
@@ -94,10 +102,8 @@ async function injectManifests(args: readonly string[]): Promise<void> {
   process.exitCode = await runInject(args);
 }
 
-async function runCli(argv: readonly string[]): Promise<void> {
+async function runCli(dispatch: typeof Cli.runCommand, argv: readonly string[]): Promise<void> {
   tolerateClosedPipe();
-  const [{ runCommand }, legacy] = await Promise.all([import("./cli/run-command.ts"), import("./compat/commands.ts")]);
-  const dispatch = legacy.isLegacyInvocation(argv) ? legacy.runLegacyCommand : runCommand;
   process.exitCode = await dispatch(argv, process.env, VERSION);
 }
 

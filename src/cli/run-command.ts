@@ -38,11 +38,20 @@ interface Flags {
   readonly json?: boolean;
 }
 
+const COMMANDS: ReadonlySet<string> = new Set("status jobs locks revoke transfer resign recover copy-run".split(" "));
+const REQUESTS_FOR_INFO: ReadonlySet<string> = new Set(["help", "--help", "-h", "--version", "-v"]);
 const COMMANDS_WITH_OPERAND: ReadonlySet<string> = new Set(["copy-run", "jobs", "jobs forget", "locks", "revoke"]);
 
 /** The delay before a progress message. A rejected request returns sooner than this. */
 const PROGRESS_DELAY_MS = 500;
 const POLL_INTERVAL_MS = 50;
+
+/** Whether the arguments are a current command with current flags. */
+export function isCommand(args: readonly string[]): boolean {
+  const { values, positionals } = parseArgs({ args: [...args], options: OPTIONS, strict: false });
+  if (args.some((arg) => REQUESTS_FOR_INFO.has(arg))) return args.length === 1;
+  return COMMANDS.has(positionals[0] ?? "") && Object.keys(values).every((flag) => flag in OPTIONS);
+}
 
 /** Resolves to the exit status. */
 export function runCommand(args: readonly string[], env: Environment, version: string): Promise<number> {

@@ -10,8 +10,6 @@ import { COMMANDS, FLAGS, type LegacyCommand } from "./deprecations.ts";
 /** The flags that give the sidecar's address. */
 const ADDRESS_FLAGS: ReadonlySet<string> = new Set(["--http-host", "--http-port", "--http-socket"]);
 
-const INFO_FLAGS: ReadonlySet<string> = new Set(["--help", "-h", "--version", "-v"]);
-
 const OPTIONS = {
   json: { type: "boolean" },
   confirm: { type: "string" },
@@ -20,13 +18,6 @@ const OPTIONS = {
 
 /** Long enough to distinguish incarnations. `--json` shows the full ID. */
 const SHOWN_ID_LENGTH = 12;
-
-/** Whether the arguments need `runLegacyCommand`: a legacy command, an address flag, or a flag for help. */
-export function isLegacyInvocation(argv: readonly string[]): boolean {
-  const [command = "", ...args] = argv;
-  const isInfo = (command === "help" && args.length > 0) || argv.some((arg) => INFO_FLAGS.has(arg));
-  return isClientCommand(command) || isInfo || argv.some((arg) => ADDRESS_FLAGS.has(arg.split("=")[0] ?? ""));
-}
 
 /** Resolves to the exit status. */
 export async function runLegacyCommand(argv: readonly string[], env: Environment, version: string): Promise<number> {

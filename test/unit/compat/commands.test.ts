@@ -1,22 +1,26 @@
 /** Legacy commands against a fake lock API: standard output, standard error and exit status. */
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { isLegacyInvocation, runLegacyCommand } from "../../../src/compat/commands.ts";
+import { isCommand } from "../../../src/cli/run-command.ts";
+import { runLegacyCommand } from "../../../src/compat/commands.ts";
 import { captureConsole } from "../../support/console.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
 import { holding, type Outcome, TOKEN } from "../../support/run-command.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 async function run(line: string, env: Readonly<Record<string, string>> = {}): Promise<Outcome> {
-  expect(isLegacyInvocation(line.split(" ")), line).toBe(true);
+  expect(isCommand(line.split(" ")), line).toBe(false);
   const { result: status, out, err } = await captureConsole(() => runLegacyCommand(line.split(" "), env, "0.1.0"));
   return { status, out, err };
 }
 
 describe("legacy commands", () => {
-  it.each(["status --json", "transfer --to app-1", "help"])("do not include %s", (line) => {
-    expect(isLegacyInvocation(line.split(" "))).toBe(false);
-  });
+  it.each(["status --json", "transfer --to app-1", "jobs forget a --confirm a", "help", "--version"])(
+    "do not include %s",
+    (line) => {
+      expect(isCommand(line.split(" "))).toBe(true);
+    },
+  );
 
   it("members lists the members with their incarnations", async () => {
     const { api, application } = await holding();
