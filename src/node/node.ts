@@ -250,7 +250,7 @@ export class TenureNode {
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
     const jobs = unexpired(core.latestJobRecords(), unixMs(clock));
     const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
-    const overhangMs = replica.overhangMs(clock.now());
+    const overhangMs = this.pod.locks.overhangMs(clock.now());
     const release = { inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
     await this.#leaseManager.release(replica, release, withTicket ? ticket : null);
   }

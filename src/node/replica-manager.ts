@@ -7,7 +7,7 @@
 import { present } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
-import { logIndex, type Member, type Now, term } from "../base/types.ts";
+import { logIndex, type Member, type MonotonicMs, type Now, term } from "../base/types.ts";
 import { tokenBaseAfter } from "../lease/token.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { NodeEvent } from "../ports/observer.ts";
@@ -24,12 +24,9 @@ import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
 
 type LogState = Pick<StoredState, "hardState" | "entries">;
-/** What a bootstrapped group takes over from the previous replica of this process. */
-type Inherited = Pick<ReplicaOptions, "promisedUntil" | "previousLocks">;
 
 const INITIAL_HARD_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 const EMPTY_LOG: LogState = { hardState: INITIAL_HARD_STATE, entries: [] };
-const NOTHING_INHERITED: Inherited = { promisedUntil: null };
 
 /**
  * The pod UID as this version stores it. Versions before 0.6.0 ignore recovery tickets, so they must not resume a
@@ -139,7 +136,7 @@ export class ReplicaManager {
     await this.#adoptIdentity(stored.identity);
     const { snapshot } = stored;
     if (snapshot === null) return;
-    this.#createReplica(snapshot, stored, null, NOTHING_INHERITED);
+    this.#createReplica(snapshot, stored, null, null);
     const lastIndex = stored.entries.at(-1)?.index ?? snapshot.index;
     this.#options.observe({ kind: "rejoined", groupId: snapshot.groupId, term: stored.hardState.term, lastIndex });
   }
@@ -149,7 +146,7 @@ export class ReplicaManager {
     return this.#transition(async () => {
       const { groupId, term: atTerm, index } = snapshot;
       await this.#options.node.storage.saveSnapshot(snapshot);
-      this.#enterGroup(snapshot, validity);
+      this.#enterGroup(snapshot, validity, EMPTY_LOG, null);
       this.#options.observe({ kind: "joined", groupId, term: atTerm, index });
     });
   }
@@ -181,8 +178,6 @@ export class ReplicaManager {
     await this.settled();
     const previous = this.#replica;
     const previousCore = previous?.core ?? null;
-    // Once this pod's pledge has expired, the old group grants nothing, so a valid hold can continue (N11).
-    const previousLocks = ticket === null ? undefined : previous?.namedLocks;
     const enter = async (): Promise<void> => {
       const { clock, storage, transport } = this.#options.node;
       if (previousCore !== null) await this.#resetIdentity();
@@ -203,12 +198,12 @@ export class ReplicaManager {
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...this.#initialJobs(predecessor) };
       await storage.saveSnapshot(snapshot);
-      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, { promisedUntil: waitUntil, previousLocks });
+      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, waitUntil);
       this.#skipGracePeriodIfFirst(predecessor, previous);
       this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
     };
-    await this.#transition(enter, previousLocks !== undefined);
-    previous?.stopNamedLocks();
+    // Once this pod's pledge has expired, the old group grants nothing, so a valid hold can continue (N11).
+    await this.#transition(enter, ticket !== null);
   }
 
   /** Only the first group of a throwaway group lease is known to have no earlier grants (N5). */
@@ -239,7 +234,7 @@ export class ReplicaManager {
   }
 
   async #runTransition(change: () => Promise<void>, keepsNamedLocks: boolean): Promise<void> {
-    const { changed, onGroupChanged, fail } = this.#options;
+    const { pod, changed, onGroupChanged, fail } = this.#options;
     try {
       await this.#replica?.stop(keepsNamedLocks);
       this.#carriedJobs = this.#replica?.core.latestJobRecords() ?? this.#carriedJobs;
@@ -249,6 +244,8 @@ export class ReplicaManager {
     } catch (error) {
       fail(error);
     } finally {
+      // Only the group that this transition enters may take over the holds.
+      if (this.#replica === null) pod.locks.leaveGroup();
       this.#isInTransition = false;
       onGroupChanged();
       changed();
@@ -282,8 +279,8 @@ export class ReplicaManager {
     return jobs.length > 0 ? { jobs } : {};
   }
 
-  #enterGroup(snapshot: Snapshot, validity: Validity | null, state = EMPTY_LOG, inherited = NOTHING_INHERITED): void {
-    const replica = this.#createReplica(snapshot, state, validity, inherited);
+  #enterGroup(snapshot: Snapshot, validity: Validity | null, state: LogState, promisedUntil: MonotonicMs | null): void {
+    const replica = this.#createReplica(snapshot, state, validity, promisedUntil);
     this.#options.onGroupChanged();
     this.#options.node.transport.setLocal(this.localPeer());
     replica.start();
@@ -296,7 +293,7 @@ export class ReplicaManager {
     snapshot: Snapshot,
     { hardState, entries }: LogState,
     validity: Validity | null,
-    inherited: Inherited,
+    promisedUntil: MonotonicMs | null,
   ): Replica {
     const { afterBatch, onGroupChanged: _, ...options } = this.#options;
     const replica = new Replica({
@@ -307,7 +304,7 @@ export class ReplicaManager {
       state: { hardState, entries },
       groupLeaseEnd: validity?.end ?? null,
       tokenCeiling: validity?.tokenCeiling,
-      ...inherited,
+      promisedUntil,
       afterBatch: (batch, now) => afterBatch(replica, batch, now),
     });
     this.#replica = replica;

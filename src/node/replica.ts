@@ -29,7 +29,6 @@ import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { checkIntervalMs, JoinRequests } from "./membership/join-requests.ts";
 import { needsDiskProbe } from "./membership/policy.ts";
 import { SeatRequests } from "./membership/seat-requests.ts";
-import { NamedLockDriver } from "./locks/driver.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
 import { revisionInName } from "./revision.ts";
@@ -80,8 +79,6 @@ export interface ReplicaOptions {
   readonly self: Member;
   /** False for an incarnation that an older version created, because that version could resume it. */
   readonly supportsTickets: boolean;
-  /** The named locks of the previous replica, if this one continues them after a recovery (N11). */
-  readonly previousLocks?: NamedLockDriver | undefined;
   /** The snapshot that precedes the log in `state`. */
   readonly snapshot: Snapshot;
   readonly state: Pick<StoredState, "hardState" | "entries">;
@@ -107,7 +104,6 @@ export class Replica {
   readonly lock: DefaultLock;
   readonly handovers: HandoverDriver;
   readonly triggers: HandoverTriggers;
-  readonly namedLocks: NamedLockDriver;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
   readonly seats: SeatRequests;
@@ -172,7 +168,6 @@ export class Replica {
     this.handovers = handovers;
     this.triggers = new HandoverTriggers({ node, pod, core, lock, handovers, offer: (input) => this.offer(input) });
     this.jobs = this.#createJobs();
-    this.namedLocks = this.#createNamedLocks();
     this.#shutdown = new GracefulShutdown({
       core,
       clock,
@@ -193,10 +188,18 @@ export class Replica {
   }
 
   start(): void {
-    const { pod } = this.#options;
+    const { pod, self } = this.#options;
     this.#runner.start();
     pod.jobs.attach(this.jobs);
-    pod.locks.attach(this.namedLocks);
+    pod.locks.enterGroup({
+      core: this.core,
+      self,
+      send: (to, message) => {
+        // Named locks can outlive their replica (N11), but its incarnation must not send anything more.
+        if (!this.#isStopped) this.#unsent.send(to, message);
+      },
+      offer: (input) => this.offer(input),
+    });
     this.#statusTimer.rearm(this.#clock.now());
   }
 
@@ -244,11 +247,6 @@ export class Replica {
 
   leaderlessMs(now: Now): number {
     return this.#holderWatch.leaderlessMs(now.monotonicMs);
-  }
-
-  /** See `overhangMs` in src/lock-protocol. It remains available after the replica has stopped. */
-  overhangMs(now: Now): number {
-    return this.namedLocks.state.overhangMs(now);
   }
 
   syncingMs(now: Now): number {
@@ -362,21 +360,16 @@ export class Replica {
     return this.#shutdown.leave(drainTimeoutMs, outlook);
   }
 
-  /** @param keepsNamedLocks Whether clients can keep using their named locks, until `stopNamedLocks` is called. */
+  /** @param keepsNamedLocks Whether clients can keep using their named locks, until the pod enters another group. */
   stop(keepsNamedLocks = false): Promise<void> {
-    const { jobs } = this.#options.pod;
+    const { jobs, locks } = this.#options.pod;
     this.#isStopped = true;
     this.handovers.stop();
     this.#shutdown.onRemoved();
     this.#statusTimer.stop();
-    if (!keepsNamedLocks) this.stopNamedLocks();
+    if (!keepsNamedLocks) locks.leaveGroup();
     if (jobs.driver === this.jobs) jobs.attach(null);
     return this.#runner.stop();
-  }
-
-  stopNamedLocks(): void {
-    this.namedLocks.stop();
-    this.#options.pod.locks.detach(this.namedLocks);
   }
 
   #createHandovers(): HandoverDriver {
@@ -391,7 +384,7 @@ export class Replica {
   }
 
   #createJoinRequests(): JoinRequests {
-    const { node, self, snapshots } = this.#options;
+    const { node, pod, self, snapshots } = this.#options;
     const { core, seats, groupId, tokenBase } = this;
     const later = new Debouncer(node.clock, checkIntervalMs(node.timing), () => {
       if (!this.#isStopped) this.reconcileMembership(node.clock.now());
@@ -401,7 +394,7 @@ export class Replica {
       mayAdmitLegacy: () =>
         this.#ticketPolicy?.hasLegacyJoiner !== false &&
         core.expectsLegacyMember &&
-        this.namedLocks.state.overhangMs(node.clock.now()) === 0,
+        pod.locks.overhangMs(node.clock.now()) === 0,
       reconcileLater: () => later.trigger(),
       core,
       self,
@@ -433,27 +426,6 @@ export class Replica {
     });
   }
 
-  #createNamedLocks(): NamedLockDriver {
-    const { node, self, observe, previousLocks } = this.#options;
-    const { clock, timing } = node;
-    return new NamedLockDriver(
-      {
-        core: this.core,
-        self,
-        timing,
-        limits: this.#limits,
-        clock,
-        send: (to, message) => {
-          // Named locks can outlive their replica (N11), but its incarnation must not send anything more.
-          if (!this.#isStopped) this.#unsent.send(to, message);
-        },
-        offer: (input) => this.offer(input),
-        observe,
-      },
-      previousLocks,
-    );
-  }
-
   #afterBatch(batch: readonly Effects[], now: Now): void {
     const { observe, changed, afterBatch: after } = this.#options;
     for (const { events } of batch) {
@@ -469,7 +441,7 @@ export class Replica {
     this.#shutdown.wake();
     this.handovers.tick();
     // After a handover, this sends the lock table directly behind the handover message.
-    this.namedLocks.step({ kind: "tick" });
+    this.#options.pod.locks.tick();
     after(batch, now);
     this.#statusTimer.rearm(now);
     changed(now);

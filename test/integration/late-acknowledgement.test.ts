@@ -1,6 +1,5 @@
 import { expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import type { LockInput } from "../../src/lock-protocol/effect.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
@@ -22,18 +21,18 @@ it("a delayed grant does not revive a hold whose release was acknowledged late (
   vi.spyOn(transport, "send").mockImplementation((to, message) =>
     message.kind === "lockReport" && world.clock.nowMs < releasedAtMs + 9_400 ? true : send(to, message),
   );
-  const driver = present(world.node(1).replica, "pod 1 is a member").namedLocks;
-  const step = driver.step.bind(driver);
-  const delayed: LockInput[] = [];
-  let late: LockInput | undefined;
-  vi.spyOn(driver, "step").mockImplementation((input, now) => {
-    if (input.kind !== "message" || input.message.kind !== "lockUpdate") return step(input, now);
-    if (input.message.rows.some((row) => row.token === token)) return void delayed.push(input);
-    if (late !== undefined && input.from.name === "app-2") {
-      step(late, now);
+  const receiver = world.node(1).pod.locks;
+  const receive = receiver.onMessage.bind(receiver);
+  const delayed: Parameters<typeof receive>[] = [];
+  let late: Parameters<typeof receive> | undefined;
+  vi.spyOn(receiver, "onMessage").mockImplementation((from, message) => {
+    if (message.kind !== "lockUpdate") return receive(from, message);
+    if (message.rows.some((row) => row.token === token)) return void delayed.push([from, message]);
+    if (late !== undefined && from.name === "app-2") {
+      receive(...late);
       late = undefined;
     }
-    step(input, now);
+    receive(from, message);
   });
   locks.resign("report", "first", token, 0);
   await world.run(9_000);

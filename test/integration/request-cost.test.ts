@@ -1,11 +1,11 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
-import { present } from "../../src/base/assert.ts";
 import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS, MIN_OBSTACLE_INTERVAL_MS } from "../../src/base/limits.ts";
 import { LockLeader } from "../../src/lock-protocol/leader/leader.ts";
 import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
 import { RenewalExpiries } from "../../src/lock-protocol/member/leader-session.ts";
 import { LocalLock } from "../../src/lock-protocol/member/local-lock.ts";
+import { LockStateMachine } from "../../src/lock-protocol/state-machine.ts";
 import { PermitRequest } from "../../src/node/session/permit.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
@@ -14,16 +14,17 @@ import { SessionClient } from "./support/session-client.ts";
 const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
 /** Returns a function that counts the holds that the pod has looked up since this call. */
-function countVisits(pods: LockPods): () => number {
-  const driver = present(pods.world.node(0).replica, "the pod is in a group").namedLocks.state;
-  const [all, some] = [vi.spyOn(driver, "holds", "get"), vi.spyOn(driver, "holdsOf")];
+function countVisits(): () => number {
+  const { prototype } = LockStateMachine;
+  const [all, some] = [vi.spyOn(prototype, "holds", "get"), vi.spyOn(prototype, "holdsOf")];
+  onTestFinished(() => void vi.restoreAllMocks());
   return () => all.mock.calls.length * NAMES.length + some.mock.calls.length;
 }
 
 it("a client that connects, acquires, releases and disconnects visits no other hold", async () => {
   const pods = await LockPods.start(1);
   await pods.holdAll(0, NAMES);
-  const visits = countVisits(pods);
+  const visits = countVisits();
   const disconnect = pods.locks(0).trackConnection("a");
   expect(pods.request(0, "report", "a").isLeader).toBe(true);
   pods.locks(0).resign("report", "a", null, 0);
@@ -34,7 +35,7 @@ it("a client that connects, acquires, releases and disconnects visits no other h
 
 it("a client that opens a connection for each request visits only the requested hold", async () => {
   const pods = await LockPods.start(1);
-  const visits = countVisits(pods);
+  const visits = countVisits();
   for (const name of NAMES) {
     const disconnect = pods.locks(0).trackConnection("a");
     expect(pods.request(0, name, "a").isLeader).toBe(true);

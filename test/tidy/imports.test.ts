@@ -63,7 +63,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["services"],
 ];
 
-const PRIVATE_FILES = /^src\/node\/locks\/(?:requests|notifications|keep-time)\.ts$/u;
+const PRIVATE_FILES = /^src\/node\/locks\/(?:driver|requests|notifications|keep-time)\.ts$/u;
 
 const moduleOf = (path: string): string => path.split("/", 2).join("/");
 const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));

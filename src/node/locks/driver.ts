@@ -21,33 +21,37 @@ import type { TopicEvent } from "./notifications.ts";
 /** Thousands of locks can expire together, so the log event lists only this many names. */
 const MAX_LOGGED_NAMES = 8;
 
-export interface NamedLockDriverOptions {
+/** What named locks need from the pod's replica. */
+export interface LockGroup {
   readonly core: Core;
   readonly self: Member;
-  readonly timing: LeaseTiming;
-  readonly limits: LockLimits;
-  readonly clock: Clock;
   readonly send: (to: Member, message: LockMessage) => void;
   /** Submits an input to the Raft core. */
   readonly offer: (input: Input) => boolean;
+}
+
+interface NamedLockDriverOptions extends LockGroup {
+  readonly timing: LeaseTiming;
+  readonly limits: LockLimits;
+  readonly clock: Clock;
   readonly observe: (event: NodeEvent) => void;
+  /** Receives the locks and shares whose status has changed, or that have received a first response. */
+  readonly notify: (topics: readonly Topic[], event: TopicEvent) => void;
 }
 
 export class NamedLockDriver {
   readonly #options: NamedLockDriverOptions;
   readonly #stateMachine: LockStateMachine;
   readonly #timer: DeadlineTimer;
-  #listener: (topics: readonly Topic[], event: TopicEvent) => void = () => undefined;
   #isBatching = false;
   /** Whether a batched step has queued changes that no later step has reported. */
   #hasBatchedSteps = false;
 
-  /** @param predecessor The driver whose holds this one takes over (N11). It is stopped. */
-  constructor(options: NamedLockDriverOptions, predecessor?: NamedLockDriver) {
+  /** @param predecessor The driver whose holds this one takes over (N11). It must be stopped next. */
+  constructor(options: NamedLockDriverOptions, predecessor: NamedLockDriver | null) {
     const { core, self, timing, limits, clock } = options;
     this.#options = options;
-    predecessor?.stop();
-    const previous = predecessor === undefined ? undefined : predecessor.#stateMachine;
+    const previous = predecessor === null ? undefined : predecessor.#stateMachine;
     this.#stateMachine = new LockStateMachine({ core, self, timing, limits, startedAt: clock.now() }, previous);
     this.#timer = new DeadlineTimer(
       clock,
@@ -57,13 +61,8 @@ export class NamedLockDriver {
   }
 
   /** The state machine's queries. Every input goes through `step`. */
-  get state(): Omit<LockStateMachine, "step" | "table" | "wakeAt"> {
+  get state(): Omit<LockStateMachine, "step" | "table" | "wakeAt" | "retire"> {
     return this.#stateMachine;
-  }
-
-  /** Sets the listener for the locks and shares whose status has changed, or that have received a first response. */
-  listen(listener: (topics: readonly Topic[], event: TopicEvent) => void): void {
-    this.#listener = listener;
   }
 
   /** A member that is older than 0.7.0 may become the leader, so the group keeps the limit of that version. */
@@ -73,7 +72,7 @@ export class NamedLockDriver {
   }
 
   step(input: LockInput, now = this.#options.clock.now()): void {
-    const { send, offer, observe } = this.#options;
+    const { send, offer, observe, notify } = this.#options;
     const effects = this.#stateMachine.step(input, this.#withWallTime(now), this.#isBatching);
     this.#hasBatchedSteps = this.#isBatching;
     for (const { to, message } of effects.send) send(to, message);
@@ -86,8 +85,8 @@ export class NamedLockDriver {
     if (expired.length > 0)
       observe({ kind: "locksLapsed", count: expired.length, names: expired.slice(0, MAX_LOGGED_NAMES) });
     if (!this.#isBatching) this.#timer.rearm(now);
-    if (effects.changed.length > 0) this.#listener(effects.changed, "change");
-    if (effects.answered.length > 0) this.#listener(effects.answered, "answer");
+    if (effects.changed.length > 0) notify(effects.changed, "change");
+    if (effects.answered.length > 0) notify(effects.answered, "answer");
   }
 
   /**
@@ -112,6 +111,7 @@ export class NamedLockDriver {
 
   stop(): void {
     this.#timer.stop();
+    this.#stateMachine.retire();
   }
 
   #withWallTime(now: Now): LockTime {

@@ -1,6 +1,6 @@
 /**
- * The pod's side of named locks, and its only entry point. Sessions, HTTP polling and the operator commands use this
- * class, and nothing else in this directory except its types.
+ * The pod's side of named locks, and its only entry point. The replica, sessions, HTTP polling and the operator commands
+ * use this class, and nothing else in this directory except its types.
  *
  * It outlives the pod's groups. While the pod is in none, requests wait, and their reason is the state of the node.
  */
@@ -27,7 +27,7 @@ import type { LeaseTiming } from "../../lease/timing.ts";
 import { ClientSessions } from "../client-liveness.ts";
 import type { JobOperations } from "../jobs/operations.ts";
 import type { CapacityLimits } from "../options.ts";
-import type { NamedLockDriver } from "./driver.ts";
+import { type LockGroup, NamedLockDriver } from "./driver.ts";
 import { JobClaims, type PendingJob } from "./job-claim.ts";
 import { KeepTimes } from "./keep-time.ts";
 import { type Listener, Notifications, type TopicEvent } from "./notifications.ts";
@@ -62,6 +62,10 @@ export class LocalLocks {
   readonly #changeListeners: ((topics: readonly Topic[]) => void)[] = [];
   /** The reason that was last computed for locks whose status is unknown. */
   #unknownReason: LockReason = "starting";
+  /** The driver of the current group, or else of the last one. */
+  #latestDriver: NamedLockDriver | null = null;
+  /** The requests of all sessions. Those of one session for one lock share a single entry of `#requests`. */
+  #sessionRequests = 0;
 
   constructor(options: LocalLocksOptions) {
     const { clock, timing, applicationTimeoutMs: timeoutMs, limits, observe } = options;
@@ -79,15 +83,28 @@ export class LocalLocks {
 
   // The group
 
-  /** Submits the requests to the driver of a new group. */
-  attach(driver: NamedLockDriver): void {
-    driver.listen((topics, event) => this.#notify(topics, event));
-    this.#replaceDriver(driver);
+  /** Submits the requests to a new group. If the pod has not left the previous one, its holds continue (N11). */
+  enterGroup(group: LockGroup): void {
+    const { clock, timing, limits, observe } = this.#options;
+    const notify = (topics: readonly Topic[], event: TopicEvent): void => this.#notify(topics, event);
+    const options = { ...group, clock, timing, limits, observe, notify };
+    this.#latestDriver = new NamedLockDriver(options, this.#requests.driver);
+    this.#replaceDriver(this.#latestDriver);
   }
 
-  /** Has no effect if another driver has been attached since. */
-  detach(driver: NamedLockDriver): void {
-    if (this.#requests.driver === driver) this.#replaceDriver(null);
+  /** Ends all holds. Has no effect while the pod is in no group. */
+  leaveGroup(): void {
+    if (this.#requests.driver !== null) this.#replaceDriver(null);
+  }
+
+  /** The state of the Raft core may have changed. */
+  tick(): void {
+    this.#requests.driver?.step({ kind: "tick" });
+  }
+
+  /** See `overhangMs` in src/lock-protocol. It remains available after the pod has left the group. */
+  overhangMs(now: Now): number {
+    return this.#latestDriver?.state.overhangMs(now) ?? 0;
   }
 
   onMessage(from: Member, message: LockMessage): void {
@@ -167,11 +184,20 @@ export class LocalLocks {
    * @param now must not precede an earlier change, or the leader would discard the report as overtaken (N7).
    */
   request(interest: Interest, now = this.#options.clock.now()): Refused | null {
-    const { maxLockRequests } = this.#options.limits;
-    if (this.#requests.size >= maxLockRequests && !this.#requests.has(interest)) return podIsFull(maxLockRequests);
+    const error = this.#requests.has(interest) ? null : this.#checkLimit(this.#requests.size, "too_many_locks");
+    if (error !== null) return { kind: "refused", error };
     this.touch(interest.client);
     this.#requests.add(interest, now);
     return null;
+  }
+
+  /** Returns the error for another request of a session, if the pod has reached its limit. */
+  checkSessionRequest(): TenureError | null {
+    return this.#checkLimit(this.#sessionRequests, "too_many_waiters");
+  }
+
+  countSessionRequests(change: number): void {
+    this.#sessionRequests += change;
   }
 
   /** Keeps the request alive, and notifies the listener of changes, until the result is called once. */
@@ -353,8 +379,19 @@ export class LocalLocks {
   }
 
   #replaceDriver(driver: NamedLockDriver | null): void {
-    this.#requests.driver?.state.retire();
+    this.#requests.driver?.stop();
     this.#notify(this.#requests.attach(driver), "change");
+  }
+
+  /** Clients treat the two codes differently, so each count has its own. */
+  #checkLimit(count: number, code: "too_many_locks" | "too_many_waiters"): TenureError | null {
+    const limit = this.#options.limits.maxLockRequests;
+    if (count < limit) return null;
+    const state =
+      code === "too_many_locks"
+        ? `hold or wait for ${limit} locks, the limit per pod; retry after locks are released`
+        : `have ${limit} lock requests, the limit per pod`;
+    return new TenureError(code, `the clients of this pod already ${state}`);
   }
 
   #explain(interest: LockInterest, known: Pick<LockStatus, keyof typeof UNKNOWN_LOCK>, now: Now): Waiting | Refused {
@@ -413,9 +450,4 @@ function groupIsFull(configured: number, maxLocks = configured): Refused {
   const problem = `the request would exceed the limit of ${maxLocks} locks per group`;
   const message = `${problem}; retry after locks are released, or ${remedy}`;
   return { kind: "refused", error: new TenureError("too_many_locks", message) };
-}
-
-function podIsFull(maxLockRequests: number): Refused {
-  const message = `the clients of this pod already hold or wait for ${maxLockRequests} locks, the limit per pod`;
-  return { kind: "refused", error: new TenureError("too_many_locks", `${message}; retry after locks are released`) };
 }

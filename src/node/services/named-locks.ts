@@ -50,15 +50,14 @@ export class NodeLocks implements NamedLocks, Sessions {
 
   constructor(node: TenureNode) {
     const { clock, timing } = node.options;
-    const { maxLockRequests } = capacityLimits(node.options);
     this.#node = node;
     this.#locks = node.pod.locks;
-    this.#maxIndexes = maxLockRequests;
+    this.#maxIndexes = capacityLimits(node.options).maxLockRequests;
     this.#lastIndex = Math.max(0, Math.floor(clock.wallSeconds() * MICROSECONDS_PER_SECOND));
     this.#defaultIndex = this.#lastIndex;
     this.#locks.onChange((topics) => this.#recordChanges(topics));
     const leaseMs = Math.floor(lockTimingOf(timing).usableTtlMs);
-    this.#sessionHost = { locks: this.#locks, clock, leaseMs, maxRequests: maxLockRequests, requestCount: 0 };
+    this.#sessionHost = { locks: this.#locks, clock, leaseMs };
   }
 
   openSession(client: string, send: (event: SessionEvent) => void): Session {

@@ -13,10 +13,6 @@ export interface SessionHost {
   readonly clock: Clock;
   /** The most time that a grant can have left. */
   readonly leaseMs: number;
-  /** The limit on the requests of all sessions together. */
-  readonly maxRequests: number;
-  /** The current number of those requests. The sessions maintain it. */
-  requestCount: number;
 }
 
 /** A lock that the client has been granted and has not released. */

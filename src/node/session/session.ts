@@ -78,7 +78,7 @@ export class LockSession implements Session {
   close(): void {
     this.#timer.stop();
     this.#forEachTarget((target) => target.close());
-    this.#host.requestCount -= this.#requests.size;
+    this.#host.locks.countSessionRequests(-this.#requests.size);
     this.#requests.clear();
     this.#queues.clear();
     this.#shares.clear();
@@ -180,7 +180,6 @@ export class LockSession implements Session {
 
   /** Returns false after it has sent an error. */
   #admit(id: number, name: string, isValidName: boolean): boolean {
-    const host = this.#host;
     if (this.#requests.has(id)) {
       // An error with this ID would make the client believe that the first request has ended.
       this.#context.send({ event: "error", code: "message_invalid", message: `request ID ${id} is already in use` });
@@ -188,21 +187,22 @@ export class LockSession implements Session {
       const quoted = JSON.stringify(name.slice(0, MAX_LOCK_NAME_BYTES));
       const expected = `1 to ${MAX_LOCK_NAME_BYTES} bytes without control characters`;
       this.#context.reject(id, new TenureError("lock_invalid", `invalid lock name ${quoted}: expected ${expected}`));
-    } else if (host.requestCount >= host.maxRequests) {
-      const text = `the clients of this pod already have ${host.maxRequests} lock requests, the limit per pod`;
-      this.#context.reject(id, new TenureError("too_many_waiters", text));
-    } else return true;
+    } else {
+      const error = this.#host.locks.checkSessionRequest();
+      if (error === null) return true;
+      this.#context.reject(id, error);
+    }
     return false;
   }
 
   #addRequest(id: number, target: Target): void {
     this.#requests.set(id, target);
     this.#waiting.add(target);
-    this.#host.requestCount += 1;
+    this.#host.locks.countSessionRequests(1);
   }
 
   #removeRequest(id: number): void {
-    if (this.#requests.delete(id)) this.#host.requestCount -= 1;
+    if (this.#requests.delete(id)) this.#host.locks.countSessionRequests(-1);
   }
 
   /** The cost of a renewal depends on the waiting requests, but not on the grants. */

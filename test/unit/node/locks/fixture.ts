@@ -3,7 +3,6 @@ import { fencingToken, holderMs, logIndex, type MonotonicMs, monotonicMs } from 
 import { type JobRecord, JobTable } from "../../../../src/job-records/table.ts";
 import type { LockInterest } from "../../../../src/lock-protocol/interest.ts";
 import type { JobOperations, JobOutcome } from "../../../../src/node/jobs/operations.ts";
-import { NamedLockDriver } from "../../../../src/node/locks/driver.ts";
 import { LocalLocks } from "../../../../src/node/locks/local-locks.ts";
 import { type CapacityLimits, capacityLimits } from "../../../../src/node/options.ts";
 import type { JobOperation } from "../../../../src/job-records/operation.ts";
@@ -57,11 +56,9 @@ export class LocksFixture {
     readonly operation: JobOperation;
     readonly done?: ((outcome: JobOutcome) => void) | undefined;
   }[] = [];
-  driver: NamedLockDriver | null = null;
-  readonly #limits: CapacityLimits;
+  #isInGroup = false;
 
   constructor(limits: Partial<CapacityLimits> = {}) {
-    this.#limits = capacityLimits({ limits });
     const recordOf = (name: string) => this.records.get(name);
     const submit: JobOperations["submit"] = (operation, done) =>
       void this.submitted.push({ operation: operation(), done });
@@ -78,9 +75,9 @@ export class LocksFixture {
       podName: SELF.name,
       timing: TIMING,
       applicationTimeoutMs: APPLICATION_TIMEOUT_MS,
-      limits: this.#limits,
+      limits: capacityLimits({ limits }),
       jobs: jobs as unknown as JobOperations,
-      group: { explainUnknown: () => (this.driver === null ? "joining" : "waiting"), isGroupLeaseExpired: () => false },
+      group: { explainUnknown: () => (this.#isInGroup ? "waiting" : "joining"), isGroupLeaseExpired: () => false },
       observe: () => undefined,
     });
   }
@@ -89,32 +86,24 @@ export class LocksFixture {
   join(): this {
     const { view } = new LockFixture({ leads: { commitIndex: logIndex(200), lastIndex: logIndex(200) } });
     const core = { leadershipView: () => view, tokenOf: (index: number) => fencingToken(index), jobs: new JobTable() };
-    const ports = { send: () => undefined, offer: () => true, observe: () => undefined };
-    const { clock } = this;
-    this.driver = new NamedLockDriver({
-      core: core as unknown as Core,
-      self: SELF,
-      timing: TIMING,
-      limits: this.#limits,
-      clock,
-      ...ports,
-    });
-    this.driver.step({ kind: "skipGracePeriod" });
-    this.locks.attach(this.driver);
+    this.locks.leaveGroup();
+    this.#isInGroup = true;
+    this.locks.enterGroup({ core: core as unknown as Core, self: SELF, send: () => undefined, offer: () => true });
+    this.locks.skipGracePeriod();
     this.run(TIMING.heartbeatIntervalMs);
     return this;
   }
 
   leave(): void {
-    if (this.driver !== null) this.locks.detach(this.driver);
-    this.driver = null;
+    this.locks.leaveGroup();
+    this.#isInGroup = false;
   }
 
   /** Advances the clock in small steps, each with the tick that a heartbeat would cause. */
   run(durationMs: number): void {
     for (let left = durationMs; left > 0; left -= 10) {
       this.clock.advance(Math.min(left, 10));
-      this.driver?.step({ kind: "tick" });
+      this.locks.tick();
     }
   }
 
