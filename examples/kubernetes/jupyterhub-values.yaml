@@ -1,5 +1,5 @@
 # Values for the JupyterHub chart that make the hub a singleton in the group `hub-lock`; see
-# docs/guides/high-availability.md.
+# examples/kubernetes/README.md.
 # [values]
 hub:
   labels: { tenure/inject: hub-lock, tenure/singleton: "yes" }

@@ -1,5 +1,5 @@
 # Node-RED as a highly available singleton. It needs the tenure-inject chart and a group named `node-red-lock`; see
-# docs/guides/high-availability.md. test/cluster/node-red.test.ts runs this file.
+# examples/kubernetes/README.md. test/cluster/node-red.test.ts runs this file.
 apiVersion: v1
 kind: Service
 metadata:

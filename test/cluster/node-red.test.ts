@@ -1,5 +1,5 @@
 /**
- * Tests the Node-RED recipe of docs/guides/high-availability.md. Injection makes the unmodified program a singleton,
+ * Tests the Node-RED recipe of examples/kubernetes/README.md. Injection makes the unmodified program a singleton,
  * and a client sends continuous requests to the program's own Service.
  */
 import { join } from "node:path";
