@@ -1,6 +1,6 @@
 /**
- * Tests docs/install/sidecar-injection.md. A namespace administrator adopts a running program with `tenure inject`, upgrades it
- * and removes tenure again, while a client writes to it.
+ * Tests docs/install/sidecar-injection.md. A namespace administrator adopts a running program with `tenure inject`,
+ * upgrades it and removes tenure again, while a client writes to it.
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
