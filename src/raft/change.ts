@@ -3,7 +3,7 @@
  *
  * A leader appends a configuration only if:
  * - an entry of its own term is committed (copycat#23);
- * - the previous change of voters is committed;
+ * - the previous change of voters is committed, unless a sole voter retracts a promotion;
  * - the configuration differs from the previous one in a single member; and
  * - its wait for previous leases is over.
  *
@@ -25,11 +25,16 @@ import { awaitsRevocation } from "./view.ts";
 /** A node that has yielded within this time waits out its requests before it yields again. */
 const YIELD_MEMORY_MS = 6 * GROUP_LEASE_TIMEOUT_MS;
 
-/** Whether this node may append a configuration at `now`. */
-export function mayChange(state: CoreState, now: Now): boolean {
+/** Whether this node may append a configuration at `now`. Without `kind`, the answer holds for every kind of change. */
+export function mayChange(state: CoreState, now: Now, kind?: MemberChange["kind"]): boolean {
   const { leadership, commitIndex, log } = state;
   if (leadership === null) return false;
-  if (log.termAt(commitIndex) !== state.term || !areVotersCommitted(state)) return false;
+  if (log.termAt(commitIndex) !== state.term) return false;
+  // The promotion of a second voter never commits if that member fails. The first voter may retract it, because it is
+  // in every quorum of all three configurations.
+  const wasAlone = state.committedConfiguration.voters.length === 1;
+  const isRetraction = kind === "demote" && wasAlone && state.voters.length === 2;
+  if (commitIndex < leadership.votersIndex && !isRetraction) return false;
   // A handover waits for the whole log to commit, and every change would delay it.
   if (leadership.resignation !== null && transferTarget(state, null, now) !== null) return false;
   // A transferred lease is backed by the current voters, so they must not change while it is in use.
@@ -39,16 +44,10 @@ export function mayChange(state: CoreState, now: Now): boolean {
   return now.monotonicMs >= leadership.waitUntil;
 }
 
-/** An uncommitted change that affects only learners has the same quorums, so it does not block the next change. */
-function areVotersCommitted({ committedConfiguration, voters }: CoreState): boolean {
-  const committed = committedConfiguration.voters;
-  return committed.length === voters.length && voters.every(({ id }, at) => id === committed[at]?.id);
-}
-
 /** Appends the configuration that results from `change`. Does nothing if the change is not allowed or is a no-op. */
 export function changeMembers(state: CoreState, change: MemberChange, now: Now, out: Outbox): void {
   const { leadership, log } = state;
-  if (leadership === null || !mayChange(state, now) || isChangeBlocked(state, change)) return;
+  if (leadership === null || !mayChange(state, now, change.kind) || isChangeBlocked(state, change)) return;
   const members = applyChange(state, change);
   if (members === null) return;
   const { tickets } = log.configuration;
@@ -97,6 +96,8 @@ function appendConfiguration(
   out: Outbox,
 ): void {
   const index = logIndex(state.log.lastIndex + 1);
+  // A change that affects only learners or tickets has the same quorums, so it does not block the next change.
+  if (configuration.voters.length !== state.voters.length) leadership.votersIndex = index;
   appendAsLeader(state, { kind: "config", index, term: state.term, configuration }, out);
   assert(state.isVoter(state.self.id), "a leader never removes or demotes itself");
   openRound(state, leadership, now, out);

@@ -222,9 +222,9 @@ export class Core {
     return leadership !== null && now.monotonicMs >= leadership.waitUntil;
   }
 
-  /** Whether a `change` input would be accepted at `now`. */
-  mayChange(now: Now): boolean {
-    return mayChange(this.#state, now);
+  /** Whether a `change` input of this kind, or of every kind, would be accepted at `now`. */
+  mayChange(now: Now, kind?: MemberChange["kind"]): boolean {
+    return mayChange(this.#state, now, kind);
   }
 
   /** This node's recovery ticket, the expiry of its pledge, and when it may use the ticket if that is published. */

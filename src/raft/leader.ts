@@ -73,6 +73,7 @@ export function initLeadership(
     issuedDeadline: null,
     firstRound: (transferred?.round ?? 0) + 1,
     firstIndex: logIndex(log.lastIndex + 1),
+    votersIndex: logIndex(0),
     tookOver: transferred !== null,
     previousLeaseMs: state.leaderLeaseMs,
     isManual: false,

@@ -142,6 +142,8 @@ export interface Leadership {
   readonly firstRound: number;
   /** The index of the first entry of this leadership. */
   readonly firstIndex: LogIndex;
+  /** The index of this leadership's latest change of voters, or 0. */
+  votersIndex: LogIndex;
   /**
    * Whether this leadership began with a handover. If so, all entries before `firstIndex` are committed, and no elected
    * leader can ever claim at that index (L7).

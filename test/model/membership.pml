@@ -7,6 +7,8 @@
  * a new leader neither holds the lock nor changes the configuration until the reported promises of a majority have
  * expired.
  *
+ * The one exception is that a leader which is the only committed voter may retract an uncommitted promotion.
+ *
  * A leader may remove any voter at any time, responsive or not, and continue with any majority of the rest. A removed
  * voter keeps its log and promises, may still campaign, and may receive appends, as if it had been demoted or had not
  * yet learned of its removal.
@@ -60,6 +62,8 @@
 #define PREFIX(log, n) ((log) & ((1 << (6 * (n))) - 1))
 #define TERM_AT(log, n) ((n) == 0 -> 0 : ((log) >> (6 * ((n) - 1))) & 3)
 #define VOTERS_AT(log, n) (((log) >> (6 * ((n) - 1) + 2)) & 15)
+#define VOTERS_OR(l, n, earlier) (commit[l] >= (n) && VOTERS_AT(log[l], n) != 0 -> VOTERS_AT(log[l], n) : (earlier))
+#define COMMITTED_VOTERS(l) VOTERS_OR(l, 4, VOTERS_OR(l, 3, VOTERS_OR(l, 2, FOUNDERS))) /* before the fifth entry */
 #define LAST_TERM(i) TERM_AT(log[i], length[i])
 #define COVERS(c, v) \
   (LAST_TERM(c) > LAST_TERM(v) || (LAST_TERM(c) == LAST_TERM(v) && length[c] >= length[v]))
@@ -135,6 +139,9 @@ inline trust(l) {
 #endif
 #ifdef REACH_DEMOTED_VOTER_VOTES_AGAIN
     assert(voters[l] != FOUNDERS || votersAt[l] == 0 || votersAt[l] > commit[l]);
+#endif
+#ifdef REACH_RETRACTION
+    assert(voters[l] != 1 || votersAt[l] != 3 || VOTERS_AT(log[l], 2) != 3 || length[1] > 1);
 #endif
 #ifdef REACH_LEASE_IN_THIRD_CONFIGURATION
     assert(changes < 2 || votersAt[l] < commit[l] || term[l] == 1);
@@ -224,6 +231,7 @@ inline win(i, newer, set) {
 #else
 #define LAST_CHANGE_COMMITTED(l) (votersAt[l] <= commit[l])
 #endif
+#define RETRACTS(l, set) (COMMITTED_VOTERS(l) == BIT(l) && (voters[l] ^ (set)) == BIT(l))
 #ifdef MUTANT_CHANGE_WITHIN_WAIT
 #define WAIT_OVER(l) true
 #else
@@ -267,8 +275,8 @@ inline win(i, newer, set) {
 
 #define CHANGE(set) \
   :: d_step { \
-      leads[i] && OWN_TERM_COMMITTED(i) && LAST_CHANGE_COMMITTED(i) && WAIT_OVER(i) && changes < CHANGES && \
-      length[i] < ENTRIES && (voters[i] ^ (set)) != 0 -> \
+      leads[i] && OWN_TERM_COMMITTED(i) && (LAST_CHANGE_COMMITTED(i) || RETRACTS(i, set)) && WAIT_OVER(i) && \
+      changes < CHANGES && length[i] < ENTRIES && (voters[i] ^ (set)) != 0 -> \
       printf("%d, leader of term %d, appends the voters %d\n", i, term[i], voters[i] ^ (set)); \
       changes++; \
       REMEMBER(i); \

@@ -11,6 +11,7 @@ import {
   type Condition,
   CONDITIONS,
   type Failure,
+  runDeathInPromotion,
   runSickFollower,
   runSlowEpisode,
 } from "./slow-episodes.ts";
@@ -61,3 +62,12 @@ describe.each([
     }
   });
 });
+
+it.each([1, 50, 150, 250, 350, 600])(
+  "a pair keeps its leader if the follower dies %i ms into its promotion",
+  async (ms) => {
+    const world = healthyGroup(2);
+    await outsideMicrotasks(() => runDeathInPromotion(world, ms));
+    expect(world.env.counters.promotionRetracted).toBe(ms < 100 ? 1 : 0);
+  },
+);

@@ -20,6 +20,8 @@ const TOLERANCE_MS = 2 * STEP_MS;
 const OBSERVED_MS = 15_000;
 /** Enough for a stretched lease to shrink, for lost members to be evicted, and for the tickets to be published. */
 const SETTLE_MS = 200_000;
+/** Makes a promotion, and the listing of a ticket after it, long enough for a failure to interrupt them. */
+const PROMOTION_SYNC_MS = 100;
 
 function slowDisks({ machines, prng }: Environment, syncMs: number): Undo {
   return slowDownDisks(machines, () => syncMs * prng.between(0.8, 1));
@@ -96,6 +98,33 @@ export function checkSlowEpisodes(world: World): void {
     env.counters.slowEpisode += 1;
   }
   if (swarm.slowEpisodes > 0 && machines.length > 1) runSickFollower(world, env.prng.logUniform(1_000, 15_000));
+  if (swarm.slowEpisodes > 0 && machines.length === 2) runDeathInPromotion(world, env.prng.logUniform(1, 1_000));
+}
+
+/** The second voter of a pair loses its seat in a pause, and dies at the given time after its next promotion begins. */
+export function runDeathInPromotion(world: World, delayMs: number): void {
+  const { env, scheduler, machines } = world;
+  const undos = [slowDownApi(env, {})];
+  awaitCalm(world);
+  const leader = env.prng.pick(machines.filter(({ leads }) => leads));
+  const follower = env.prng.pick(machines.filter((machine) => machine !== leader));
+  const untilVoters = (count: number): void =>
+    waitUntil(world, () => leader.sidecar?.core?.configuration.voters.length === count, {
+      untilMs: scheduler.nowMs + OBSERVED_MS,
+      stepMs: 1,
+      rule: "slow faults",
+      missing: `a configuration with ${count} voters`,
+    });
+  scheduler.after(0, () => {
+    undos.push(slowDownDisks([follower], () => PROMOTION_SYNC_MS));
+    follower.pause();
+  });
+  untilVoters(1);
+  scheduler.after(0, () => follower.resume());
+  untilVoters(2);
+  scheduler.after(delayMs, () => follower.crash());
+  observe(world, OBSERVED_MS, 0, `the follower dies ${Math.round(delayMs)} ms after the start of its promotion`);
+  recover(world, undos);
 }
 
 /** A follower with a slow disk pauses once. Its death would not stop the leader, so neither may this. */

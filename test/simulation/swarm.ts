@@ -144,6 +144,7 @@ export const COVERAGE_COUNTERS = [
   "workerFailover",
   "locksOnlyPromoted",
   "locksOnlyDemoted",
+  "promotionRetracted",
   "revokedFromPoller",
   "revokedFromSession",
   "transferredRemotely",

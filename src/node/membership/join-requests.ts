@@ -103,7 +103,8 @@ export class JoinRequests {
       this.#options.reconcileLater();
       return null;
     }
-    if (!core.mayChange(now)) return null;
+    // A demotion is allowed whenever any change is.
+    if (!core.mayChange(now, "demote")) return null;
     const members = core.members;
     const joiners = [...this.#pending.values()]
       .filter((request) => request.supportsTickets || this.#options.mayAdmitLegacy())
@@ -116,7 +117,7 @@ export class JoinRequests {
     const supportsTickets =
       wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
     const change = supportsTickets ? { ...wanted, supportsTickets: true } : wanted;
-    if (change !== null && core.isChangeBlocked(change)) return null;
+    if (!core.mayChange(now, change?.kind) || (change !== null && core.isChangeBlocked(change))) return null;
     if (change !== null && !this.#isRepeated(change, view.lastIndex, now)) {
       if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
       return change;

@@ -160,7 +160,7 @@ function removeLost({ view, self, others, voters, timing }: Group): MemberChange
  * but only once both have the configuration, so the second must have acknowledged the latest round.
  */
 function promoteStandby({ voters, standbys: all }: Group): MemberChange | null {
-  // Only the second voter can commit its own promotion, and until then the leader could not demote it again.
+  // Every commit would wait for the disk of a second voter.
   const standbys = all.filter(({ slowSyncAt }) => voters.length > 0 || slowSyncAt === null);
   const staying = 1 + voters.filter(({ leaving, locksOnly }) => !leaving && !locksOnly).length;
   const [first] = standbys;

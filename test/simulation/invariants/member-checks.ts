@@ -1,6 +1,6 @@
 /**
  * Checks single-server membership changes (Raft dissertation, 4.1): each change builds on a committed configuration and
- * alters at most one voter, and a removed member never returns.
+ * alters at most one voter, and a removed member never returns. Only a sole voter may retract an uncommitted promotion.
  */
 import { MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import type { MemberId } from "../../../src/base/types.ts";
@@ -56,8 +56,11 @@ export class MemberChecks {
   ): void {
     const { position } = sidecar.machine;
     const committed = this.#log.committedConfiguration(sidecar.groupId, term);
+    const isRetraction =
+      committed?.voters.length === 1 && before.voters.length === 2 && sameVoters(committed, configuration);
+    if (isRetraction) this.#context.counters.promotionRetracted += 1;
     check(
-      committed === null || sameVoters(committed, before),
+      committed === null || sameVoters(committed, before) || isRetraction,
       "change",
       () => `n${position} changes the members before the last change of voters is committed`,
     );

@@ -92,6 +92,29 @@ describe("a membership change", () => {
   });
 });
 
+describe("an uncommitted promotion", () => {
+  function promoting(voters: readonly number[]): CoreFixture {
+    const node = new CoreFixture({ base: baseOf(configurationOf(voters, [3, 4])) }).hold();
+    node.ack(3);
+    node.change(promote(3));
+    node.persisted();
+    return node;
+  }
+
+  it("can be retracted by a sole voter, whose next change waits for that to commit", () => {
+    const node = promoting([0]);
+    expect([promote(4), add(5), remove(4)].map((change) => appended(node, change))).toEqual([null, null, null]);
+    expect(appended(node, demote(3))).toEqual(configurationOf([0], [3, 4]));
+    expect(appended(node, promote(3))).toBeNull();
+    node.persisted();
+    expect(appended(node, promote(3))).toEqual(configurationOf([0, 3], [4]));
+  });
+
+  it("blocks a demotion if there are other voters", () => {
+    expect(appended(promoting([0, 1]), demote(1))).toBeNull();
+  });
+});
+
 describe("a node may change the membership only", () => {
   it("if it is the leader", () => {
     const node = new CoreFixture({ hardState: hardStateOf(1) });
