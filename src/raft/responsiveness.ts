@@ -1,13 +1,33 @@
 /**
- * Defines when the leader regards a member as responsive, and as caught up. Successors and voters are chosen by these
- * definitions. Irrelevant to safety.
+ * Defines when the leader regards a member as responsive, and as caught up. Irrelevant to safety.
+ *
+ * A member that stops replying passes through these stages:
+ * 1. After one missed heartbeat it is no longer prompt, and is passed over as a successor.
+ * 2. After two it is overdue. It loses its recovery ticket, and its seat if it is one of two voters.
+ * 3. After three it is no longer responsive, and is demoted if the quorum depends on that.
+ * 4. After a lease it is silent, and a handover to it is refused.
  */
-import type { HolderMs, MonotonicMs, Now } from "../base/types.ts";
+import type { HolderMs, MemberId, MonotonicMs, Now } from "../base/types.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
-import type { CoreState, Progress } from "./state.ts";
+import { hasBacklog } from "./leadership.ts";
+import type { CoreState, Leadership, Progress } from "./state.ts";
 
 /** Replies arrive once per heartbeat interval. The rest allows for jitter. */
 const PROMPT_HEARTBEATS = 1.5;
+/** Slightly below 2, so that the second round detects an overdue member despite timer jitter. */
+const OVERDUE_HEARTBEATS = 1.9;
+/**
+ * The minimum timeouts for a member that may be syncing its disk, as fractions of the usable lease. Without them, frequent
+ * heartbeats would cost it its ticket or its seat again and again. They have no effect at the default timing.
+ */
+const SYNCING_FRACTIONS = { overdue: 0.45, unresponsive: 0.7 };
+/**
+ * The minimum timeout for the ticket of one of three or more voters, as a fraction of the pledge. A revocation costs two
+ * log entries and two writes of the Lease, and leaves a voter that has merely paused without a ticket in the meantime.
+ */
+const PAUSE_TOLERANCE_FRACTION = 0.2;
+/** The timeout after a stall of the leader, in leases. A leader that keeps stalling must still revoke in time. */
+const BACKLOG_TIMEOUT_LEASES = 2;
 /** A member stops responding once a sync has taken three lease durations. The rest is a margin. */
 const SLOW_DISK_LEASES = 2;
 
@@ -31,8 +51,37 @@ export function isResponsive(ackedRoundSentAt: HolderMs | null, timing: LeaseTim
 }
 
 /** Shorter than the usable lease, which leaves time to demote an unresponsive voter before the lease expires. */
-export function responseTimeoutMs({ leaseDurationMs, clockDrift, heartbeatIntervalMs }: LeaseTiming): number {
-  return Math.min(3 * heartbeatIntervalMs, usableLeaseMs(leaseDurationMs, clockDrift) - heartbeatIntervalMs);
+export function responseTimeoutMs(timing: LeaseTiming, isSyncing = false): number {
+  const { leaseDurationMs, clockDrift, heartbeatIntervalMs } = timing;
+  const usableMs = usableLeaseMs(leaseDurationMs, clockDrift);
+  const syncMs = isSyncing ? SYNCING_FRACTIONS.unresponsive * usableMs : 0;
+  return Math.min(Math.max(3 * heartbeatIntervalMs, syncMs), usableMs - heartbeatIntervalMs);
+}
+
+export function overdueTimeoutMs(timing: LeaseTiming, isSyncing = false): number {
+  const syncMs = isSyncing ? SYNCING_FRACTIONS.overdue * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;
+  return Math.max(OVERDUE_HEARTBEATS * timing.heartbeatIntervalMs, syncMs);
+}
+
+/** One heartbeat interval, stretched like the member's durable promise (L9), so a stalling voter keeps its ticket. */
+export function toleratedDelayMs({ timing }: CoreState, { lease }: Leadership, id: MemberId): number {
+  return timing.heartbeatIntervalMs * lease.durableStretch(id);
+}
+
+/** Whether the owner of a ticket, which pledges `pledgeMs` beyond its promise, should lose the ticket (R4). */
+export function isOverdue(state: CoreState, leadership: Leadership, id: MemberId, pledgeMs: number, now: Now): boolean {
+  const { self, timing, log } = state;
+  const { lease, electedAt, progress } = leadership;
+  const { match = 0, lastContactAt = null } = progress.get(id) ?? {};
+  // The first reply after a sync acknowledges a round from before the sync, so `ackedAt` lags until the next reply.
+  const hasJustReplied = lastContactAt !== null && now.monotonicMs - lastContactAt < timing.heartbeatIntervalMs;
+  const isSyncing = match < log.configurationIndex || hasJustReplied;
+  const missedMs = lease.durableStretch(id) * overdueTimeoutMs(timing, isSyncing);
+  // If the owner has never replied to this leader, the failover has already used up part of its pledge.
+  const pauseMs = lastContactAt === null ? 0 : PAUSE_TOLERANCE_FRACTION * pledgeMs;
+  const backlogMs = hasBacklog(state, now) ? BACKLOG_TIMEOUT_LEASES * timing.leaseDurationMs : 0;
+  const ackedAt = lease.ackedAt(id) ?? electedAt.holderMs;
+  return id !== self.id && now.holderMs - ackedAt >= Math.max(missedMs, pauseMs, backlogMs);
 }
 
 /**

@@ -11,10 +11,9 @@
  */
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
 import { type HolderMs, holderMs, type MemberId, type Now } from "../base/types.ts";
-import { usableLeaseMs } from "../lease/timing.ts";
 import type { MemberChange } from "./effect.ts";
-import { hasBacklog } from "./leadership.ts";
 import type { AppendReply, PledgeRequest } from "./message.ts";
+import { isOverdue, overdueTimeoutMs, toleratedDelayMs } from "./responsiveness.ts";
 import type { CoreState, Leadership, Progress } from "./state.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import {
@@ -28,22 +27,6 @@ import {
   pledgeEnd,
   recordPledge,
 } from "./tickets.ts";
-
-/** An owner has missed two heartbeats. Slightly below 2, so that the second round detects it despite timer jitter. */
-const UNRESPONSIVE_HEARTBEATS = 1.9;
-/**
- * The minimum timeout for an owner that is syncing the latest configuration to disk, as a fraction of the usable lease.
- * Without it, a slow disk would make the leader list and unlist the owner's ticket forever. The value is just below
- * UNRESPONSIVE_HEARTBEATS at the default timing, so it matters only with more frequent heartbeats or a smaller drift.
- */
-const SYNC_REVOCATION_FRACTION = 0.45;
-/**
- * The minimum timeout for one of three or more voters, as a fraction of the pledge. A revocation costs two log entries
- * and two writes of the Lease, and leaves a voter that has merely paused without a ticket in the meantime.
- */
-const PAUSE_TOLERANCE_FRACTION = 0.2;
-/** The timeout after a stall of the leader, in leases. A leader that keeps stalling must still revoke in time. */
-const BACKLOG_TIMEOUT_LEASES = 2;
 
 /** The listed tickets that may still be usable. */
 function outstandingTickets(state: CoreState, { revoked }: Leadership): readonly OwnedTicket[] {
@@ -75,24 +58,8 @@ function wantsWaiver(state: CoreState, leadership: Leadership, now: Now): boolea
   if (storeUnavailableSince === null || !isInOutage(state)) return false;
   return outstandingTickets(state, leadership).every(({ owner }) => {
     const ackedAt = leadership.lease.ackedAt(owner) ?? -Infinity;
-    return ackedAt > storeUnavailableSince && !isUnresponsive(state, leadership, owner, now);
+    return ackedAt > storeUnavailableSince && !isOverdue(state, leadership, owner, configuredPledgeMs(state), now);
   });
-}
-
-function isUnresponsive(state: CoreState, leadership: Leadership, id: MemberId, now: Now): boolean {
-  const { self, timing, log } = state;
-  const ackedAt = leadership.lease.ackedAt(id) ?? leadership.electedAt.holderMs;
-  const { match = 0, lastContactAt = null } = leadership.progress.get(id) ?? {};
-  // The first reply after a sync acknowledges a round from before the sync, so `ackedAt` lags until the next reply.
-  const hasJustReplied = lastContactAt !== null && now.monotonicMs - lastContactAt < timing.heartbeatIntervalMs;
-  const isSyncing = match < log.configurationIndex || hasJustReplied;
-  const syncMs = isSyncing ? SYNC_REVOCATION_FRACTION * usableLeaseMs(timing.leaseDurationMs, timing.clockDrift) : 0;
-  // If the owner has never replied to this leader, the failover has already used up part of its pledge.
-  const pauseMs = lastContactAt === null ? 0 : PAUSE_TOLERANCE_FRACTION * configuredPledgeMs(state);
-  const backlogMs = hasBacklog(state, now) ? BACKLOG_TIMEOUT_LEASES * timing.leaseDurationMs : 0;
-  const missedMs = UNRESPONSIVE_HEARTBEATS * toleratedDelayMs(state, leadership, id);
-  const timeoutMs = Math.max(missedMs, syncMs, pauseMs, backlogMs);
-  return id !== self.id && now.holderMs - ackedAt >= timeoutMs;
 }
 
 /**
@@ -104,11 +71,6 @@ export function partnerDeadline(state: CoreState, leadership: Leadership): Holde
   const ackedAt = partner === undefined ? null : leadership.lease.ackedAt(partner);
   if (partner === undefined || ackedAt === null) return null;
   return holderMs(ackedAt + 2 * toleratedDelayMs(state, leadership, partner));
-}
-
-/** One heartbeat interval, stretched like the member's durable promise (L9), so a stalling voter keeps its ticket. */
-function toleratedDelayMs({ timing }: CoreState, { lease }: Leadership, id: MemberId): number {
-  return timing.heartbeatIntervalMs * lease.durableStretch(id);
 }
 
 /** Two voters rely on their promises alone, and fail over after D. */
@@ -186,7 +148,8 @@ export function reviewTickets(state: CoreState, leadership: Leadership, now: Now
   if (wantsWaiver(state, leadership, now)) discardTicket(state);
   for (const ticket of discardedTickets(state)) revoked.add(ticket);
   const kept = outstandingTickets(state, leadership);
-  for (const { ticket, owner } of kept) if (isUnresponsive(state, leadership, owner, now)) revoking.add(ticket);
+  for (const { ticket, owner } of kept)
+    if (isOverdue(state, leadership, owner, configuredPledgeMs(state), now)) revoking.add(ticket);
   const added = ticketsToList(state, leadership, now);
   return kept.length === listed.length && added.length === 0 ? null : [...namesOf(kept), ...added];
 }
@@ -254,8 +217,7 @@ export function expectsRevocation(state: CoreState, now: Now): boolean {
   return outstandingTickets(state, leadership).some(({ ticket, owner }) => {
     // Any reply counts, so that an owner whose replies are steadily late does not postpone the writes forever.
     const silentMs = now.monotonicMs - (leadership.progress.get(owner)?.lastContactAt ?? -Infinity);
-    const isLate = silentMs >= UNRESPONSIVE_HEARTBEATS * timing.heartbeatIntervalMs;
-    return owner !== self.id && isLate && !leadership.revoking.has(ticket);
+    return owner !== self.id && silentMs >= overdueTimeoutMs(timing) && !leadership.revoking.has(ticket);
   });
 }
 

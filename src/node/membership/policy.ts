@@ -8,18 +8,18 @@
 import { MAX_MEMBERS, MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
 import { majoritySize } from "../../lease/majority.ts";
-import { type LeaseTiming, usableLeaseMs } from "../../lease/timing.ts";
+import type { LeaseTiming } from "../../lease/timing.ts";
 import type { MemberChange } from "../../raft/effect.ts";
 import { allMembers } from "../../raft/entry.ts";
-import { isKeepingUp, isResponsive as hasResponded, responseTimeoutMs } from "../../raft/responsiveness.ts";
+import {
+  isKeepingUp,
+  isResponsive as hasResponded,
+  overdueTimeoutMs,
+  responseTimeoutMs,
+} from "../../raft/responsiveness.ts";
 import { demandRank } from "../../raft/succession.ts";
 import { ownerOf } from "../../raft/tickets.ts";
 import type { CoreView, PeerView } from "../../raft/view.ts";
-
-/** A fraction of the usable lease, chosen to be just below three heartbeat intervals at the default timing. */
-const SYNC_TIMEOUT_FRACTION = 0.7;
-/** The part of the usable lease for which one of two voters may be silent, however frequent the heartbeats are. */
-const PARTNER_TIMEOUT_FRACTION = 0.45;
 
 /** The claims of members to a voter's seat, beyond their current status. */
 export interface SeatClaims {
@@ -100,7 +100,7 @@ export function needsDiskProbe(view: CoreView, timing: LeaseTiming, now: Now): b
 function demoteUnresponsive({ view, voters, timing }: Group): MemberChange | null {
   if (view.hasBacklog) return null;
   const timeoutOf = ({ matchIndex, durableStretch }: PeerState): number =>
-    durableStretch * (matchIndex < view.lastIndex ? syncTimeoutMs(timing) : responseTimeoutMs(timing));
+    durableStretch * responseTimeoutMs(timing, matchIndex < view.lastIndex);
   const unresponsive = voters.filter((voter) => voter.sinceContactMs > timeoutOf(voter));
   const [longest] = unresponsive.toSorted((a, b) => b.sinceContactMs - a.sinceContactMs);
   return longest !== undefined && canDrop(voters, longest) ? { kind: "demote", id: longest.member.id } : null;
@@ -116,14 +116,11 @@ function demoteSilentPartner({ view, voters, timing, now }: Group): MemberChange
   if (view.hasBacklog || partner.ackedRoundSentAt === null) return null;
   // The lock cannot be renewed before the revocation anyway, and a demoted member would discard its ticket.
   if (view.configuration.tickets?.some((ticket) => ownerOf(ticket) === partner.member.id) === true) return null;
-  const { heartbeatIntervalMs, leaseDurationMs, clockDrift } = timing;
-  const timeoutMs = Math.max(
-    2 * heartbeatIntervalMs,
-    PARTNER_TIMEOUT_FRACTION * usableLeaseMs(leaseDurationMs, clockDrift),
-  );
-  const isOverdue = now.holderMs - partner.ackedRoundSentAt >= partner.durableStretch * timeoutMs;
+  const isOverdue = now.holderMs - partner.ackedRoundSentAt >= partner.durableStretch * overdueTimeoutMs(timing, true);
   // A partner whose replies are merely late keeps its seat.
-  return isOverdue && partner.sinceContactMs > heartbeatIntervalMs ? { kind: "demote", id: partner.member.id } : null;
+  return isOverdue && partner.sinceContactMs > timing.heartbeatIntervalMs
+    ? { kind: "demote", id: partner.member.id }
+    : null;
 }
 
 /**
@@ -252,7 +249,7 @@ function addJoiner({ others, joiners, self, timing }: Group): MemberChange | nul
   if (others.length + 1 >= MAX_MEMBERS) return null;
   // Two live pods with the same name must not keep replacing each other.
   const isAlive = ({ member, sinceContactMs }: PeerState, name: string): boolean =>
-    member.name === name && sinceContactMs <= 2 * timing.heartbeatIntervalMs;
+    member.name === name && sinceContactMs <= overdueTimeoutMs(timing);
   const joiner = joiners.find(({ name }) => name !== self.name && !others.some((other) => isAlive(other, name)));
   return joiner === undefined ? null : { kind: "addLearner", member: joiner };
 }
@@ -308,18 +305,6 @@ function byPreference(a: PeerState, b: PeerState): number {
 
 function newestLearner(others: readonly PeerState[], { member }: PeerState): PeerState | undefined {
   return others.findLast((other) => !other.isVoter && other.member.name === member.name);
-}
-
-/**
- * The response timeout for a voter that has not acknowledged the whole log, and so may be syncing it to disk. Its lower
- * bound scales with the lease, so that frequent heartbeats do not cause a voter with a slow disk to be demoted.
- */
-function syncTimeoutMs(timing: LeaseTiming): number {
-  const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
-  return Math.max(
-    responseTimeoutMs(timing),
-    Math.min(SYNC_TIMEOUT_FRACTION * usableMs, usableMs - timing.heartbeatIntervalMs),
-  );
 }
 
 /** Scales with the lease duration, because longer leases have longer heartbeat intervals. */

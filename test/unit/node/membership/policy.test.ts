@@ -132,12 +132,12 @@ describe("nextChange: join requests", () => {
     ["adds a new pod as a learner", { voters: "a b c", joiners: "d" }, "add d"],
     ["ignores a pod with the leader's name", { voters: "a b c", joiners: "a1" }],
     [
-      "ignores a pod whose namesake responded two heartbeats ago",
-      { voters: "a b c", joiners: "b1", peers: { b: noContactFor(2 * H) } },
+      "ignores a pod whose namesake responded less than two heartbeats ago",
+      { voters: "a b c", joiners: "b1", peers: { b: noContactFor(1.8 * H) } },
     ],
     [
       "adds a pod whose namesake has not responded for longer",
-      { voters: "a b c", joiners: "b1", peers: { b: noContactFor(2 * H + 1) } },
+      { voters: "a b c", joiners: "b1", peers: { b: noContactFor(2 * H) } },
       "add b1",
     ],
     ["skips a blocked pod and adds the next", { voters: "a b c", joiners: "b1 d" }, "add d"],
