@@ -54,6 +54,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     waitUntil: NOW.monotonicMs,
     firstRound: 1,
     firstIndex: logIndex(4),
+    votersIndex: logIndex(0),
     tookOver: false,
     previousLeaseMs: 1_000,
     isManual: false,
