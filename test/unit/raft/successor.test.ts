@@ -90,3 +90,18 @@ describe("a member that becomes ineligible", () => {
     expect(notice).toMatchObject({ eligible: false, round: 0, matchIndex: 0 });
   });
 });
+
+it("an ineligible leader resigns although its successor trails a busy log, which lets it catch up", () => {
+  const node = new CoreFixture();
+  node.elect();
+  node.step({ kind: "setEligible", eligible: false });
+  // Each reply arrives after the next entry has been appended.
+  for (let turn = 0; turn < 3 && !node.view.revoked; turn += 1) {
+    const matchIndex = node.view.lastIndex;
+    node.after(10).step({ kind: "reserve", entries: 1 });
+    node.persisted();
+    node.ack(1, { matchIndex });
+  }
+  expect(node.view.revoked).toBe(true);
+  expect(only(node.ack(1), "handover").cause).toBe("ineligible");
+});
