@@ -45,6 +45,8 @@ export interface PeerView {
   readonly hasClientId: boolean;
   readonly hasApiAccess: boolean | null;
   readonly priority: number;
+  /** Whether the member's application has recently failed as the leader. */
+  readonly hasFailed: boolean;
   /** Identifies the member's process. Null before its first reply. */
   readonly bootId: number | null;
   readonly leaving: boolean;
@@ -162,6 +164,7 @@ function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): r
       hasClientId: peer.hasClientId,
       hasApiAccess: peer.hasApiAccess,
       priority: peer.priority,
+      hasFailed: peer.failedAt !== null,
       bootId: peer.origin?.bootId ?? null,
       leaving: peer.leaving,
       isLegacy: peer.isLegacy,

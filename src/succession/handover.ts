@@ -15,7 +15,7 @@ import type { FencingToken, Now } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { HandoverCause } from "../raft/message.ts";
 import { CATCH_UP_LEASES, CAUSES, type Intent } from "./causes.ts";
-import { activeSuccessor, type Group, Preparation, targetError, unknownTarget } from "./successor.ts";
+import { activeSuccessor, avoidsFailedPod, type Group, Preparation, targetError, unknownTarget } from "./successor.ts";
 
 export type HandoverInput =
   | { readonly kind: "submit" | "withdraw"; readonly intent: Intent }
@@ -199,17 +199,21 @@ export class HandoverMachine {
   /**
    * No pod leads from here on, so only an operator's choice is worth a wait for its log. A learner that outranks the
    * voters gets one heartbeat interval for its promotion. That timeout cannot undo a promotion, and a handover waits
-   * for it to commit, so none is started on a disk that is too slow to finish in time.
+   * for it to commit, so none is started on a disk that is too slow to finish in time. Only a healthy learner is worth
+   * a longer wait, if the alternative is a pod that has already failed.
    */
   #seatSuccessor(active: Active, pod: PodFacts): void {
     const { heartbeatIntervalMs, leaseDurationMs } = this.#timing;
     const chosen = this.#chosen(active, pod);
-    const isInTime = chosen === null && pod.recentSyncMs <= heartbeatIntervalMs;
-    const learner = isInTime ? this.#group.preferredLearner(pod.now) : null;
+    const learner = chosen === null ? this.#group.preferredLearner(pod.now) : null;
     active.phase = "seating";
-    active.preparation = learner === null ? null : this.#prepare(learner.name, heartbeatIntervalMs, 0, pod);
+    active.preparation = null;
     if (chosen !== null && CAUSES[active.cause].log === "required" && !pod.isStopping)
       active.preparation = this.#prepare(chosen, 0, leaseDurationMs, pod);
+    else if (learner !== null && !pod.isStopping && avoidsFailedPod(this.#group, learner.name, pod.now))
+      active.preparation = this.#prepare(learner.name, CATCH_UP_LEASES * leaseDurationMs, leaseDurationMs, pod);
+    else if (learner !== null && pod.recentSyncMs <= heartbeatIntervalMs)
+      active.preparation = this.#prepare(learner.name, heartbeatIntervalMs, 0, pod);
   }
 
   #resignWhenReady(active: Active, pod: PodFacts): void {

@@ -43,12 +43,14 @@ export class Preparation {
   advance(group: Group, now: Now): Readiness {
     const { target } = this;
     if (this.#isSeating) {
-      const needsSeat = learnerNamed(group, target, now)?.eligible === true;
+      const learner = learnerNamed(group, target, now);
+      const needsSeat = learner?.eligible === true;
       const [isVoter, isCommitted] = [group.configuration, group.committedConfiguration].map(({ voters }) =>
         voters.some(({ name }) => name === target),
       );
-      const isLeader = group.lockView(now).role === "leader";
-      if (isLeader && (needsSeat || isVoter !== isCommitted) && now.monotonicMs < this.deadlineMs) return "seating";
+      const { role, leaderLeaseMs } = group.lockView(now);
+      const isPossible = role === "leader" && (learner === undefined || !isSilent(learner, leaderLeaseMs, now));
+      if (isPossible && (needsSeat || isVoter !== isCommitted) && now.monotonicMs < this.deadlineMs) return "seating";
       if (needsSeat) return "unseated";
       this.#isSeating = false;
       this.deadlineMs = now.monotonicMs + this.#logMs;
@@ -63,6 +65,11 @@ export class Preparation {
 export function activeSuccessor(group: Group, demand: "any" | "identified", now: Now): string | null {
   const peer = successorOf(group, null, now);
   return peer?.[demand === "identified" ? "hasClientId" : "wantsLock"] === true ? peer.member.name : null;
+}
+
+/** Whether the best voter's application has recently failed as the leader, and the learner's has not. */
+export function avoidsFailedPod(group: Group, learner: string, now: Now): boolean {
+  return successorOf(group, null, now)?.hasFailed === true && learnerNamed(group, learner, now)?.hasFailed === false;
 }
 
 /**

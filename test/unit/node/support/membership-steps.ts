@@ -129,6 +129,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
         hasClientId: false,
         hasApiAccess: null,
         priority: 0,
+        hasFailed: false,
         bootId: 1,
         leaving: false,
         isLegacy: false,
