@@ -51,7 +51,6 @@ import {
   pendingSuccessor,
   preferredLearner,
   rankMembers,
-  recordCause,
   resign,
   transferTarget,
 } from "./transfer.ts";
@@ -308,7 +307,7 @@ export class Core {
       case "resign":
         return resign(state, input, now, out);
       case "reclaim":
-        recordCause(state, input.cause);
+        if (state.leadership !== null) state.leadership.cause = input.cause ?? null;
         return reclaim(state, out);
       case "reserve":
         return reserveTokens(state, input.entries, now, out);

@@ -10,7 +10,6 @@ import { majoritySize } from "../lease/majority.ts";
 import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
-import type { HandoverCause } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { openRound, trackedMembers } from "./replication.ts";
 import { isKeepingUp, isPrompt, isSilent, lagMsOf } from "./responsiveness.ts";
@@ -37,11 +36,6 @@ export function resign(state: CoreState, request: ResignRequest, now: Now, out: 
   // Send a round now: a learner that acknowledges it can be promoted and take over.
   const successor = pendingSuccessor(state, to, now);
   if (successor !== null && !state.isVoter(successor.id)) leadership.nextRoundAt = startedAt;
-}
-
-/** Records why the holder gave up a lock that stays in this pod, for the followers to display. */
-export function recordCause({ leadership }: CoreState, cause: HandoverCause | null = null): void {
-  if (leadership !== null) leadership.cause = cause;
 }
 
 /** From this time on, a resigned leader hands over to any voter that is ready, instead of the one that it prefers. */
