@@ -14,7 +14,11 @@ const MAX_VALUES = 2_000_000;
 const MAX_DEPTH = 200;
 
 /** Characters that Kubernetes rejects or reads as line breaks, and that the `yaml` package does not escape. */
-const UNESCAPED = /[\u007F-\u009F\u2028\u2029\uFEFF]/gu;
+const UNESCAPED = /[\u007F-\u009F\u2028\u2029\uFEFF\uFFFE\uFFFF]/gu;
+/** Kubernetes reads these characters as line breaks, but the `yaml` package does not. */
+const UNUSUAL_LINE_BREAK = /[\r\u0085\u2028\u2029]/u;
+/** The `yaml` package drops the spaces of a block scalar that has an indentation indicator and no other content. */
+const BLANK_BLOCK = /^[|>][-+]?\d.*\n\n* \s*$/u;
 
 declare global {
   interface JSON {
@@ -47,12 +51,16 @@ export function toYaml(value: unknown): string {
 }
 
 function print(document: yaml.Document): string {
-  return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true, directives: false });
+  return document
+    .toString({ lineWidth: 0, doubleQuotedAsJSON: true, directives: false })
+    .replaceAll(UNESCAPED, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 function valueOfScalar(node: yaml.Scalar): unknown {
   const text = typeof node.value === "string" ? node.value : "";
-  const isResolved = node.tag === undefined ? node.type === "PLAIN" : /:(?:int|float|bool|null)$/u.test(node.tag);
+  if (node.tag === "tag:yaml.org,2002:binary") return Buffer.from(text, "base64").toString();
+  const isResolved =
+    node.tag === undefined ? node.type === "PLAIN" : /^tag:yaml\.org,2002:(?:int|float|bool|null)$/u.test(node.tag);
   return isResolved ? resolvePlain(text) : text;
 }
 
@@ -69,13 +77,14 @@ function nodeOf(value: unknown): yaml.Node {
 
 /**
  * Keeps a scalar's style unless the `yaml` package prints it incorrectly. It adds a line break before a folded line of
- * spaces, and omits the indentation indicator that Kubernetes needs before a leading tab.
+ * spaces, and omits the indentation indicator that Kubernetes needs before a leading tab. Only double quotes allow
+ * escapes.
  */
 function styleOf({ type, value }: yaml.Scalar): yaml.Scalar["type"] {
   const text = String(value);
   const isMisprinted =
     (type === "BLOCK_FOLDED" && /^[ \t]+$/mu.test(text)) || (type?.startsWith("BLOCK") && /^\n*\t/u.test(text));
-  return isMisprinted ? "QUOTE_DOUBLE" : type;
+  return isMisprinted || text.search(UNESCAPED) >= 0 ? "QUOTE_DOUBLE" : type;
 }
 
 function withComments(node: yaml.Node, original: unknown): yaml.Node {
@@ -87,6 +96,7 @@ function withComments(node: yaml.Node, original: unknown): yaml.Node {
 export class ManifestDocument {
   readonly source: Source;
   readonly value: unknown;
+  readonly #text: string;
   readonly #parsed: yaml.Document;
   readonly #lines = new yaml.LineCounter();
   readonly #aliases = new Map<yaml.Alias, yaml.Node>();
@@ -96,10 +106,11 @@ export class ManifestDocument {
 
   constructor(source: Source) {
     this.source = source;
-    const text = source.text.replaceAll("\r\n", "\n");
+    this.#text = source.text.replaceAll("\r\n", "\n");
+    const directive = /^%(?:YAML|TAG) /mu.exec(this.#text);
     try {
       // The failsafe schema leaves every scalar as text. Like kubectl, it lets a repeated key replace the earlier one.
-      this.#parsed = yaml.parseDocument(text, {
+      this.#parsed = yaml.parseDocument(this.#text, {
         schema: "failsafe",
         resolveKnownTags: false,
         uniqueKeys: false,
@@ -107,6 +118,9 @@ export class ManifestDocument {
         lineCounter: this.#lines,
       });
       const [error] = this.#parsed.errors;
+      if (error !== undefined && directive !== null) {
+        throw this.#invalidAt(directive.index, "kubectl and Helm do not accept YAML directives. Remove this line");
+      }
       if (error !== undefined) throw this.#invalidAt(error.pos[0], `invalid YAML: ${error.message}`);
       this.#resolveAliases();
     } catch (error) {
@@ -130,14 +144,17 @@ export class ManifestDocument {
 
   /** Prints the current value as YAML, without a document marker. */
   toYaml(): string {
+    const lineBreak = this.#text.search(UNUSUAL_LINE_BREAK);
+    if (lineBreak >= 0) throw this.#cannotPreserve(lineBreak, "a carriage return or a Unicode line break");
     this.#steps = 0;
     const document = new yaml.Document(this.#write(this.value, this.#parsed.contents), { schema: "failsafe" });
     document.commentBefore = this.#parsed.commentBefore;
     document.comment = this.#parsed.comment;
-    // A character that the source does not contain came from an escape, and is therefore within double quotes.
-    const escape = (character: string): string =>
-      this.source.text.includes(character) ? character : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-    return print(document).replaceAll(UNESCAPED, escape);
+    return print(document);
+  }
+
+  #cannotPreserve(offset: number, what: string): TenureError {
+    return this.#invalidAt(offset, `cannot preserve ${what}. Remove it, or write it with escapes in double quotes`);
   }
 
   #invalidAt(offset: number, problem: string): TenureError {
@@ -212,6 +229,8 @@ export class ManifestDocument {
   #write(value: unknown, previous: unknown): yaml.Node {
     if (typeof value !== "object" || value === null) {
       const node = this.#follow(previous);
+      const [start = 0, end = 0] = (yaml.isScalar(node) ? node.range : undefined) ?? [];
+      if (BLANK_BLOCK.test(this.#text.slice(start, end))) throw this.#cannotPreserve(start, "a block of only spaces");
       const isKept = yaml.isScalar(node) && node.value !== "" && Object.is(valueOfScalar(node), value);
       if (!isKept) return withComments(nodeOf(value), previous);
       return withComments(Object.assign(new yaml.Scalar(node.value), { type: styleOf(node), tag: node.tag }), previous);

@@ -10,7 +10,7 @@ import { printable } from "../cli/format.ts";
 import type { Environment } from "../config/environment.ts";
 import { renderGroup } from "./chart.ts";
 import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
-import { showThroughHelm } from "./helm-report.ts";
+import { findHelm, showFailureThroughHelm, showThroughHelm } from "./helm-report.ts";
 import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
 import { Report } from "./report.ts";
@@ -69,18 +69,35 @@ export async function inject(args: readonly string[], host: Host): Promise<Resul
     if (options.isCheck && !report.isRefused) lines.push("The check found no errors.");
     const stderr = lines.map((line) => `${line}\n`).join("");
     if (report.isRefused) return { status: EXIT.refused, stdout: "", stderr };
-    return { status: EXIT.ok, stdout: options.isCheck ? "" : manifests.print(added), stderr };
+    // Printing can reject the input, so a check prints too.
+    const output = manifests.print(added);
+    return { status: EXIT.ok, stdout: options.isCheck ? "" : output, stderr };
   } catch (error) {
     if (error instanceof TenureError) return failure(EXIT.refused, error.message.split("\n").map(printable).join("\n"));
     throw error;
   }
 }
 
+const UNSEEN_WARNINGS =
+  "error: Helm would discard these warnings, because its standard error is neither a pipe nor a terminal. Check each " +
+  "warning and pass its name to --ignore, or pipe Helm's output, as in: helm ... 2>&1 | tee FILE\n";
+
+/** Returns what is left for this process to write. A warning that cannot reach the user becomes a refusal. */
+function reportThroughHelm(helm: number, result: Result): Result {
+  const { status, stderr } = result;
+  if (status !== EXIT.ok) return showFailureThroughHelm(helm, stderr) ? { ...result, stderr: "" } : result;
+  const warnings = stderr.match(/^warning: .*\n/gmu);
+  if (showThroughHelm(helm, stderr) || warnings === null) return result;
+  return reportThroughHelm(helm, { status: EXIT.refused, stdout: "", stderr: warnings.join("") + UNSEEN_WARNINGS });
+}
+
 /** Runs the command with the streams of this process, and resolves to the exit status. */
 export async function runInject(args: readonly string[]): Promise<number> {
   const host = { stdin: process.stdin, env: process.env, program: process.argv[1] ?? "" };
-  const { status, stdout, stderr } = await inject(args, host);
-  if (!showThroughHelm(stderr, process.ppid)) process.stderr.write(stderr);
+  const result = await inject(args, host);
+  const helm = findHelm();
+  const { status, stdout, stderr } = helm === undefined ? result : reportThroughHelm(helm, result);
+  process.stderr.write(stderr);
   process.stdout.write(stdout);
   return status;
 }

@@ -37,7 +37,17 @@ function manifestsIn(document: ManifestDocument, value: unknown): Manifest[] {
   const items = value["items"];
   if (kind.endsWith("List") && Array.isArray(items)) return items.flatMap((item) => manifestsIn(document, item));
   const group = apiVersion.slice(0, Math.max(apiVersion.indexOf("/"), 0));
-  return [{ kind, group, name: metadata?.name ?? "", namespace: metadata?.namespace || undefined, as }];
+  const manifest = {
+    kind,
+    group,
+    // The command renames the group's Job.
+    get name(): string {
+      return metadata?.name ?? "";
+    },
+    namespace: metadata?.namespace || undefined,
+    as,
+  };
+  return [manifest];
 }
 
 /** Returns null unless the text consists of JSON objects, perhaps followed by one that is incomplete. */

@@ -26,7 +26,7 @@ needs. The manifests go to standard output, and a report goes to standard error.
   --command COMMAND     replace the container's command, as a command line or a JSON array
                         (default: from the container, or from the image with skopeo, crane or docker)
   --stop-signal SIGNAL  the signal that stops the program (default: from the image)
-  --run-option=OPTION   an additional option for tenure-run; may be repeated
+  --run-option=OPTION   an option for tenure-run, such as --stop-time=2s; may be repeated
 
 Exit status: 0 success, also with warnings; 1 refusal or invalid input; 2 invalid command line.`;
 
@@ -107,6 +107,15 @@ const FORMATS = [
   ["image", /^(?!.*:v?0\.[0-7](?:[-.@]|$))\w\S*$/u, "an image of tenure 0.8.0 or later"],
 ] as const;
 
+/** The options of tenure-run, except those for jobs. With any other, every pod would fail to start. */
+export const RUN_OPTIONS = [
+  ["lock", "max-hold", "then", "stop-signal", "stop-time"],
+  ["startup-probe", "liveness-probe", "readiness-probe", "post-start-hook", "pre-stop-hook", "named-port"],
+  ["relay", "relay-wait", "relay-max-held", "relay-isolate", "relay-peer-port"],
+].flat();
+/** An option without its value would consume the next argument, and a bare word would become the program. */
+const RUN_OPTION = new RegExp(`^--?(?:(?:${RUN_OPTIONS.join("|")})=.|relay-isolate$)`, "su");
+
 function problemWith(flags: Flags, ignored: readonly string[]): string | undefined {
   const given = Object.keys(flags);
   if (flags.group === undefined && !(flags.check && given.every((flag) => CHECK_FLAGS.has(flag)))) {
@@ -123,6 +132,10 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
   }
   if (flags.command !== undefined && parseCommand(flags.command) === undefined) {
     return "--command is invalid: expected a command line with balanced quotes, or a JSON array of strings";
+  }
+  const runOption = flags["run-option"]?.find((option) => !RUN_OPTION.test(option));
+  if (runOption !== undefined) {
+    return `--run-option is "${runOption}": expected --NAME=VALUE, with one of these names: ${RUN_OPTIONS.join(", ")}`;
   }
   const unknown = ignored.find((name) => !Object.hasOwn(FINDINGS, name));
   return unknown === undefined

@@ -46,8 +46,10 @@ export function findTargets(workload: Workload, program: Container, report: Repo
         .filter((port) => workloads.isTcp(port) === workloads.isTcp(servicePort))
         .find(({ name, containerPort }) => name === target || containerPort === target);
       const port = typeof target === "number" ? target : declared?.containerPort;
-      if (port === undefined) continue;
-      if (workloads.isTcp(servicePort)) {
+      if (port === undefined) {
+        const problem = `${service} targets the port name ${target}, which no container declares, so it is not relayed.`;
+        report.found("unknown-port", workload.title, `${problem} If the pods serve that port, declare it.`);
+      } else if (workloads.isTcp(servicePort)) {
         const name = typeof target === "string" ? target : undefined;
         const isOwn = (declared?.container ?? program) === program;
         const isHeadless = clusterIP === "None";

@@ -14,6 +14,7 @@ export const FINDINGS = {
   "shared-group": "error",
   "local-data": "warning",
   "unknown-claim": "warning",
+  "unknown-port": "warning",
   "shared-data": "warning",
   "other-containers": "warning",
   "same-port": "warning",

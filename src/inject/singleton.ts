@@ -13,8 +13,6 @@ import type { Workload } from "./workload.ts";
 const DEFAULT_REPLICAS = 3;
 /** The largest value of TENURE_DRAIN_TIMEOUT. */
 const MAX_DRAIN_SECONDS = 3600;
-/** The default of --relay-wait. */
-const RELAY_WAIT_SECONDS = 30;
 
 const PROBES = [
   ["startupProbe", "--startup-probe"],
@@ -66,13 +64,6 @@ function moveHandlers({ pod, title }: Workload, container: Container, report: Re
   return options;
 }
 
-/** A probe's delay passes in every handover. If it takes much of the relay's wait, it is added to the wait. */
-function relayWaitOptions({ startupProbe, readinessProbe }: Container, { runOptions }: Options): string[] {
-  const delaySeconds = Math.max(startupProbe?.initialDelaySeconds ?? 0, readinessProbe?.initialDelaySeconds ?? 0);
-  const isSet = runOptions.some((option) => /^--?relay-wait\b/u.test(option));
-  return isSet || delaySeconds < RELAY_WAIT_SECONDS / 2 ? [] : [`--relay-wait=${delaySeconds + RELAY_WAIT_SECONDS}s`];
-}
-
 /**
  * A rollout that adds or removes tenure-run would run a pod that ignores the lock beside the leader. Even the Recreate
  * strategy does, because a Deployment applies a new number of replicas to its old pods first. A selector is immutable,
@@ -109,15 +100,17 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   const stopping = program.stopSignal === undefined ? "" : `, and is stopped with ${program.stopSignal}`;
   const shown = [...program.command, ...(container.args ?? [])][0];
   report.changed(title, `${shown} in the container ${container.name} now runs only on the leader${stopping}`);
-  const wait = targets.length > 0 ? relayWaitOptions(container, options) : [];
-  for (const option of wait) report.changed(title, `set ${option}, because a probe's delay prolongs every handover`);
   const flags = moveHandlers(workload, container, report);
   if (program.stopSignal !== undefined) flags.push(`--stop-signal=${program.stopSignal}`);
   const routes = addRelay(workload, container, targets, group, report);
   flags.push(...routes.map(({ from, to }) => `--relay=${from === to ? "" : `${from}:`}${to}`));
-  if (routes.length > 0) flags.push(`--relay-peer-port=${group.ports.relay}`);
+  // If another program is given the same group by mistake, its clients must not reach this one.
+  if (routes.length > 0) flags.push(`--relay-peer-port=${group.ports.relay}`, "--relay-isolate");
+  if (routes.length > 0 && options.runOptions.some((option) => /^--?lock=./u.test(option))) {
+    report.needs(title, "The pods' Services need the relay, which works only with the default lock. Remove --lock.");
+  }
   const wrapper = group.run.command ?? [];
-  container.command = [...wrapper.slice(0, -1), ...flags, ...wait, ...options.runOptions, "--", ...program.command];
+  container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];
   const env = (container.env ??= []);
   // Server-side apply rejects a repeated variable.
   env.push(

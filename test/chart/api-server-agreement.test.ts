@@ -20,6 +20,8 @@ const PORTS = [
   { name: "http", containerPort: 8080 },
   { name: "metrics", containerPort: 9090 },
 ];
+/** Only the command sets this option by default. In the others, it would break existing blue-green deployments. */
+const ISOLATE = "--relay-isolate";
 /** The values of each group. */
 const GROUPS = {
   lock: {},
@@ -65,7 +67,8 @@ const templateOf = (program: Program, labels: object = {}, annotations: object =
 function fromChart(program: Program): unknown {
   const { group = "lock", isSingleton = true, served = false, stopSignal } = program;
   const stopping = stopSignal === undefined ? {} : { stopSignal, hooks: "program" };
-  const workload = { ...containerOf(program), singleton: isSingleton, relay: served, ...stopping };
+  const runOptions = served ? [ISOLATE] : [];
+  const workload = { ...containerOf(program), singleton: isSingleton, relay: served, runOptions, ...stopping };
   const values = { ...GROUPS[group], workload };
   // The chart's own workload would also get a leader Service.
   const { text } = render({ release: group, values, args: [`--namespace=${NAMESPACE}`] });
@@ -76,7 +79,8 @@ function forPolicy(program: Program): object {
   const { group = "lock", isSingleton = true, served, stopSignal } = program;
   const stopping = stopSignal === undefined ? {} : { "tenure/stop-signal": stopSignal, "tenure/hooks": "program" };
   const labels = { "tenure/inject": group, "tenure/singleton": String(isSingleton) };
-  const template = templateOf(program, labels, { "tenure/relay": served?.join(), ...stopping });
+  const relaying = served && { "tenure/relay": served.join(), "tenure/run-options": ISOLATE };
+  const template = templateOf(program, labels, { ...relaying, ...stopping });
   const ownerReferences = [{ apiVersion: "apps/v1", kind: "StatefulSet", name: group, uid: "1", controller: true }];
   return { ...template, metadata: { ...(at(template, "metadata") as object), ownerReferences } };
 }

@@ -1,11 +1,12 @@
 /** Tests `tenure inject` with Helm: as its post-renderer, and as a user of the tenure chart. */
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "../../scripts/docs/default-group.ts";
-import { pathOf } from "../../scripts/tools.ts";
+import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
 import { GROUP, service, SINGLETON, workload } from "../unit/inject/support.ts";
 import { at, needs, Rendering, ROOT } from "./support/helm.ts";
@@ -20,7 +21,8 @@ beforeAll(() => {
   for (const [name, object] of Object.entries(objects)) {
     writeFileSync(join(chart, "templates", `${name}.yaml`), JSON.stringify(object));
   }
-  const script = `#!/bin/sh\nexec "${process.execPath}" "${join(ROOT, "src", "main.ts")}" "$@"\n`;
+  // Without `exec`, Helm is not the command's parent, as with a user's wrapper script.
+  const script = `#!/bin/sh\n"${process.execPath}" "${join(ROOT, "src", "main.ts")}" "$@"\nexit\n`;
   writeFileSync(join(directory, "tenure"), script, { mode: 0o755 });
 });
 
@@ -30,20 +32,25 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
   needs(tool);
 
   /** Returns the output and the errors together. A shell creates the pipe, because Node.js would create a socket. */
-  function helm(...args: readonly string[]): string {
+  function helm(args: readonly string[], redirection = "2>&1 | /bin/cat"): Promise<string> {
     const env = { PATH: directory, HOME: join(directory, tool), KUBECONFIG: "/dev/null" };
-    const pipeline = ["-c", '"$@" 2>&1 | /bin/cat', "sh", pathOf(tool), ...args];
-    return spawnSync("/bin/sh", pipeline, { env, encoding: "utf8" }).stdout;
+    const script = ["-c", `"$@" ${redirection}`, "sh", pathOf(tool), ...args];
+    // A detached process has no terminal.
+    return text(spawn("/bin/sh", script, { env, cwd: directory, detached: true }).stdout);
   }
 
-  function template(...args: readonly string[]): string {
-    const rendererArgs = ["inject", ...args].map((argument) => `--post-renderer-args=${argument}`);
-    return helm("template", "wiki", chart, "--post-renderer=tenure", ...rendererArgs);
+  function template(args: readonly string[], redirection?: string): Promise<string> {
+    const rendererArgs = ["inject", ...SINGLETON, ...args].map((argument) => `--post-renderer-args=${argument}`);
+    return helm(["template", "wiki", chart, "--post-renderer=tenure", ...rendererArgs], redirection);
   }
 
-  it("injects the workload, and shows warnings and refusals", () => {
-    if (tool === "helm") expect(helm("plugin", "install", join(ROOT, "clients", "helm"))).toContain("Installed");
-    const output = template(...SINGLETON);
+  beforeAll(async () => {
+    if (tool === "helm" && toolSkipReason(tool) === null)
+      await helm(["plugin", "install", join(ROOT, "clients", "helm")]);
+  });
+
+  it("injects the workload, and shows warnings and refusals", async () => {
+    const output = await template([]);
     const start = output.indexOf("---\n");
     expect(output.slice(0, start)).toContain("[local-data]");
     const rendering = new Rendering(output.slice(start));
@@ -51,9 +58,18 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
     expect(at(rendering.get("Service", "wiki"), "spec", "ports", 0, "targetPort")).toBe(17400);
     expect(rendering.all("Role")).toHaveLength(2);
 
-    const refusal = template(...SINGLETON, "--container=other");
+    const refusal = await template(["--container=other"]);
     expect(refusal).toMatch(/Pass --container with one of these: wiki\.\nError: /u);
     expect(refusal).not.toContain("apiVersion");
+  });
+
+  it("loses no warning if Helm writes to a file", async () => {
+    const toFile = (operator: string): string => `${operator} ${tool}.log 2>&1; /bin/cat ${tool}.log`;
+    expect(await template([], toFile(">>"))).toMatch(/\[local-data\]\n---\n.*replicas"?: 3/su);
+    expect(await template([], toFile(">"))).toMatch(
+      /^Error: .*\nwarning: .*\[local-data\]\nerror: Helm would discard/su,
+    );
+    expect(await template(["--ignore=local-data"], toFile(">"))).toMatch(/^---\n.*replicas"?: 3/su);
   });
 });
 

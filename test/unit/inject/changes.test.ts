@@ -37,6 +37,7 @@ describe("the group", () => {
     const pulling = await injected([workload({ pod: { imagePullSecrets: [{ name: "a" }] } })]);
     expect(podSpecOf(pulling.output.get("Job"))).toMatchObject({ imagePullSecrets: [{ name: "a" }] });
     expect(new Set([...results, pulling].map(({ output }) => output.get("Job").metadata.name)).size).toBe(3);
+    expect(pulling.report).toContain(` Job/${pulling.output.get("Job").metadata.name},`);
   });
 
   it("has a disruption budget unless the pods have one", async () => {
@@ -79,16 +80,14 @@ describe("a singleton", () => {
     expect(container).not.toHaveProperty("lifecycle");
   });
 
-  it.each([
-    [[], "--relay-wait=90s"],
-    [["--run-option=--relay-wait=2m"], "--relay-wait=2m"],
-  ])("with a long probe delay and %j holds connections with %s", async (args, expected) => {
+  it("isolates its relay unless a later option overrides that, and leaves the wait to tenure-run", async () => {
     const readinessProbe = { tcpSocket: { port: 80 }, initialDelaySeconds: 60 };
     const { container } = await injected(
       [workload({ container: { readinessProbe } }), service({})],
-      [...SINGLETON, ...args],
+      [...SINGLETON, "--run-option=--relay-isolate=false"],
     );
-    expect(optionsOf(container).filter((option) => option.includes("wait"))).toEqual([expected]);
+    const options = optionsOf(container).filter((option) => /wait|isolate/u.test(option));
+    expect(options).toEqual(["--relay-isolate", "--relay-isolate=false"]);
   });
 });
 

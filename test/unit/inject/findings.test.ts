@@ -1,6 +1,7 @@
 /** Tests what `tenure inject` refuses and warns about, the overrides, and `--check`. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { RUN_OPTIONS } from "../../../src/inject/options.ts";
 import { type Finding, FINDINGS } from "../../../src/inject/report.ts";
 import { at, ROOT } from "../../chart/support/helm.ts";
 import { runInject } from "../../support/inject.ts";
@@ -89,6 +90,7 @@ const CASES: readonly (readonly [Finding, string, readonly object[]])[] = [
   ["local-data", "a host path", [withVolume({ hostPath: { path: "/a" } })]],
   ["local-data", "no volume", [workload({ container: { volumeMounts: null } })]],
   ["unknown-claim", "an existing claim", [CLAIMING]],
+  ["unknown-port", "a port name that the pod lacks", [workload(), service({ targetPort: "web" })]],
   ["shared-data", "an init container", [workload({ pod: { initContainers: [{ ...PROGRAM, name: "setup" }] } })]],
   [
     "other-containers",
@@ -251,11 +253,29 @@ describe("an ambiguous request", () => {
     ["--group=a --singleton --command='a", "balanced quotes"],
     ["--group=a --image=a/tenure:0.7.1", "0.8.0 or later"],
     ["--group=a --ignore=ud", "expected one of per-pod-storage"],
+    ["--group=a --singleton --run-option=--bogus=1", '--run-option is "--bogus=1"'],
+    ["--group=a --singleton --run-option=--stop-time --run-option=2s", '"--stop-time": expected --NAME=VALUE'],
     ["--group=a manifests.yaml", "Unexpected argument"],
   ])("%s is a usage error", async (args, message) => {
     const { status, stdout, stderr } = await runInject([workload()], args.split(" "));
     expect([status, stdout]).toEqual([2, ""]);
     expect(stderr).toContain(message);
+  });
+});
+
+describe("--run-option", () => {
+  it("accepts the options in the help of tenure-run, except those for jobs", () => {
+    const help = ["cmd/tenure-run/main.go", "internal/relay/config.go"]
+      .map((path) => readFileSync(`${ROOT}/clients/go/${path}`, "utf8"))
+      .join("\n");
+    const names = help.match(/(?<=^(?:const Usage = `)? {2}--|JSON, --)[a-z-]+/gmu);
+    expect(new Set(names)).toEqual(new Set([...RUN_OPTIONS, "try", "keep", "due", "period", "retry-failed"]));
+  });
+
+  it("can select a named lock only without the relay", async () => {
+    const args = [...SINGLETON, "--run-option=--lock=a"];
+    expect(at((await injected([workload()], args)).container, "command")).toContain("--lock=a");
+    expect(await refused([workload(), NUMERIC], args)).toContain("Remove --lock");
   });
 });
 

@@ -101,6 +101,12 @@ describe("YAML input", () => {
     ["N", false],
     ["~", null],
     ["9007199254740993", 9007199254740993n],
+    ["0xFFFFFFFFFFFFFFFF", 2n ** 64n - 1n],
+    ["+0xFFFFFFFFFFFFFFFF", "+0xFFFFFFFFFFFFFFFF"],
+    ["0x10000000000000000", "0x10000000000000000"],
+    ["0b-1", -1],
+    [".2_5", 0.25],
+    ["._5", "._5"],
     ["1:30", "1:30"],
     ["1.2.3", "1.2.3"],
     ["oN", "oN"],
@@ -148,6 +154,12 @@ describe("invalid input", () => {
     expect(await refused(Buffer.from(`---\n${OTHER}---\n${text}`, "latin1"))).toContain(`document 2, ${message}`);
   });
 
+  it("with a directive is reported", async () => {
+    expect(await refused(`%YAML 1.1\n---\n${OTHER}`)).toContain(
+      "line 1: kubectl and Helm do not accept YAML directives",
+    );
+  });
+
   it("that is truncated JSON is reported", async () => {
     expect(await refused(`${JSON.stringify(workload())}\n{"kind":\n"a`)).toContain("document 2, line 3: invalid YAML");
   });
@@ -159,10 +171,21 @@ describe("a changed document", () => {
   it.each([
     ["a folded string with a line of spaces", ">\n  a\n    \n  b", '"a\\n  \\nb\\n"'],
     ["a string that starts with a tab", "|2\n  \ta", '"\\ta\\n"'],
+    ["an escaped noncharacter", '"\\uFFFE"', '"\\ufffe"'],
+    ["an empty string with a tag", '!a:int ""', '""'],
   ])("keeps the value of %s", (_, scalar, printed) => {
     const manifests = new Manifests(Buffer.from(`${HEADER}metadata: {}\ntext: ${scalar}\n`));
     for (const object of manifests.objects) object.as(AnyObject).metadata.name = "a";
     expect(manifests.print([])).toContain(`text: ${printed}\n`);
+  });
+
+  it.each(['"a\rb"', "|\n  a\u0085  b", "'a \u2028 b'", "|2\n    "])("cannot have the scalar %j", async (scalar) => {
+    const input = `text: ${scalar}\n${DEPLOYMENT}`;
+    expect(await refused(input, [...SINGLETON, "--check"])).toMatch(/document 1, line [12]: cannot preserve/u);
+  });
+
+  it("has the decoded value of a binary scalar where that moves", async () => {
+    expect(await outputOf(DEPLOYMENT.replace("[a]", "[!!binary aGk=]"))).toContain('"command":["hi"]');
   });
 
   it("cannot have an empty key", async () => {
