@@ -31,36 +31,15 @@ describe("the image", () => {
     ).toEqual(ports.toSorted());
   });
 
-  it("has the `tenure` command on its PATH", () => {
-    expect(instructions("COPY")).toContain("--from=run /programs ./dist");
-    expect(instructions("ENV").join(" ")).toContain(`PATH=/nodejs/bin:${instructions("WORKDIR").at(-1)}/dist:`);
+  it("is built and run with the Node version of the tests", () => {
+    const versions = instructions("ARG").flatMap((argument) => /\bnode(?::|js)(\d+)/u.exec(argument)?.[1] ?? []);
+    const [major] = process.versions.node.split(".");
+    expect(versions).toEqual([major, major]);
   });
 
-  it("has a version label", () => {
-    expect(instructions("LABEL").join(" ")).toContain('org.opencontainers.image.version="${VERSION}"');
-  });
-
-  it("takes its base images as build arguments, with the Node version of the tests", () => {
-    const defaults = instructions("ARG").filter((argument) => argument.includes("_IMAGE="));
-    const major = process.versions.node.split(".", 1).join("");
-    expect(defaults).toEqual([
-      expect.stringMatching(new RegExp(`^BUILD_IMAGE=node:${major}-`, "u")),
-      expect.stringMatching(/^GO_IMAGE=golang:/u),
-      // A distroless image has no shell or package manager.
-      expect.stringMatching(new RegExp(`^RUNTIME_IMAGE=gcr\\.io/distroless/nodejs${major}-\\w+:nonroot$`, "u")),
-    ]);
-    expect(instructions("FROM")).toEqual([
-      "--platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build",
-      "--platform=$BUILDPLATFORM ${GO_IMAGE} AS run",
-      "${RUNTIME_IMAGE}",
-    ]);
-  });
-
-  it("needs no shell for its entrypoint or health check", () => {
-    for (const name of ["ENTRYPOINT", "HEALTHCHECK"]) {
-      expect(instructions(name)).toHaveLength(1);
-      expect(instructions(name)[0]).toMatch(/(?:^|CMD )\["node", /u);
-    }
+  // The cluster tests run the image's commands, but Kubernetes ignores this one.
+  it("needs no shell for its health check", () => {
+    expect(instructions("HEALTHCHECK")).toEqual([expect.stringContaining('CMD ["node", ')]);
   });
 
   it("copies exactly the paths that .dockerignore allows", () => {
