@@ -4,11 +4,12 @@
  */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, logIndex, type Member, memberId, monotonicMs, type Now, term } from "../../src/base/types.ts";
-import { Core } from "../../src/raft/core.ts";
+import type { Core } from "../../src/raft/core.ts";
 import type { CoreEvent, Effects, HardState, Input } from "../../src/raft/effect.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../src/raft/entry.ts";
 import type { Message } from "../../src/raft/message.ts";
-import { type Disk, applyWrites } from "./disk.ts";
+import { CoreDriver, nextToWake } from "./core-driver.ts";
+import { type Disk, EMPTY_DISK } from "./disk.ts";
 import { FOREVER } from "./timing.ts";
 
 export interface ClusterOptions {
@@ -34,11 +35,6 @@ export interface InFlight {
   readonly message: Message;
 }
 
-export interface Logged {
-  readonly member: Member;
-  readonly effects: Effects;
-}
-
 export const TOKEN_BASE = 1_000_000;
 
 /** The member at a position: named m0, m1 and so on, with an ID that is easy to read in a trace. */
@@ -49,10 +45,7 @@ export function memberAt(position: number): Member {
 export class Cluster {
   readonly members: readonly Member[];
   readonly options: Required<Omit<ClusterOptions, "stored" | "priorities">> & ClusterOptions;
-  readonly #cores: (Core | null)[] = [];
-  readonly #disks: Disk[] = [];
-  /** The number of crashes of each member. */
-  readonly #crashes: number[] = [];
+  readonly #drivers: readonly CoreDriver[];
   nowMs = 0;
   inFlight: InFlight[] = [];
   readonly #cut = new Set<string>();
@@ -63,15 +56,22 @@ export class Cluster {
   constructor(options: ClusterOptions) {
     this.options = { leaseDurationMs: 1_000, heartbeatIntervalMs: 100, clockDrift: 0.1, seed: 1, ...options };
     this.members = Array.from({ length: options.size }, (_, position) => memberAt(position));
-    for (let position = 0; position < options.size; position += 1) {
-      const stored = options.stored?.[position];
-      this.#disks.push({
-        hardState: stored?.hardState ?? { term: term(0), votedFor: null, largestPromiseMs: 0 },
-        entries: stored?.entries ?? [],
-        snapshot: stored?.snapshot ?? null,
+    const { leaseDurationMs, clockDrift, heartbeatIntervalMs, seed, priorities, stored } = this.options;
+    this.#drivers = this.members.map((self, position) => {
+      const driver = new CoreDriver({
+        self,
+        timing: { leaseDurationMs, clockDrift, heartbeatIntervalMs },
+        priority: priorities?.[position] ?? 0,
+        seed: seed * 1_000 + position,
+        base: { index: logIndex(0), term: term(0), configuration: this.configuration },
+        tokenBase: TOKEN_BASE,
+        groupLeaseEnd: FOREVER,
       });
-      this.start(position);
-    }
+      const { hardState, entries, snapshot = null } = stored?.[position] ?? EMPTY_DISK;
+      driver.disk = { hardState, entries, snapshot };
+      driver.start(this.nowMs);
+      return driver;
+    });
   }
 
   get now(): Now {
@@ -82,43 +82,28 @@ export class Cluster {
     return { voters: this.members, learners: [] };
   }
 
+  #driver(position: number): CoreDriver {
+    return present(this.#drivers[position], `m${position} must be a member`);
+  }
+
   core(position: number): Core {
-    return present(this.#cores[position] ?? null, `m${position} is running`);
+    return this.#driver(position).core;
   }
 
   isRunning(position: number): boolean {
-    return (this.#cores[position] ?? null) !== null;
+    return this.#drivers[position]?.running ?? false;
   }
 
   disk(position: number): Disk {
-    return present(this.#disks[position], `m${position} must have a disk`);
+    return this.#driver(position).disk;
   }
 
   start(position: number): void {
-    const { hardState, entries, snapshot } = this.disk(position);
-    const formation = { index: logIndex(0), term: term(0), configuration: this.configuration, lock: [], removed: [] };
-    const start = snapshot ?? formation;
-    const { leaseDurationMs, clockDrift, heartbeatIntervalMs, seed, priorities } = this.options;
-    this.#cores[position] = new Core({
-      self: memberAt(position),
-      timing: { leaseDurationMs, clockDrift, heartbeatIntervalMs },
-      priority: priorities?.[position] ?? 0,
-      // Each restart gets a different seed.
-      seed: seed * 1_000 + position + 1_000_000 * (this.#crashes[position] ?? 0),
-      base: start,
-      tokenBase: TOKEN_BASE,
-      lock: start.lock,
-      removed: start.removed,
-      hardState,
-      entries,
-      bootedAt: this.now,
-      groupLeaseEnd: FOREVER,
-    });
+    this.#driver(position).start(this.nowMs);
   }
 
   crash(position: number): void {
-    this.#cores[position] = null;
-    this.#crashes[position] = (this.#crashes[position] ?? 0) + 1;
+    this.#driver(position).crash();
     this.inFlight = this.inFlight.filter(({ to }) => to.name !== `m${position}`);
   }
 
@@ -140,18 +125,14 @@ export class Cluster {
   }
 
   step(position: number, input: Input): Effects {
-    const core = this.core(position);
-    const effects = core.step(input, this.now);
     const member = memberAt(position);
-    this.onStep?.(member, input, effects);
-    for (const event of effects.events) this.events.push({ member, event, atMs: this.nowMs });
-    this.#disks[position] = applyWrites(this.disk(position), effects);
-    for (const { to, message } of effects.send) {
-      if (!this.#cut.has(`${member.name}>${to.name}`)) this.inFlight.push({ from: member, to, message });
-    }
-    const last = effects.persist?.entries.at(-1);
-    if (last !== undefined) this.step(position, { kind: "persisted", index: last.index, term: last.term });
-    return effects;
+    return this.#driver(position).step(input, this.nowMs, (cause, effects) => {
+      this.onStep?.(member, cause, effects);
+      for (const event of effects.events) this.events.push({ member, event, atMs: this.nowMs });
+      for (const { to, message } of effects.send) {
+        if (!this.#cut.has(`${member.name}>${to.name}`)) this.inFlight.push({ from: member, to, message });
+      }
+    });
   }
 
   deliver(flight: InFlight): void {
@@ -169,15 +150,10 @@ export class Cluster {
   runUntil(atMs: number): void {
     for (;;) {
       this.settle();
-      const wakeOf = (position: number): number =>
-        this.isRunning(position) ? this.core(position).wakeAt(this.now) : Infinity;
-      const wakes = this.members
-        .map((_, position) => ({ position, at: wakeOf(position) }))
-        .toSorted((a, b) => a.at - b.at);
-      const first = present(wakes[0], "the cluster must have a member");
-      if (first.at > atMs) break;
-      this.nowMs = Math.max(this.nowMs, first.at);
-      this.step(first.position, { kind: "tick" });
+      const first = nextToWake(this.#drivers, this.nowMs);
+      if (first === undefined || first.atMs > atMs) break;
+      this.nowMs = Math.max(this.nowMs, first.atMs);
+      this.step(this.#drivers.indexOf(first.driver), { kind: "tick" });
     }
     this.nowMs = atMs;
   }

@@ -2,6 +2,7 @@
  * An in-memory disk for one core, on which writes are immediately durable. A snapshot replaces the log up to its index.
  * Later entries are kept only if the log contains the snapshot's last entry (Raft paper, figure 13, step 6).
  */
+import { term } from "../../src/base/types.ts";
 import type { Effects, HardState } from "../../src/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
 
@@ -12,6 +13,12 @@ export interface Disk {
   /** Null until the first compaction. */
   readonly snapshot: CoreSnapshot | null;
 }
+
+export const EMPTY_DISK: Disk = {
+  hardState: { term: term(0), votedFor: null, largestPromiseMs: 0 },
+  entries: [],
+  snapshot: null,
+};
 
 /** The disk after the writes of one step. */
 export function applyWrites(disk: Disk, { persist, snapshot }: Pick<Effects, "persist" | "snapshot">): Disk {

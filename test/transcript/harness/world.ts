@@ -5,9 +5,10 @@
 import { assert, present } from "../../../src/base/assert.ts";
 import type { Effects, Input } from "../../../src/raft/effect.ts";
 import type { CoreSnapshot } from "../../../src/raft/entry.ts";
+import { type DriverOptions, nextToWake } from "../../support/core-driver.ts";
 import { ScriptError } from "./args.ts";
 import { type Flight, Network } from "./network.ts";
-import { Node, type NodeOptions } from "./node.ts";
+import { Node } from "./node.ts";
 import {
   describeEntries,
   describeEvent,
@@ -33,14 +34,14 @@ export class World {
   #nodes = new Map<string, Node>();
   #lines: string[] = [];
 
-  form(options: readonly NodeOptions[]): void {
+  form(options: readonly DriverOptions[]): void {
     if (this.#nodes.size > 0) throw new ScriptError("the cluster already exists");
     this.#nodes = new Map(options.map((option) => [option.self.name, new Node(option)]));
     for (const node of this.nodes) node.start(this.nowMs);
   }
 
   /** Adds a pod that starts from the given snapshot. */
-  join(options: NodeOptions, snapshot: CoreSnapshot): Node {
+  join(options: DriverOptions, snapshot: CoreSnapshot): Node {
     const { name } = options.self;
     if (this.#nodes.has(name)) throw new ScriptError(`${name} already exists`);
     const node = new Node(options);
@@ -90,11 +91,11 @@ export class World {
       if (this.traceLevel === "full") this.print(`${node.name} is paused; waits: ${describeInput(input)}`);
       return;
     }
-    const effects = node.step(input, this.nowMs);
-    const outcomes = effects.send.map(({ to, message }) => this.network.send({ from: node.options.self, to, message }));
-    this.#trace(node, input, effects, outcomes);
-    const last = effects.persist?.entries.at(-1);
-    if (last !== undefined) this.step(node, { kind: "persisted", index: last.index, term: last.term });
+    node.step(input, this.nowMs, (cause, effects) => {
+      const from = node.options.self;
+      const outcomes = effects.send.map(({ to, message }) => this.network.send({ from, to, message }));
+      this.#trace(node, cause, effects, outcomes);
+    });
   }
 
   tick(node: Node): void {
@@ -124,18 +125,13 @@ export class World {
     if (untilMs < this.nowMs) throw new ScriptError(`the time is already ${ms(this.nowMs)}`);
     for (;;) {
       if (deliver) this.settle();
-      const first = this.#nextToWake();
-      if (first === null || first.at > untilMs) break;
-      this.nowMs = Math.max(this.nowMs, first.at);
-      this.tick(first.node);
+      const awake = this.nodes.filter(({ paused }) => !paused);
+      const first = nextToWake(awake, this.nowMs);
+      if (first === undefined || first.atMs > untilMs) break;
+      this.nowMs = Math.max(this.nowMs, first.atMs);
+      this.tick(first.driver);
     }
     this.nowMs = untilMs;
-  }
-
-  #nextToWake(): { readonly node: Node; readonly at: number } | null {
-    const awake = this.nodes.filter((node) => node.running && !node.paused);
-    const wakes = awake.map((node) => ({ node, at: node.wakeAt(this.nowMs) }));
-    return wakes.toSorted((a, b) => a.at - b.at)[0] ?? null;
   }
 
   /** The members that currently consider themselves the holder. */

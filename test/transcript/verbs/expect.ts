@@ -70,11 +70,11 @@ function valueOf(world: World, subject: ValueSubject, node: Node): string {
     case "commit":
       return String(view.commitIndex);
     case "config":
-      return describeConfiguration(node.membership.latest);
+      return describeConfiguration(node.core.configuration);
     case "committed":
-      return describeConfiguration(node.membership.committed);
+      return describeConfiguration(node.core.committedConfiguration);
     case "removed":
-      return node.membership.removed.map(nameOf).join(",") || "none";
+      return node.core.removed.map(nameOf).join(",") || "none";
     case "snapshot":
       return snapshotOf(node);
     case "token":

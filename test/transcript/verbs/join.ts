@@ -9,7 +9,7 @@ export const join: Verb = {
     const self = memberNamed(args.positional("member"));
     const source = world.node(args.option("from") ?? args.positional("from=member"));
     const seed = source.options.seed + Number(self.id) - Number(source.options.self.id);
-    const node = world.join({ ...source.options, self, seed }, source.committedState());
+    const node = world.join({ ...source.options, self, seed }, source.core.snapshot());
     world.print(`${node.name} ${describeDisk(node.disk)}`);
   },
 };

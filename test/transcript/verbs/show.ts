@@ -58,7 +58,7 @@ function line(subject: NodeSubject, node: Node, nowMs: number): string {
     case "leases":
       return leaseLine(node, nowMs);
     case "members": {
-      const { latest, committed, removed } = node.membership;
+      const { configuration: latest, committedConfiguration: committed, removed } = node.core;
       const out = removed.length === 0 ? "" : ` removed ${removed.map(nameOf).join(",")}`;
       return `${describeConfiguration(latest)} committed ${describeConfiguration(committed)}${out}`;
     }

@@ -5,7 +5,7 @@ export const wake: Verb = {
   usage: "wake m0 -- advances to the member's next deadline, if it is in the future, and ticks it",
   run(world, args) {
     const node = world.node(args.positional("member"));
-    world.nowMs = Math.max(world.nowMs, node.wakeAt(world.nowMs));
+    world.nowMs = Math.max(world.nowMs, node.core.wakeAt(node.at(world.nowMs)));
     world.tick(node);
   },
 };
