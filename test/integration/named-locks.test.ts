@@ -7,6 +7,7 @@ import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
 import { MIN_REVISION_LOCKS } from "../../src/ports/transport.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
+import { Prng } from "../simulation/prng.ts";
 import { D } from "../support/timing.ts";
 
 const STEP_MS = 10;
@@ -58,6 +59,27 @@ describe("a named lock", () => {
     await world.until("the next waiter holds the lock", () => request(1, "b").isLeader, D);
     expect(request(1, "b").token).toBeGreaterThan(first.token ?? 0);
     await world.until("the other pod sees the new holder", () => request(2, "b").name === "app-1", D);
+  });
+
+  it("is granted in FIFO order under contention", async () => {
+    const { world, pod, request, acquire } = await start(3);
+    await acquire(0, "a", "warm-up");
+    const prng = new Prng(1);
+    const next = () => ({ name: `lock-${prng.below(4)}`, sinceMs: world.clock.nowMs });
+    const clients = Array.from({ length: 18 }, (_, id) => ({ at: id % 3, id: `client-${id}`, ...next() }));
+    for (let grants = 0; grants < 1_000; await world.run(STEP_MS)) {
+      for (const client of clients) {
+        const { at, id, name, sinceMs } = client;
+        expect(world.clock.nowMs - sinceMs, "the wait").toBeLessThan(25 * STEP_MS);
+        if (!request(at, id, name).isLeader) continue;
+        const earliestMs = Math.min(...clients.filter((each) => each.name === name).map((each) => each.sinceMs));
+        expect(sinceMs - earliestMs, "the lead of an overtaken waiter").toBeLessThanOrEqual(STEP_MS);
+        pod(at).resign(name, id, null, 0);
+        Object.assign(client, next());
+        request(at, id, client.name);
+        grants += 1;
+      }
+    }
   });
 
   it("has a holder and an index that are independent of other locks", async () => {

@@ -39,12 +39,7 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   ].map((name) => `test/integration/${name}`),
   "src/storage/": ["test/unit/storage"],
   "src/transport/": ["test/unit/transport/retained-locks"],
-  "src/lock-protocol/": [
-    "test/unit/lock-protocol",
-    "test/simulation/lock-protocol",
-    "test/integration/lock-",
-    "test/integration/stretching-lease",
-  ],
+  "src/lock-protocol/": ["test/unit/lock-protocol", "test/integration/lock-", "test/integration/stretching-lease"],
   "src/node/": ["test/unit/node", "test/integration", "test/simulation/slow-episodes"],
   "src/cli/": ["test/integration/total-loss"],
   "src/api/": ["test/contract/api-locks"],
