@@ -107,7 +107,6 @@ export class ManifestDocument {
   constructor(source: Source) {
     this.source = source;
     this.#text = source.text.replaceAll("\r\n", "\n");
-    const directive = /^%(?:YAML|TAG) /mu.exec(this.#text);
     try {
       // The failsafe schema leaves every scalar as text. Like kubectl, it lets a repeated key replace the earlier one.
       this.#parsed = yaml.parseDocument(this.#text, {
@@ -118,10 +117,7 @@ export class ManifestDocument {
         lineCounter: this.#lines,
       });
       const [error] = this.#parsed.errors;
-      if (error !== undefined && directive !== null) {
-        throw this.#invalidAt(directive.index, "kubectl and Helm do not accept YAML directives. Remove this line");
-      }
-      if (error !== undefined) throw this.#invalidAt(error.pos[0], `invalid YAML: ${error.message}`);
+      if (error !== undefined) throw this.#explain(error);
       this.#resolveAliases();
     } catch (error) {
       if (error instanceof RangeError) throw invalidInput(source, `nested too deeply: ${messageOf(error)}`);
@@ -151,6 +147,14 @@ export class ManifestDocument {
     document.commentBefore = this.#parsed.commentBefore;
     document.comment = this.#parsed.comment;
     return print(document);
+  }
+
+  /** The parser's own message does not reveal these two causes. */
+  #explain({ pos, message }: yaml.YAMLError): TenureError {
+    const [directive, carriageReturn] = [this.#text.search(/^%(?:YAML|TAG) /mu), this.#text.indexOf("\r")];
+    if (directive >= 0) return this.#invalidAt(directive, "kubectl and Helm do not accept a YAML directive. Remove it");
+    if (carriageReturn >= 0) return this.#invalidAt(carriageReturn, "a line ends with CR alone. Use LF or CRLF");
+    return this.#invalidAt(pos[0], `invalid YAML: ${message}`);
   }
 
   #cannotPreserve(offset: number, what: string): TenureError {

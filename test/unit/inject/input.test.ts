@@ -144,6 +144,7 @@ describe("invalid input", () => {
       DEPLOYMENT.replace('"on"', "on"),
       "line 31: spec.template.spec.containers.0.command.1 is true: expected string",
     ],
+    ["CR line ends", "a: 1\rb: 2\r", "line 11: a line ends with CR alone"],
     ["an unknown alias", "a: 1\nb: *c", "line 12: the alias *c has no anchor"],
     ["an alias within its anchor", "a: &a [*a]", "line 11: nested more than 200 levels"],
     ["aliases that multiply", `{a0: &a0 a, ${aliases}}`, "line 11: expands to more than"],
@@ -156,7 +157,7 @@ describe("invalid input", () => {
 
   it("with a directive is reported", async () => {
     expect(await refused(`%YAML 1.1\n---\n${OTHER}`)).toContain(
-      "line 1: kubectl and Helm do not accept YAML directives",
+      "line 1: kubectl and Helm do not accept a YAML directive",
     );
   });
 
