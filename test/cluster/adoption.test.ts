@@ -147,8 +147,8 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
   });
 
   it("upgrades it without refusing a connection", async () => {
-    // The node still tracks the attempts that failed during the adoption, and a reused source port would share their
-    // fate. A new pod has another address.
+    // While the Service has no endpoints, most attempts to connect get no response. They can time out long after the
+    // adoption, so a new writer counts the failures of the upgrade.
     previous = await readOutcomes();
     await kubectl("delete", "pod/writer");
     await namespace.start("writer", [address, "2"]);
