@@ -47,7 +47,7 @@ export function findTargets(workload: Workload, program: Container, report: Repo
         .find(({ name, containerPort }) => name === target || containerPort === target);
       const port = typeof target === "number" ? target : declared?.containerPort;
       if (port === undefined) {
-        const problem = `${service} targets the port name ${target}, which no container declares, so it is not relayed.`;
+        const problem = `${service} targets the port name ${target}, which no container declares. It is not relayed.`;
         report.found("unknown-port", workload.title, `${problem} If the pods serve that port, declare it.`);
       } else if (workloads.isTcp(servicePort)) {
         const name = typeof target === "string" ? target : undefined;

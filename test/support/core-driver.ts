@@ -1,4 +1,4 @@
-/** One Raft core with its disk and clocks, which can crash and restart. `Cluster` and the transcripts connect several. */
+/** One Raft core with its disk and clocks, which can crash and restart. `Cluster` and the transcripts use it. */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, monotonicMs, type Now } from "../../src/base/types.ts";
 import { Core } from "../../src/raft/core.ts";
