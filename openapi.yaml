@@ -1719,6 +1719,12 @@ components:
         state: { type: string, enum: [starting, ready, not-ready, exited] }
         status: { type: integer, format: int64, minimum: 0, maximum: 255, description: Required with `exited`. }
         cause: { type: string, enum: [self, probe, stop], description: Required with `exited`. }
+        startTimeoutMs:
+          type: integer
+          format: int64
+          minimum: 1
+          maximum: 9007199254740991
+          description: The time that the program's probes allow it to become ready, which limits a revision's trial.
     WorkloadReport:
       type: object
       additionalProperties: false
@@ -1750,6 +1756,21 @@ components:
           format: int64
           minimum: 0
           description: The number of runs in all pods that have failed in the last ten minutes.
+    Revision:
+      type: object
+      additionalProperties: false
+      required: [revision, workload, verdict, reason, pod, trials, pods]
+      properties:
+        revision: { type: string }
+        workload: { type: string }
+        verdict: { type: string, enum: [untried, proven, failed] }
+        reason: { type: [string, "null"], description: Why the revision failed. }
+        pod: { type: [string, "null"], description: The pod that reached the verdict. }
+        trials: { type: integer, format: int64, minimum: 0, description: The number of trials that leaders have started. }
+        pods:
+          type: array
+          description: Up to three pods of the revision. Empty if it has none left.
+          items: { type: string }
     Cluster:
       type: object
       additionalProperties: false
@@ -1784,6 +1805,18 @@ components:
           type: [string, "null"]
           description: The leader (the holder of the default lock), or null if this pod knows of none.
         program: { $ref: "#/components/schemas/LeaderProgram" }
+        revisions:
+          type: array
+          description: The recent revisions. Absent unless a pod has set `TENURE_VERIFY_ROLLOUTS`. Added in 0.8.0.
+          items: { $ref: "#/components/schemas/Revision" }
+        trial:
+          type: [object, "null"]
+          description: The leader, while its revision is on trial. Present together with `revisions`.
+          additionalProperties: false
+          required: [revision, pod]
+          properties:
+            revision: { type: string }
+            pod: { type: string }
         holderForMs:
           type: [integer, "null"]
           format: int64

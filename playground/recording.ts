@@ -230,6 +230,7 @@ function categoryOf({ kind }: PeerMessage): MessageCategory | null {
     case "operatorRequest":
     case "operatorResponse":
     case "programRuns":
+    case "verdicts":
       return null;
   }
 }

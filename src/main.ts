@@ -36,6 +36,7 @@ import { createPeerFaults } from "./ops/peer-faults.ts";
 import type { Observer } from "./ports/observer.ts";
 import type { Storage } from "./ports/storage.ts";
 import { openDiskStorage } from "./storage/disk-storage.ts";
+import { openVerdictFile } from "./storage/verdict-file.ts";
 import { PeerTransport } from "./transport/peer-transport.ts";
 
 const EXIT_FAILURE = 1;
@@ -200,6 +201,7 @@ async function startSidecar(
     version: VERSION,
     clock,
     storage: await openStorage(settings.dataDir, observer),
+    verdictStore: openVerdictFile(settings.dataDir),
     transport,
     groupLease: await openGroupLease(settings.groupLease, settings.group, observer).then(legacy?.guard),
     isThrowaway,
@@ -300,6 +302,7 @@ async function startServers(
     port: settings.opsPort,
     ready: () => application.ready(),
     recovering: () => application.recovering(),
+    objection: () => application.objection(),
     live: () => application.live(),
     metrics,
     onFault,

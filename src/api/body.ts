@@ -13,7 +13,7 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_PRIORITY, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
 import { isLockName } from "../lock-protocol/name.ts";
-import type { ProgramReport, RelayReport } from "../ports/program.ts";
+import type { OwnProgramReport, RelayReport } from "../ports/program.ts";
 import { exitFields, programState, workloadName } from "../schemas/program.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
@@ -41,6 +41,7 @@ const Program = v.strictObject({
   state: programState,
   status: v.optional(exitFields.status),
   cause: v.optional(exitFields.cause),
+  startTimeoutMs: v.exactOptional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
 });
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const Relay = v.strictObject({ held: Count, rejected: Count });
@@ -121,14 +122,14 @@ export function parsePriority(body: unknown): number | null {
 }
 
 /** Throws `body_invalid`. */
-export function parseProgramReport(body: unknown): ProgramReport {
+export function parseProgramReport(body: unknown): OwnProgramReport {
   const expected =
-    'an object with "token", "state" (starting, ready, not-ready or exited) and, only if the program has exited, ' +
-    '"status" (0 to 255) and "cause" (self, probe or stop)';
-  const { token, state, status, cause } = parse(Program, body, expected);
-  if (state === "exited" && status !== undefined && cause !== undefined)
-    return { token, state, exit: { status, cause } };
-  if (state !== "exited" && status === undefined && cause === undefined) return { token, state, exit: null };
+    'an object with "token", "state" (starting, ready, not-ready or exited), optionally "startTimeoutMs" (1 or more) ' +
+    'and, only if the program has exited, "status" (0 to 255) and "cause" (self, probe or stop)';
+  const { status, cause, ...report } = parse(Program, body, expected);
+  const { state } = report;
+  if (state === "exited" && status !== undefined && cause !== undefined) return { ...report, exit: { status, cause } };
+  if (state !== "exited" && status === undefined && cause === undefined) return { ...report, exit: null };
   throw new TenureError("body_invalid", `invalid request body: expected ${expected}`);
 }
 

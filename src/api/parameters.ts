@@ -48,6 +48,7 @@ const INTEGERS: ReadonlySet<string> = new Set([
   "of",
   "priority",
   "status",
+  "startTimeoutMs",
   "held",
   "rejected",
 ]);

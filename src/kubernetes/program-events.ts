@@ -1,4 +1,4 @@
-/** Records each problem of the leader's program as a warning on its pod, where `kubectl describe pod` shows it. */
+/** Records the problems of the leader's program or revision as warnings on its pod, for `kubectl describe pod`. */
 import { TenureError } from "../base/errors.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import { describeProgram } from "../ports/program.ts";
@@ -15,8 +15,8 @@ export interface ProgramEventsOptions {
 
 export class ProgramEvents {
   readonly #options: ProgramEventsOptions;
-  /** The latest problem, until it has been announced. */
-  #pending: Pick<NewEvent, "reason" | "message"> | null = null;
+  /** The latest problem of each series, until it has been announced. */
+  readonly #pending = new Map<"program" | "revision", Pick<NewEvent, "reason" | "message">>();
 
   constructor(options: ProgramEventsOptions) {
     this.#options = options;
@@ -24,29 +24,43 @@ export class ProgramEvents {
 
   /** Returns whether the event is a problem, which the next `update` announces. */
   record(event: NodeEvent): boolean {
+    if (event.kind === "revisionJudged" && event.verdict === "failed") {
+      const message =
+        `Revision ${event.revision} failed: ${event.reason}. To retry it, run "tenure transfer --to ${event.pod}". ` +
+        "To let it through, roll it out without TENURE_VERIFY_ROLLOUTS.";
+      this.#pending.set("revision", { reason: "RevisionFailed", message });
+      return true;
+    }
     if (event.kind !== "programChanged" || !(event.failed || event.state === "not-ready")) return false;
     const { state, status, cause } = event;
     const exit = status === undefined || cause === undefined ? null : { status, cause };
-    this.#pending = {
+    this.#pending.set("program", {
       reason: event.failed ? "ProgramFailed" : "ProgramNotReady",
       message: `The leader's program in ${this.#options.pod} ${describeProgram({ state, exit })}`,
-    };
+    });
     return true;
   }
 
   /** After an error, the caller should retry. If the request is forbidden, the problem is not announced again. */
   async update(): Promise<void> {
-    const problem = this.#pending;
-    if (problem === null) return;
+    // A conflict in one series must not hold up the other.
+    const results = await Promise.allSettled([this.#announce("program"), this.#announce("revision")]);
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  async #announce(series: "program" | "revision"): Promise<void> {
+    const problem = this.#pending.get(series);
+    if (problem === undefined) return;
     const { lease, pod, podUid = null } = this.#options;
-    this.#pending = null;
+    this.#pending.delete(series);
     try {
       const api = await this.#options.api();
       const subject =
         podUid === null ? await leaseSubject(api, lease) : { apiVersion: "v1", kind: "Pod", name: pod, uid: podUid };
-      await createEvent(api, { series: `${lease}.program`, subject, pod, type: "Warning", ...problem });
+      await createEvent(api, { series: `${lease}.${series}`, subject, pod, type: "Warning", ...problem });
     } catch (error) {
-      if (!(error instanceof TenureError && error.code === "kubernetes_forbidden")) this.#pending ??= problem;
+      const isForbidden = error instanceof TenureError && error.code === "kubernetes_forbidden";
+      if (!isForbidden && !this.#pending.has(series)) this.#pending.set(series, problem);
       throw error;
     }
   }

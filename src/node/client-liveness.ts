@@ -115,6 +115,11 @@ export class ClientSessions {
     return this.#getOrCreate(client).requests.trackWait();
   }
 
+  /** The time since the client's last request, or 0 while one is pending. */
+  idleMs(client: string, now: MonotonicMs): number {
+    return this.#sessions.get(client)?.requests.idleMs(now) ?? Infinity;
+  }
+
   isConnected(client: string): boolean {
     return (this.#sessions.get(client)?.connections ?? 0) > 0;
   }

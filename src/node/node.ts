@@ -44,6 +44,7 @@ import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 import { revisionInName } from "./revision.ts";
+import { Revisions } from "./rollout/revisions.ts";
 import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */
@@ -81,6 +82,7 @@ export class TenureNode {
       applicationTimeoutMs: options.applicationTimeoutMs,
       group: new NodeGroupHealth(this),
       observe: (event) => this.observe(event),
+      revisions: new Revisions(options),
     });
     this.peers = new Peers(name, transport, () => this.replicas.membership());
     this.#snapshots = new SnapshotTransfer({
@@ -205,6 +207,7 @@ export class TenureNode {
 
   /** Restores the state from disk, opens the peer port and starts to join. Throws storage and listen errors. */
   async start(): Promise<void> {
+    if (this.options.verdictStore !== undefined) await this.pod.revisions.restore();
     await this.replicas.resume();
     this.#search.incompatiblePeers.recordLocalPredecessor(
       this.replicas.legacyGroup?.promiseMs ?? 0,
@@ -262,6 +265,7 @@ export class TenureNode {
     await this.replicas.current?.stop();
     await this.options.transport.close();
     this.options.groupLease.close();
+    if (this.options.verdictStore !== undefined) await this.pod.revisions.flush();
     await this.options.storage.close();
   }
 
@@ -400,6 +404,7 @@ export class TenureNode {
       if (message.workload !== undefined) this.pod.workloads.record(from.id, message.workload, replica.core.members);
       return this.pod.programs.merge(message.runs);
     }
+    if (message.kind === "verdicts") return replica.verdicts.onMessage(from, message, this.options.clock.now());
     if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
     if (isLockMessage(message)) return this.pod.locks.onMessage(from, message);
     const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];

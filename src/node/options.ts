@@ -13,6 +13,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 import type { Observer } from "../ports/observer.ts";
+import type { VerdictStore } from "../ports/rollout.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 import { CORE_LIMITS, type CoreLimits } from "../raft/limits.ts";
@@ -83,6 +84,13 @@ export interface NodeOptions {
   readonly locksOnly?: boolean;
   /** The hash of this pod's template, from its labels. */
   readonly podRevision?: string | null;
+  /** The pod's workload. By default, it is derived from the pod's name. */
+  readonly podWorkload?: string;
+  /** The pod stays unready until its revision has led, and been healthy, for `trialDurationMs`. */
+  readonly verifyRollouts?: boolean;
+  readonly trialDurationMs?: number;
+  /** If absent, the verdicts on revisions are kept in memory only. */
+  readonly verdictStore?: VerdictStore;
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;

@@ -12,6 +12,7 @@ import { ApplicationActivity } from "./client-liveness.ts";
 import { JobOperations } from "./jobs/operations.ts";
 import { LocalLocks, type LocalLocksOptions } from "./locks/local-locks.ts";
 import { ProgramRuns } from "./program-runs.ts";
+import type { Revisions } from "./rollout/revisions.ts";
 import { Workloads } from "./workloads.ts";
 
 interface Failure {
@@ -19,11 +20,17 @@ interface Failure {
   readonly at: MonotonicMs;
 }
 
+interface PodStateOptions extends Omit<LocalLocksOptions, "jobs"> {
+  readonly locksOnly?: boolean | undefined;
+  readonly revisions: Revisions;
+}
+
 export class PodState {
   readonly activity: ApplicationActivity;
   readonly locks: LocalLocks;
   readonly jobs: JobOperations;
   readonly programs: ProgramRuns;
+  readonly revisions: Revisions;
   readonly workloads = new Workloads();
   /** The latest report of the relay in this pod. */
   relay: (RelayReport & { readonly atMs: number }) | null = null;
@@ -37,10 +44,11 @@ export class PodState {
   #eligible = true;
   #stopping = false;
 
-  constructor(options: Omit<LocalLocksOptions, "jobs"> & { readonly locksOnly?: boolean | undefined }) {
+  constructor(options: PodStateOptions) {
     const { clock, applicationTimeoutMs, limits } = options;
     const { leaseDurationMs } = options.timing;
     this.#clock = clock;
+    this.revisions = options.revisions;
     this.locksOnly = options.locksOnly ?? false;
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);

@@ -20,6 +20,8 @@ interface StoredRun {
 }
 
 export class ProgramRuns {
+  /** The time that the probes of this pod's program allow it to become ready, or null without such probes. */
+  startTimeoutMs: number | null = null;
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #self: string;
   readonly #observe: (event: NodeEvent) => void;

@@ -19,6 +19,7 @@ import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { HandoverDriver } from "./default-lock/handover-driver.ts";
 import { HandoverTriggers } from "./default-lock/handover-triggers.ts";
+import { Trials } from "./default-lock/trials.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
@@ -31,7 +32,7 @@ import { needsDiskProbe } from "./membership/policy.ts";
 import { SeatRequests } from "./membership/seat-requests.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
-import { revisionInName } from "./revision.ts";
+import { VerdictExchange } from "./rollout/exchange.ts";
 import { CoreRunner } from "./runner.ts";
 import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
 import { DeadlineTimer, Debouncer } from "./timers.ts";
@@ -61,12 +62,12 @@ type NodeDependencies = Pick<
   | "handoverOnApiLoss"
   | "limits"
   | "locksOnly"
-  | "podRevision"
   | "priority"
   | "priorityTakeoverDelayMs"
   | "storage"
   | "timing"
   | "transport"
+  | "trialDurationMs"
 >;
 
 export interface ReplicaOptions {
@@ -104,6 +105,7 @@ export class Replica {
   readonly lock: DefaultLock;
   readonly handovers: HandoverDriver;
   readonly triggers: HandoverTriggers;
+  readonly verdicts: VerdictExchange;
   readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
   readonly seats: SeatRequests;
@@ -166,7 +168,8 @@ export class Replica {
     this.lock = lock;
     const handovers = this.#createHandovers();
     this.handovers = handovers;
-    this.triggers = new HandoverTriggers({ node, pod, core, lock, handovers, offer: (input) => this.offer(input) });
+    this.verdicts = new VerdictExchange({ ...options, core, timing, revisions: pod.revisions, transport });
+    this.triggers = this.#createTriggers();
     this.jobs = this.#createJobs();
     this.#shutdown = new GracefulShutdown({
       core,
@@ -383,6 +386,13 @@ export class Replica {
     });
   }
 
+  #createTriggers(): HandoverTriggers {
+    const { node, pod, self } = this.#options;
+    const parts = { node, pod, core: this.core, lock: this.lock, offer: (input: Input) => this.offer(input) };
+    const trials = new Trials({ ...parts, name: self.name, exchange: this.verdicts, cause: () => this.cause });
+    return new HandoverTriggers({ ...parts, handovers: this.handovers, trials });
+  }
+
   #createJoinRequests(): JoinRequests {
     const { node, pod, self, snapshots } = this.#options;
     const { core, seats, groupId, tokenBase } = this;
@@ -471,7 +481,7 @@ function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolic
     timing,
     priority,
     locksOnly: node.locksOnly,
-    revision: node.podRevision ?? revisionInName(self.name),
+    revision: options.pod.revisions.revision,
     seed,
     ...start,
     tokenCeiling,

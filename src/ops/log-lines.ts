@@ -50,6 +50,11 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   clientTimedOut: { level: "warn", text: "taking a lock from a client that is frozen or has stopped renewing it" },
   leadershipRefused: { level: "warn", text: "this pod cannot become the leader because TENURE_LOCKS_ONLY is true" },
   programChanged: { level: "info", text: "the state of the leader's program has changed" },
+  revisionJudged: { level: "info", text: "a revision has led successfully" },
+  revisionUnknown: {
+    level: "warn",
+    text: "TENURE_VERIFY_ROLLOUTS has no effect; set POD_TEMPLATE_HASH or POD_CONTROLLER_REVISION_HASH",
+  },
   eligibilityChanged: { level: "info", text: "eligibility changed by the application" },
   priorityChanged: { level: "info", text: "priority changed by the application" },
   configurationChanged: { level: "info", text: "group membership changed" },
@@ -81,14 +86,20 @@ export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): L
   }
   if (event.kind === "jobRequested" && event.routine === false)
     return { level: "warn", text: "skipped a scheduled job" };
-  if (event.kind === "jobEnded" && (event.outcome === "failed" || event.outcome === "interrupted")) {
-    return { level: "warn", text: "a scheduled job has failed or was interrupted" };
-  }
-  if (event.kind === "programChanged" && (event.failed || event.state === "not-ready")) {
-    return { level: "warn", text: "the leader's program has failed or is not ready" };
-  }
+  const failure = describeFailure(event);
+  if (failure !== null) return { level: "warn", text: failure };
   if (event.kind === "electionEnded" && event.outcome === "won") return { level: "info", text };
   return { level: isRepetition(event, previous) ? "debug" : level, text };
+}
+
+function describeFailure(event: NodeEvent): string | null {
+  if (event.kind === "jobEnded" && (event.outcome === "failed" || event.outcome === "interrupted"))
+    return "a scheduled job has failed or was interrupted";
+  if (event.kind === "programChanged" && (event.failed || event.state === "not-ready"))
+    return "the leader's program has failed or is not ready";
+  if (event.kind === "revisionJudged" && event.verdict === "failed")
+    return "a revision has failed; to retry it, transfer leadership to one of its pods";
+  return null;
 }
 
 function isRepetition(event: NodeEvent, previous: NodeEvent | undefined): boolean {

@@ -45,7 +45,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     ["state"],
   );
   const updateJobs = createJobMetrics(factory);
-  const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz.");
+  const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz?wait.");
 
   return (sample, ready) => {
     isLeader.set(Number(sample.isLeader));

@@ -1,10 +1,11 @@
-/** The metrics of the program and the relay of `tenure-run`. A pod that has not reported them has no gauges. */
+/** The metrics of the program and the relay of `tenure-run`, and of the pod's revision. Unused gauges are absent. */
 import type { NodeEvent, NodeSample, Observer } from "../ports/observer.ts";
 import { PROGRAM_STATES } from "../ports/program.ts";
+import { VERDICTS } from "../ports/rollout.ts";
 import type { MetricFactory } from "./metric-factory.ts";
 
 export interface ProgramMetrics extends Observer {
-  set(sample: Pick<NodeSample, "program" | "relay">): void;
+  set(sample: Pick<NodeSample, "program" | "relay" | "verdict">): void;
 }
 
 export function createProgramMetrics(factory: MetricFactory): ProgramMetrics {
@@ -18,6 +19,12 @@ export function createProgramMetrics(factory: MetricFactory): ProgramMetrics {
     "tenure_program_failures_total",
     "Number of times that the leader's program in this pod crashed, or failed its startup or liveness probe.",
   );
+  const verdicts = factory.gauge(
+    "tenure_revision_state",
+    "1 for the verdict on this pod's revision, 0 for the other verdicts: untried, proven or failed. Absent without " +
+      "TENURE_VERIFY_ROLLOUTS.",
+    ["state"],
+  );
   const held = factory.gauge(
     "tenure_relay_held_connections",
     "Number of connections that this pod's relay holds until a program is ready. Absent without a relay.",
@@ -30,7 +37,8 @@ export function createProgramMetrics(factory: MetricFactory): ProgramMetrics {
     observe(event: NodeEvent) {
       if (event.kind === "programChanged" && event.failed) failures.inc();
     },
-    set({ program, relay }) {
+    set({ program, relay, verdict }) {
+      for (const state of VERDICTS) if (verdict !== null) verdicts.set({ state }, Number(state === verdict));
       states.reset();
       for (const state of PROGRAM_STATES) if (program !== null) states.set({ state }, Number(state === program));
       held.remove();

@@ -6,6 +6,7 @@
  * quorum; otherwise the application would be removed from its Service for a problem that a restart cannot fix.
  * `/readyz?wait` is for startup probes, and responds as soon as a new pod becomes ready. With `recovering`, a pod that
  * waits for a lost group passes too. These are query parameters because older versions ignore unknown ones.
+ * A pod whose revision is unproven passes only the startup probe, since its application must start to be tried.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
@@ -28,6 +29,8 @@ export interface OpsServerOptions {
   readonly ready: () => boolean;
   /** Whether the node is waiting for the group lease of a lost group to expire. */
   readonly recovering: () => boolean;
+  /** Returns why the pod's revision must not be ready yet, or null. */
+  readonly objection?: () => string | null;
   readonly live: () => boolean;
   readonly metrics: Pick<Metrics, "render">;
   readonly onFault: OnFault;
@@ -65,7 +68,7 @@ interface OpsResponse {
 
 async function handle(
   { url = "", method = "", headers }: IncomingMessage,
-  { ready, recovering, live, onFault }: OpsServerOptions,
+  { ready, recovering, objection, live, onFault }: OpsServerOptions,
   metrics: () => Promise<string>,
 ): Promise<OpsResponse> {
   const [path = "", query] = url.split("?", 2);
@@ -78,7 +81,9 @@ async function handle(
     const parameters = new URLSearchParams(query);
     const passes = (): boolean => ready() || (parameters.has("recovering") && recovering());
     if (parameters.has("wait")) await waitUntilReady(passes);
-    return probe(passes(), "not yet a member of the group\n");
+    if (!passes()) return probe(false, "not yet a member of the group\n");
+    const problem = parameters.has("wait") ? null : (objection?.() ?? null);
+    return probe(problem === null, `${problem}\n`);
   }
   try {
     const { contentType, body } = negotiateFormat(headers.accept ?? "", await metrics());

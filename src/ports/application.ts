@@ -7,7 +7,7 @@
 import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
-import type { ProgramReport, ProgramRun, RelayReport } from "./program.ts";
+import type { OwnProgramReport, ProgramReport, ProgramRun, RelayReport } from "./program.ts";
 import type { RevisionStatus, TrialStatus } from "./rollout.ts";
 import type { HandoverCause } from "../raft/message.ts";
 
@@ -258,7 +258,7 @@ export interface Application {
   setPriority(priority: number | null): void;
   priority(): number;
   /** Records the program's state and sends it to the group. Throws `not_holder` unless this pod has held the token. */
-  reportProgram(report: ProgramReport): void;
+  reportProgram(report: OwnProgramReport): void;
   reportRelay(report: RelayReport): void;
   /** Records the workload whose program wants the default lock in this pod, and sends its name to the group. */
   reportWorkload(name: string): void;

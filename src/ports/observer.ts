@@ -9,6 +9,7 @@ import type { FencingToken, Term } from "../base/types.ts";
 import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
 import type { ChangeCause, ListedOutcome } from "./application.ts";
 import type { ProgramExit, ProgramState, RelayReport } from "./program.ts";
+import type { Verdict } from "./rollout.ts";
 
 export { ROLES, type Role };
 
@@ -81,7 +82,15 @@ export type NodeEvent =
   | { readonly kind: "transferFailed"; readonly term: Term }
   | {
       readonly kind: "draining";
-      readonly cause: "signal" | "ineligible" | "transfer" | "silence" | "priority" | "api_access";
+      readonly cause:
+        | "signal"
+        | "ineligible"
+        | "transfer"
+        | "silence"
+        | "priority"
+        | "api_access"
+        | "trial"
+        | "trial_failed";
       readonly timeoutMs: number;
     }
   | { readonly kind: "drained"; readonly confirmed: boolean }
@@ -101,6 +110,15 @@ export type NodeEvent =
       readonly state: ProgramState;
       readonly failed: boolean;
     } & Partial<ProgramExit>)
+  /** This pod has reached a verdict. `pod` is a pod of that revision. */
+  | {
+      readonly kind: "revisionJudged";
+      readonly revision: string;
+      readonly verdict: Verdict;
+      readonly reason: string | null;
+      readonly pod: string;
+    }
+  | { readonly kind: "revisionUnknown" }
   | { readonly kind: "eligibilityChanged"; readonly eligible: boolean }
   | { readonly kind: "priorityChanged"; readonly priority: number }
   | { readonly kind: "configurationChanged"; readonly voters: readonly string[]; readonly learners: readonly string[] }
@@ -166,6 +184,8 @@ export interface NodeSample {
   readonly draining: boolean;
   /** The state of the program that last ran as the leader in this pod, or null if there is none to report. */
   readonly program: ProgramState | null;
+  /** The verdict on this pod's revision, or null unless the pod verifies its rollouts. */
+  readonly verdict: Verdict | null;
   /** Null if no relay has reported to this sidecar. */
   readonly relay: RelayReport | null;
   /** Time since the application's last request, or 0 while it has a long poll pending. */

@@ -27,6 +27,12 @@ export interface ProgramReport {
   readonly exit: ProgramExit | null;
 }
 
+/** The body of `PUT /program`. */
+export interface OwnProgramReport extends ProgramReport {
+  /** The time that the program's probes allow it to become ready. */
+  readonly startTimeoutMs?: number;
+}
+
 export interface ProgramRun extends ProgramReport {
   readonly pod: string;
   /** How long the program has been in this state. */

@@ -1,10 +1,10 @@
 /**
- * The verdicts of verified rollouts, as the HTTP API, the peers and the disk see them. The
+ * The verdicts of verified rollouts (docs/internals/rollouts.md), as the HTTP API, the peers and the disk see them. The
  * field names are public. No safety rule depends on this state.
  */
+import { type Presence, type Verdict, type VerdictList, VERDICTS } from "../succession/verdicts.ts";
 
-export const VERDICTS = ["untried", "proven", "failed"] as const;
-export type Verdict = (typeof VERDICTS)[number];
+export { type Verdict, VERDICTS };
 
 /** An element of `revisions` in `/cluster`. */
 export interface RevisionStatus {
@@ -13,7 +13,7 @@ export interface RevisionStatus {
   readonly verdict: Verdict;
   /** Why the revision failed, such as "the program exited with status 2". Null unless it has. */
   readonly reason: string | null;
-  /** The pod in which the revision was proven or failed. */
+  /** The pod that reached the verdict. */
   readonly pod: string | null;
   /** The number of trials that leaders have started. */
   readonly trials: number;
@@ -25,4 +25,34 @@ export interface RevisionStatus {
 export interface TrialStatus {
   readonly revision: string;
   readonly pod: string;
+}
+
+/** What only the Raft leader knows. */
+export interface RolloutView {
+  readonly presence: readonly Presence[];
+  readonly trial: TrialStatus | null;
+}
+
+/** A member sends its list to the Raft leader, which sends its own to all members. */
+export interface VerdictsMessage {
+  readonly kind: "verdicts";
+  readonly records: VerdictList;
+  readonly view?: RolloutView;
+}
+
+/** The first protocol revision that supports this message. */
+export const MIN_REVISION_VERDICTS = 6;
+
+export interface StoredVerdicts {
+  readonly records: VerdictList;
+  /** The pod's revision, if that was waiting for its proof. */
+  readonly heldRevision: string | null;
+}
+
+/** Outlives the pod's membership in a group, unlike `Storage`. Errors are reported, but are not fatal. */
+export interface VerdictStore {
+  /** Resolves to null if nothing has been saved. */
+  load(): Promise<StoredVerdicts | null>;
+  /** Calls must not overlap. */
+  save(verdicts: StoredVerdicts): Promise<void>;
 }

@@ -14,6 +14,7 @@ import type { PeerAddress } from "./discovery.ts";
 import type { JobMessage, JobReply, JobRequest, SnapshotPart, SnapshotPartAck } from "./job-messages.ts";
 import type { OperatorMessage } from "./operator.ts";
 import type { ProgramRunsMessage } from "./program.ts";
+import type { VerdictsMessage } from "./rollout.ts";
 import type { Snapshot } from "./storage.ts";
 
 /**
@@ -30,7 +31,14 @@ export type MembershipMessage =
   /** A notice from any member that a committed configuration of the group has removed this incarnation. */
   | { readonly kind: "removed"; readonly groupId: string; readonly member: MemberId };
 
-export type PeerMessage = Message | LockMessage | JobMessage | OperatorMessage | ProgramRunsMessage | MembershipMessage;
+export type PeerMessage =
+  | VerdictsMessage
+  | Message
+  | LockMessage
+  | JobMessage
+  | OperatorMessage
+  | ProgramRunsMessage
+  | MembershipMessage;
 
 /** The identity that this node presents in handshakes. */
 export interface LocalPeer {
@@ -131,7 +139,7 @@ export interface Transport {
    */
   send(
     to: Member,
-    message: Message | LockMessage | JobRequest | JobReply | OperatorMessage | ProgramRunsMessage,
+    message: Message | LockMessage | JobRequest | JobReply | OperatorMessage | ProgramRunsMessage | VerdictsMessage,
   ): boolean;
   /** The incarnation connected under that name, or null. */
   connectedId(name: string): MemberId | null;

@@ -295,8 +295,7 @@ export class Core {
     const state = this.#state;
     switch (input.kind) {
       case "tick":
-        if (state.role !== "leader" && now.monotonicMs >= state.electionDeadline) startPreVote(state, now, out);
-        return;
+        return this.#campaignWhenDue(now, out);
       case "message":
         assert(input.from.id !== state.self.id, "a node never receives a message from itself");
         return this.#receive(input, now, out);
@@ -331,6 +330,10 @@ export class Core {
         state.hasApiAccess = input.hasApiAccess;
         state.failedAt = input.failedAt;
         return;
+      case "setStandings":
+        state.standings = input.standings;
+        state.prefersOwnRevision = input.prefersOwnRevision;
+        return;
       case "leave":
         state.leaving = true;
         return replyToLeader(state, now, out);
@@ -339,6 +342,11 @@ export class Core {
       default:
         unreachable(input);
     }
+  }
+
+  #campaignWhenDue(now: Now, out: Outbox): void {
+    const state = this.#state;
+    if (state.role !== "leader" && now.monotonicMs >= state.electionDeadline) startPreVote(state, now, out);
   }
 
   #receive(input: PeerInput, now: Now, out: Outbox): void {

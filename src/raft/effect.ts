@@ -64,6 +64,12 @@ export type Input =
       readonly hasApiAccess: boolean | null;
       readonly failedAt: MonotonicMs | null;
     }
+  /** Changes how this node ranks its successors by revision. A higher standing is better, and the default is 0. */
+  | {
+      readonly kind: "setStandings";
+      readonly standings: ReadonlyMap<string, number>;
+      readonly prefersOwnRevision: boolean;
+    }
   /** This node is shutting down permanently. From now on, its replies request its removal from the group. */
   | { readonly kind: "leave" }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */

@@ -27,6 +27,8 @@ export const HANDOVER_CAUSES = [
   "api_access",
   "priority",
   "idle",
+  "trial",
+  "trial_failed",
   "failure",
   "expiry",
   "resign",

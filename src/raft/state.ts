@@ -214,6 +214,9 @@ export class CoreState {
   hasApiAccess: boolean | null = null;
   /** When the local application last failed as the leader. */
   failedAt: MonotonicMs | null = null;
+  /** See the input `setStandings`. */
+  standings: ReadonlyMap<string, number> = new Map();
+  prefersOwnRevision = false;
   eligible: boolean;
   /** Whether the local application is polling for the lock. */
   wantsLock = false;

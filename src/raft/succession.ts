@@ -23,11 +23,17 @@ export class Ranking {
     let newRevision: string | null = null;
     this.#criteria = [
       ["it is eligible", ({ eligible }) => Number(eligible)],
+      ["its application requests leadership", (member) => Math.min(1, demandRank(member))],
+      ["its revision has the better verdict", ({ revision }) => state.standings.get(revision ?? "") ?? 0],
       ["its application requests leadership", demandRank],
       ["it has access to the API server", ({ hasApiAccess }) => Number(hasApiAccess !== false)],
       ["it has missed no heartbeat", (member) => Number(isPrompt(member, state.timing, now))],
       ["another pod has failed more recently", ({ failedAt }) => -Math.max(failedAt ?? -Infinity, forgottenAt)],
       ["it has the highest priority", ({ priority }) => priority],
+      [
+        "it has the leader's revision",
+        ({ revision }) => Number(state.prefersOwnRevision && revision === state.revision),
+      ],
       ["it is a new pod that is already connected", (member) => -connectionCost(state, member, newRevision, now)],
       // The newest member is the least likely to be replaced soon.
       ["it joined most recently", ({ joinOrder }) => joinOrder],

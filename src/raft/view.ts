@@ -47,6 +47,8 @@ export interface PeerView {
   readonly priority: number;
   /** Whether the member's application has recently failed as the leader. */
   readonly hasFailed: boolean;
+  /** An opaque name for the member's version, or null if it is unknown. */
+  readonly revision: string | null;
   /** Identifies the member's process. Null before its first reply. */
   readonly bootId: number | null;
   readonly leaving: boolean;
@@ -165,6 +167,7 @@ function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): r
       hasApiAccess: peer.hasApiAccess,
       priority: peer.priority,
       hasFailed: peer.failedAt !== null,
+      revision: peer.revision,
       bootId: peer.origin?.bootId ?? null,
       leaving: peer.leaving,
       isLegacy: peer.isLegacy,

@@ -8,6 +8,7 @@ import { isLockMessage, withoutRevision5, withoutShares } from "../lock-protocol
 import { isJobMessage, withJobs } from "../ports/job-messages.ts";
 import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../ports/operator.ts";
 import { MIN_REVISION_PROGRAMS } from "../ports/program.ts";
+import { MIN_REVISION_VERDICTS } from "../ports/rollout.ts";
 import {
   MIN_REVISION_FAIRNESS,
   MIN_REVISION_JOB_OUTCOMES,
@@ -77,6 +78,12 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["podRevision", 6],
 ]);
 
+/** Kinds of message that belong to no larger family, with the revision that introduced each. */
+const KIND_REVISIONS: ReadonlyMap<PeerMessage["kind"], number> = new Map([
+  ["programRuns", MIN_REVISION_PROGRAMS],
+  ["verdicts", MIN_REVISION_VERDICTS],
+]);
+
 /** Removes the parts of a message that `revision` does not support. Returns null if it does not support the kind. */
 export function downgradeMessage(revision: number, message: PeerMessage): PeerMessage | null {
   if (isLockMessage(message)) {
@@ -87,7 +94,7 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   if (revision >= REVISION) return message;
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
   if (revision < MIN_REVISION_OPERATOR && isOperatorMessage(message)) return null;
-  if (revision < MIN_REVISION_PROGRAMS && message.kind === "programRuns") return null;
+  if (revision < (KIND_REVISIONS.get(message.kind) ?? 0)) return null;
   const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
   const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
   if (known === null) return null;

@@ -9,7 +9,8 @@ import {
   MAX_HISTORY,
   MAX_LEASE_DURATION_MS,
   MAX_MEMBERS,
-  MAX_POD_REVISION_LENGTH,
+  MAX_REVISION_PODS,
+  MAX_REVISIONS,
 } from "../base/limits.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { PeerMessage } from "../ports/transport.ts";
@@ -17,6 +18,7 @@ import { type AppendReply, type AppendRequest, HANDOVER_CAUSES, type InstallSnap
 import { exitFields, programState, workloadName } from "../schemas/program.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
+import { podRevision, verdictList } from "../schemas/verdicts.ts";
 import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "./job-schemas.ts";
 import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "./lock-schemas.ts";
 import { operatorRequest, operatorResponse } from "./operator-schemas.ts";
@@ -85,7 +87,7 @@ const appendReply: Schema<AppendReply> = v.object({
   hasApiAccess: v.exactOptional(flag),
   priority: integer,
   failedAgoMs: v.exactOptional(count),
-  podRevision: v.exactOptional(v.pipe(v.string(), v.maxLength(MAX_POD_REVISION_LENGTH))),
+  podRevision: v.exactOptional(podRevision),
   leaving: flag,
   groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
@@ -109,6 +111,15 @@ const installSnapshot: Schema<InstallSnapshot> = v.pipe(
 );
 
 const joinAccepted = v.object({ kind: v.literal("joinAccepted"), snapshot });
+
+const rolloutView = v.object({
+  presence: list(
+    v.object({ revision: podRevision, pods: list(state.nameSchema, 1, MAX_REVISION_PODS) }),
+    0,
+    MAX_REVISIONS,
+  ),
+  trial: v.nullable(v.object({ revision: podRevision, pod: state.nameSchema })),
+});
 
 const programRun = v.object({
   pod: state.nameSchema,
@@ -159,6 +170,7 @@ export const MESSAGE_SCHEMAS: {
     runs: list(programRun, 0, MAX_HISTORY),
     workload: v.exactOptional(workloadName),
   }),
+  verdicts: v.object({ kind: v.literal("verdicts"), records: verdictList, view: v.exactOptional(rolloutView) }),
   joinRequest: v.object({ kind: v.literal("joinRequest"), withoutTickets: v.exactOptional(v.literal(true)) }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted,

@@ -36,6 +36,7 @@ const VALUES: Readonly<Record<string, readonly (string | number | boolean)[]>> =
   eligible: [false, true],
   priority: [50, 60],
   state: ["exited", "ready"],
+  startTimeoutMs: [1_000, 2_000],
   status: [1, 2],
   cause: ["self", "stop"],
   held: [1, 2],

@@ -4,13 +4,17 @@ import { present } from "../../src/base/assert.ts";
 import type { FencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { HANDOVER_CAUSES, type HandoverCause } from "../../src/raft/message.ts";
+import { HANDOVER_CAUSES, type HandoverCause as AnyCause } from "../../src/raft/message.ts";
 import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULT_TIMING } from "../simulation/scenario.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { startLibraryLeaders } from "./support/library-leader.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
+
+/** rollouts.test.ts covers the triggers that need pods of several revisions. */
+type HandoverCause = Exclude<AnyCause, "trial" | "trial_failed">;
+const CAUSES = HANDOVER_CAUSES.filter((cause) => cause !== "trial" && cause !== "trial_failed");
 
 const STEP_MS = 100;
 const DRAIN_TIMEOUT_MS = 30_000;
@@ -131,7 +135,7 @@ const TRIGGERS: Readonly<Record<HandoverCause, (scene: Scene) => void>> = {
   resign: (scene) => scene.resign(),
 };
 
-describe.each(HANDOVER_CAUSES)("the trigger %s", (cause) => {
+describe.each(CAUSES)("the trigger %s", (cause) => {
   async function sceneOf(size: number): Promise<Scene> {
     const scene = await Scene.of(size, [cause]);
     if (cause === "priority") return scene;
@@ -193,7 +197,7 @@ describe.each(DRAINING)("a drain for %s", (first) => {
   // A takeover needs another pod with an active application, to which an idle leader would already have yielded.
   const canFollow = (cause: HandoverCause): boolean => cause !== first && (cause !== "idle" || STRONG.includes(first));
 
-  it.each(HANDOVER_CAUSES.filter((cause) => canFollow(cause)))("and %s move leadership once", async (second) => {
+  it.each(CAUSES.filter((cause) => canFollow(cause)))("and %s move leadership once", async (second) => {
     const scene = await Scene.of(3, [first, second]);
     const { world } = scene;
     scene.isSlow = true;

@@ -31,6 +31,8 @@ export function formatInput(input: Input): string {
       return input.wantsLock ? "application active" : "application idle";
     case "setPreference":
       return `priority ${input.priority}${input.hasApiAccess === false ? ", without API access" : ""}`;
+    case "setStandings":
+      return `standings ${JSON.stringify([...input.standings])}`;
     case "planWritten":
       return `Lease written, revoking ${input.plan.revoke.length} tickets`;
     case "setTicketPolicy":

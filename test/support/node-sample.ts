@@ -25,6 +25,7 @@ export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
     wantsLeadership: true,
     program: null,
     relay: null,
+    verdict: null,
     draining: false,
     applicationIdleMs: 1_500,
     locksHeld: 2,

@@ -48,7 +48,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
     "program-runs.ts",
     "workloads.ts",
   ],
-  ["cluster-view.ts", "snapshot-transfer.ts"],
+  ["cluster-view.ts", "snapshot-transfer.ts", "rollout"],
   ["group-lease"],
   ["membership"],
   ["jobs"],

@@ -61,7 +61,7 @@ export class HandoverDriver {
     if (token !== null && token !== current) throw wrongTokenError(token);
     const error = to === null ? null : targetError(core, to, false, now);
     if (error !== null) throw error;
-    lock.noteResignation(current, isExpiring, now);
+    lock.noteResignation(current, isExpiring, token !== null && to === null, now);
     const cause = pod.failure?.token === current ? "failure" : lock.wasPreempted(current) ? "expiry" : "resign";
     lock.drainer.drain?.confirm();
     lock.drainer.wake();

@@ -1,6 +1,6 @@
 /**
- * The handovers that the sidecar starts by itself: from an idle application to an active one, and the takeovers of
- * src/succession/takeover.ts. Each member reports its own state to the Raft leader, which compares them.
+ * The handovers that the sidecar starts by itself: from an idle application to an active one, those of trials.ts, and
+ * the takeovers of src/succession/takeover.ts. Each member reports its state to the Raft leader, which compares them.
  */
 import type { MonotonicMs, Now } from "../../base/types.ts";
 import type { Core } from "../../raft/core.ts";
@@ -12,6 +12,7 @@ import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import type { DefaultLock } from "./default-lock.ts";
 import type { HandoverDriver } from "./handover-driver.ts";
+import type { Trials } from "./trials.ts";
 
 type Settings =
   | "applicationTimeoutMs"
@@ -26,6 +27,7 @@ export interface HandoverTriggersOptions {
   readonly core: Core;
   readonly lock: DefaultLock;
   readonly handovers: HandoverDriver;
+  readonly trials: Trials;
   readonly offer: (input: Input) => boolean;
 }
 
@@ -48,21 +50,24 @@ export class HandoverTriggers {
 
   /** @param apiResponseAt When the API server last responded to this pod, or null if it never has. */
   tick(now: Now, apiResponseAt: MonotonicMs | null): void {
-    const { node, lock, handovers } = this.#options;
+    const { node, lock, handovers, trials } = this.#options;
     this.#report(now, apiResponseAt);
+    trials.tick(now);
     this.#sampleTakeovers(now);
     const submitted = this.#submitted;
     if (submitted !== null) {
-      const wanted = submitted.cause === "idle" ? this.#idleIntent(now) : this.#takeover;
+      if (submitted.cause === "trial" && lock.draining) trials.onDraining();
+      const wanted = submitted.cause === "idle" ? this.#idleIntent(now) : (trials.intent ?? this.#takeover);
       if (wanted?.target !== submitted.target) handovers.withdraw(submitted);
       return;
     }
-    const intent = this.#idleIntent(now) ?? this.#takeover;
+    const intent = trials.intent ?? this.#idleIntent(now) ?? this.#takeover;
     if (intent === null || !lock.status(now).isLeader) return;
     this.#submitted = intent;
     handovers.submit(intent, (error) => {
       this.#submitted = null;
       this.#takeover = null;
+      trials.onSettled(error !== null, node.clock.monotonic());
       if (intent.cause !== "idle") this.#takeovers?.policy.onAttempt(intent.target);
       // An intent that failed has interrupted nothing, so another successor can be tried at once.
       else if (error === null) this.#lastIdleAttemptAtMs = node.clock.monotonic();
@@ -93,7 +98,7 @@ export class HandoverTriggers {
    * has seen only anonymous requests, which may be a health check, yields to a client with an ID.
    */
   #idleIntent(now: Now): Intent | null {
-    const { node, pod, core, lock } = this.#options;
+    const { node, pod, core, lock, trials } = this.#options;
     const { activity } = pod;
     const sinceAttemptMs = now.monotonicMs - this.#lastIdleAttemptAtMs;
     const isIdle = activity.isIdle(now.monotonicMs);
@@ -104,12 +109,13 @@ export class HandoverTriggers {
     // The activity of a client with an ID is known immediately, whereas anonymous activity takes a timeout to judge.
     const acceptsAnonymous = isIdle && (activity.sessions.hasSeenClient || sinceAttemptMs >= node.applicationTimeoutMs);
     const target = activeSuccessor(core, acceptsAnonymous ? "any" : "identified", now);
+    if (!isIdle && !trials.permits(target)) return null;
     // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
     return target === null ? null : { cause: "idle", target, drainTimeoutMs: isIdle ? 0 : node.drainTimeoutMs };
   }
 
   #sampleTakeovers(now: Now): void {
-    const { node, pod, core } = this.#options;
+    const { node, pod, core, trials } = this.#options;
     const { priorityTakeoverDelayMs: delayMs = null, handoverOnApiLoss = false, drainTimeoutMs, timing } = node;
     if ((delayMs === null && !handoverOnApiLoss) || now.monotonicMs < this.#nextSampleAtMs) return;
     // A sample visits every member, and each member replies only once per heartbeat.
@@ -122,7 +128,8 @@ export class HandoverTriggers {
       this.#takeovers = { since: view.leaderSeenAt, policy };
     }
     const due = this.#takeovers.policy.update(core, view, this.#preference, now);
-    if (due !== null) this.#takeover = { cause: due.cause, target: due.peer.member.name, drainTimeoutMs };
+    if (due !== null && trials.permits(due.peer.member.name))
+      this.#takeover = { cause: due.cause, target: due.peer.member.name, drainTimeoutMs };
   }
 }
 

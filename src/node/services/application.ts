@@ -17,7 +17,8 @@ import type {
   LeaderResponse,
   PollTerms,
 } from "../../ports/application.ts";
-import { hasFailed, type ProgramReport, type RelayReport } from "../../ports/program.ts";
+import { hasFailed, type OwnProgramReport, type RelayReport } from "../../ports/program.ts";
+import { MIN_REVISION_VERDICTS } from "../../ports/rollout.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
@@ -138,6 +139,18 @@ export class NodeApplication implements Application {
     return this.#ready;
   }
 
+  /** Why the pod must not be ready although it has joined the group, or null. */
+  objection(): string | null {
+    const { replica, pod, peers, options } = this.#node;
+    const now = options.clock.now();
+    const leaderId = replica?.core.lockView(now).leader;
+    const leader = replica?.core.members.find(({ id }) => id === leaderId);
+    // An older leader starts no trial.
+    const isSupported = leader === undefined || peers.supportsRevision(MIN_REVISION_VERDICTS, leader);
+    const hasLeader = replica !== null && (leaderId === this.#node.self?.id || !replica.lock.isLeaderless(now));
+    return pod.revisions.objection(hasLeader && isSupported);
+  }
+
   /** Whether the application may start although the pod is not ready, because its group is lost. */
   recovering(): boolean {
     return this.#node.awaitsLostGroup;
@@ -197,7 +210,7 @@ export class NodeApplication implements Application {
     return pod.priorityOverride ?? options.priority;
   }
 
-  reportProgram(report: ProgramReport): void {
+  reportProgram({ startTimeoutMs, ...report }: OwnProgramReport): void {
     const { replica, pod, options } = this.#node;
     const { token } = report;
     // The history can lag behind a tenure that has just begun.
@@ -206,6 +219,7 @@ export class NodeApplication implements Application {
       pod.programs.own?.token === token ||
       replica?.history(options.clock.now()).some((tenure) => tenure.token === token && tenure.name === options.name);
     if (isOwn !== true) throw new TenureError("not_holder", `this pod has not been the leader with token ${token}`);
+    pod.programs.startTimeoutMs = startTimeoutMs ?? null;
     pod.programs.report(report);
     if (hasFailed(report)) pod.recordFailure(token);
     // A repeated report is sent too, which replaces a message that was dropped.

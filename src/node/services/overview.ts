@@ -70,7 +70,8 @@ export class NodeOverview implements Overview {
       maxLeaseDurationMs: leaseDurationMs * maxStretchOf(timing),
     };
     const names = { group, groupId, self: name, namespace: this.#node.options.namespace };
-    const base = { ...names, tokenBase, ...durations, standing: status, faults: this.#faults() };
+    const rollout = rolloutOf(pod);
+    const base = { ...names, tokenBase, ...durations, standing: status, faults: this.#faults(), ...rollout };
     const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
     const groupLease = {
       leftMs: replica?.groupLeaseLeftMs(now) ?? null,
@@ -185,9 +186,22 @@ function usesNamedLocks({ activity, locks, locksOnly }: PodState, now: Now): boo
   return locks.isInUse(now);
 }
 
-function sampleCandidacy(pod: PodState, now: Now): Pick<NodeSample, "eligible" | "locksOnly" | "wantsLeadership"> {
+function rolloutOf({ revisions: { statuses, view } }: PodState): Pick<ClusterResponse, "revisions" | "trial"> {
+  return statuses.length === 0 ? {} : { revisions: statuses, trial: view?.trial ?? null };
+}
+
+function sampleCandidacy(
+  pod: PodState,
+  now: Now,
+): Pick<NodeSample, "eligible" | "locksOnly" | "verdict" | "wantsLeadership"> {
+  const verdict = pod.revisions.own?.verdict ?? null;
   const { eligible, locksOnly, mayHold, activity } = pod;
-  return { eligible, locksOnly, wantsLeadership: mayHold && !locksOnly && activity.wantsLock(now.monotonicMs) };
+  return {
+    eligible,
+    locksOnly,
+    verdict,
+    wantsLeadership: mayHold && !locksOnly && activity.wantsLock(now.monotonicMs),
+  };
 }
 
 function leaderProgramOf(

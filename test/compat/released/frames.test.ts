@@ -52,6 +52,7 @@ describe("dfe0d0e", () => {
       "operatorRequest",
       "operatorResponse",
       "programRuns",
+      "verdicts",
     ];
     expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(expected));
     for (const frame of withheld) expect(downgradeMessage(1, messageOf(frame))).toBeNull();

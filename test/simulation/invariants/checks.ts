@@ -162,6 +162,7 @@ export class InvariantChecker {
       case "operatorRequest":
       case "operatorResponse":
       case "programRuns":
+      case "verdicts":
         return;
       default:
         this.votes.onSend(sidecar, to, message);

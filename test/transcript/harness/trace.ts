@@ -123,6 +123,8 @@ export function describeInput(input: Input): string {
       return input.hasClientId ? "asking by name" : input.wantsLock ? "asking" : "not asking";
     case "setPreference":
       return `priority ${input.priority}${input.hasApiAccess === false ? ", without API access" : ""}`;
+    case "setStandings":
+      return `standings ${JSON.stringify([...input.standings])}`;
     case "planWritten":
       return "Lease written";
     case "setTicketPolicy":

@@ -23,6 +23,8 @@ function successorOf(leader: string, pods: Readonly<Record<string, number | null
   const state = {
     revision: revisionInName(leader),
     timing: TIMING,
+    standings: new Map(),
+    prefersOwnRevision: false,
     log: { configuration: { learners: members.filter(({ promotedAt }) => promotedAt === null) } },
     isVoter: (id: string) => pods[id] !== null,
     leadership: { progress: new Map(members.map((progress) => [progress.member.id, progress])) },

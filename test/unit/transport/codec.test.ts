@@ -116,6 +116,7 @@ describe("frame validation", () => {
     "workload",
     "cause",
     "podRevision",
+    "view",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {
@@ -126,7 +127,7 @@ describe("frame validation", () => {
         const field = at.at(-1);
         const isInstant = field === "at" || (field === "heard" && each.value.kind === "lockTell");
         if (String(field).endsWith("Ms") || isInstant) continue;
-        if (wrong === "" && ["version", "client", "podRevision"].includes(String(field))) continue;
+        if (wrong === "" && ["version", "client"].includes(String(field))) continue;
         // Unknown kinds are ignored rather than rejected.
         if (at.length === 1 && field === "kind" && typeof wrong === "string" && wrong !== "") continue;
         if (wrong === -1 && ["priority", "bootId", "transfer"].includes(String(field))) continue;

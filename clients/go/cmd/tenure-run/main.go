@@ -204,6 +204,9 @@ type supervisor struct {
 	// end ends Run. The status is final then.
 	end    context.CancelFunc
 	status int
+	// wasLost is true if the lock was lost before the program ended. The context cannot show that afterward, because
+	// end cancels it too.
+	wasLost bool
 
 	mu sync.Mutex
 	// running gets the signals that we get.
@@ -232,7 +235,9 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 	}
 	defer context.AfterFunc(ctx, p.abortOnOverrun)()
 	go s.watchHealth(probing, p)
-	if s.letRun(ctx, p) {
+	hasEnded := s.letRun(ctx, p)
+	s.wasLost = ctx.Err() != nil
+	if hasEnded {
 		s.ended(p.status, true)
 		return nil
 	}

@@ -5,7 +5,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -20,6 +19,8 @@ const (
 	reportInterval = 2 * time.Second
 	// reportTimeout is short, because the release of the lock waits for the report of an exit.
 	reportTimeout = 500 * time.Millisecond
+	// minTrialTimeout keeps a frequent readiness probe from failing a program that takes a few seconds to start.
+	minTrialTimeout = 10 * time.Second
 )
 
 // exitCause is the reason for a program's exit, as the sidecar names it.
@@ -34,6 +35,8 @@ const (
 type programReport struct {
 	Token int64  `json:"token"`
 	State string `json:"state"`
+	// StartTimeoutMs is 0 if the probes set no limit.
+	StartTimeoutMs int64 `json:"startTimeoutMs,omitempty"`
 	// programExit is nil while the program runs.
 	*programExit
 }
@@ -48,20 +51,35 @@ func (s *supervisor) holdAndReport(ctx context.Context, hold *tenure.Hold) error
 	if s.reporter == nil {
 		return s.hold(ctx, hold)
 	}
-	s.reporter.starting(hold.Token())
+	s.reporter.starting(hold.Token(), trialTimeout(s.probes))
+	s.wasLost = false
 	err := s.hold(ctx, hold)
-	// When the program exits by itself, tenure-run cancels the context. Any other cause is a loss of the lock.
-	isLost := ctx.Err() != nil && !errors.Is(context.Cause(ctx), context.Canceled)
 	s.mu.Lock()
 	exit := programExit{Status: s.status, Cause: exitedBySelf}
 	if s.isUnhealthy {
 		exit.Cause = exitedByProbe
-	} else if s.wasSignalled || isLost {
+	} else if s.wasSignalled || s.wasLost {
 		exit.Cause = exitedByStop
 	}
 	s.mu.Unlock()
 	s.reporter.exited(exit)
 	return err
+}
+
+// trialTimeout is how long a new revision may take to become ready: the time until each probe would count as failed. It
+// is 0 without a startup or readiness probe.
+func trialTimeout(probes map[string]*probe) time.Duration {
+	var total time.Duration
+	for _, kind := range []string{startup, readiness} {
+		if p := probes[kind]; p != nil {
+			attempts := max(p.FailureThreshold, p.SuccessThreshold)
+			total += seconds(p.InitialDelaySeconds) + seconds(p.PeriodSeconds)*time.Duration(attempts)
+		}
+	}
+	if total == 0 {
+		return 0
+	}
+	return max(total, minTrialTimeout)
 }
 
 func (s *supervisor) setReady(isReady bool) {
@@ -109,10 +127,10 @@ func (r *reporter) run() {
 }
 
 // starting begins the run under this token.
-func (r *reporter) starting(token int64) {
+func (r *reporter) starting(token int64, timeout time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pending = programReport{Token: token, State: "starting"}
+	r.pending = programReport{Token: token, State: "starting", StartTimeoutMs: timeout.Milliseconds()}
 	r.wake()
 }
 

@@ -130,6 +130,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
         hasApiAccess: null,
         priority: 0,
         hasFailed: false,
+        revision: null,
         bootId: 1,
         leaving: false,
         isLegacy: false,

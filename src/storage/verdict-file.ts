@@ -1,0 +1,36 @@
+/**
+ * Implements the `VerdictStore` port as a JSON file in the data directory. The file is hidden, because every version
+ * accepts hidden files in a directory that has no WAL.
+ */
+import * as v from "valibot";
+import type { VerdictStore } from "../ports/rollout.ts";
+import { podRevision, verdictList } from "../schemas/verdicts.ts";
+import { corrupt } from "./failures.ts";
+import { replaceFile } from "./files.ts";
+import { createNodeFiles } from "./node-files.ts";
+
+export const VERDICT_FILE = ".verdicts";
+
+const Stored = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ records: verdictList, heldRevision: v.nullable(podRevision) }),
+);
+
+/** The caller must hold the directory's lock. */
+export function openVerdictFile(directory: string): VerdictStore {
+  const files = createNodeFiles(directory, () => undefined);
+  return {
+    async load() {
+      const bytes = await files.read(VERDICT_FILE);
+      if (bytes === null) return null;
+      const parsed = v.safeParse(Stored, bytes.toString("utf8"));
+      if (parsed.success) return parsed.output;
+      throw corrupt(files.pathOf(VERDICT_FILE), null, "the verdicts on revisions are not valid");
+    },
+    async save(verdicts) {
+      const file = await replaceFile(files, VERDICT_FILE, Buffer.from(JSON.stringify(verdicts)));
+      await file.close();
+    },
+  };
+}

@@ -1,0 +1,102 @@
+/** Judges the application during one tenure, and chooses the pod for the next trial (docs/internals/rollouts.md). */
+import type { FencingToken } from "../base/types.ts";
+import type { PeerView } from "../raft/view.ts";
+
+/** The time to become healthy, unless the program's probes allow another. */
+const DEFAULT_TIMEOUT_MS = 60_000;
+/**
+ * An application that ends without an exit status may have been stopped with its pod. A native sidecar receives its own
+ * SIGTERM within this time.
+ */
+export const STOP_SIGNAL_WAIT_MS = 5_000;
+
+/** What the sidecar knows about the application in a tenure. */
+export interface Conduct {
+  /** Whether the tenure continues, and is not being drained. */
+  readonly isLeading: boolean;
+  readonly isPodStopping: boolean;
+  readonly wantsLock: boolean;
+  /** When the application last showed that it is running as the leader. Null if it has not used the tenure. */
+  readonly activeAtMs: number | null;
+  /** Null unless `tenure-run` has reported a program. */
+  readonly program: {
+    readonly readySinceMs: number | null;
+    readonly timeoutMs: number | null;
+    /** Describes an exit that was a failure. */
+    readonly failure: string | null;
+  } | null;
+  /** How the application has ended the tenure, if it did so of its own accord and reported no exit status. */
+  readonly ending: "crashed" | "resigned" | null;
+}
+
+/** `crashed` and `resigned` end the tenure. After `timedOut`, the application can still become `healthy`. */
+export type Finding =
+  | { readonly kind: "healthy" }
+  | { readonly kind: "crashed" | "resigned" | "timedOut"; readonly reason: string };
+
+export class Trial {
+  readonly token: FencingToken;
+  readonly #durationMs: number;
+  readonly #reported = new Set<Finding["kind"]>();
+  #startedAtMs: number | null = null;
+  #firstActiveAtMs: number | null = null;
+  #endedAtMs: number | null = null;
+
+  constructor(token: FencingToken, durationMs: number) {
+    this.token = token;
+    this.#durationMs = durationMs;
+  }
+
+  /** Whether the application has requested the lock, and nothing has been found yet. */
+  get isOpen(): boolean {
+    return this.#startedAtMs !== null && this.#reported.size === 0;
+  }
+
+  /** Whether no further finding can follow. */
+  isOver(nowMs: number): boolean {
+    return nowMs - (this.#endedAtMs ?? Infinity) >= STOP_SIGNAL_WAIT_MS;
+  }
+
+  /** Returns each kind of finding at most once. An interrupted tenure has none. */
+  update(conduct: Conduct, nowMs: number): Finding | null {
+    if (conduct.isPodStopping) return null;
+    if (!conduct.isLeading) this.#endedAtMs ??= nowMs;
+    const finding = this.#failureOf(conduct, nowMs) ?? (conduct.isLeading ? this.#healthOf(conduct, nowMs) : null);
+    if (finding === null || this.#reported.has(finding.kind)) return null;
+    this.#reported.add(finding.kind);
+    return finding;
+  }
+
+  #failureOf({ program, ending, wantsLock }: Conduct, nowMs: number): Finding | null {
+    if (program !== null && program.failure !== null) return { kind: "crashed", reason: program.failure };
+    if (!this.isOver(nowMs)) return null;
+    if (ending === "crashed") return { kind: "crashed", reason: "the application exited or stopped responding" };
+    // An application that is shutting down resigns too, but does not request the lock again.
+    return ending === "resigned" && wantsLock ? { kind: "resigned", reason: "the application resigned" } : null;
+  }
+
+  #healthOf({ wantsLock, activeAtMs, program }: Conduct, nowMs: number): Finding | null {
+    if (wantsLock || activeAtMs !== null) this.#startedAtMs ??= nowMs;
+    if (this.#startedAtMs === null || this.#reported.has("healthy")) return null;
+    this.#firstActiveAtMs ??= activeAtMs;
+    const sinceMs = program === null ? this.#firstActiveAtMs : program.readySinceMs;
+    if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= this.#durationMs) return { kind: "healthy" };
+    const timeoutMs = program?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    const waitingSinceMs = sinceMs === null ? this.#startedAtMs : (activeAtMs ?? this.#startedAtMs);
+    if (nowMs - waitingSinceMs < timeoutMs) return null;
+    const problem = program === null ? "the application did not use its leadership" : "the program was not ready";
+    return { kind: "timedOut", reason: `${problem} within ${timeoutMs / 1_000} s` };
+  }
+}
+
+/** A member that is responsive and eligible, and requests leadership. */
+export interface Candidate extends Pick<PeerView, "member" | "revision"> {
+  readonly standing: number;
+  readonly isVoter: boolean;
+}
+
+/** The pod to which a failed revision yields. A voter is preferred, because the service is down in the meantime. */
+export function replacementOf(ranked: readonly Candidate[], ownStanding: number): Candidate | undefined {
+  const better = ranked.filter(({ standing }) => standing > ownStanding);
+  return better.toSorted((a, b) => b.standing - a.standing || Number(b.isVoter) - Number(a.isVoter))[0];
+}

@@ -1,0 +1,94 @@
+/**
+ * The bounded list of verdicts on the revisions of a group's pods (docs/internals/rollouts.md).
+ *
+ * Members exchange whole lists, and converge whatever the order of the exchanges: counters merge to their maximum, and
+ * of two verdicts, the one from the later tenure wins. Fencing tokens also increase from one group to the next.
+ */
+import { MAX_REVISIONS } from "../base/limits.ts";
+
+export const VERDICTS = ["untried", "proven", "failed"] as const;
+export type Verdict = (typeof VERDICTS)[number];
+
+export interface Judgement {
+  readonly verdict: Verdict;
+  /** Why the revision failed, or null. */
+  readonly reason: string | null;
+  /** The pod that reached the verdict, and the token of its tenure. Null and 0 for the initial verdict. */
+  readonly pod: string | null;
+  readonly token: number;
+}
+
+export interface RevisionRecord extends Judgement {
+  readonly revision: string;
+  readonly workload: string;
+  /** Orders the verdicts of one tenure. */
+  readonly serial: number;
+  /** The trials that leaders have started. */
+  readonly trials: number;
+  /** The crashes since the proof, while an earlier revision had pods. */
+  readonly crashes: number;
+  /** A logical clock. The record with the lowest value is dropped from a full list. */
+  readonly recency: number;
+}
+
+/** Sorted, with the most recent record first. */
+export type VerdictList = readonly RevisionRecord[];
+
+/** Some of the pods of a revision that are members of the group. */
+export interface Presence {
+  readonly revision: string;
+  readonly pods: readonly string[];
+}
+
+export function findRecord(list: VerdictList, revision: string | null): RevisionRecord | undefined {
+  return list.find((record) => record.revision === revision);
+}
+
+export function mergeLists(list: VerdictList, other: VerdictList): VerdictList {
+  const merged = new Map<string, RevisionRecord>();
+  for (const record of [...list, ...other])
+    merged.set(record.revision, mergeRecords(merged.get(record.revision) ?? record, record));
+  const sorted = [...merged.values()].toSorted((a, b) => b.recency - a.recency || (a.revision < b.revision ? -1 : 1));
+  return sorted.slice(0, MAX_REVISIONS);
+}
+
+/** Adds a running pod's revision, or keeps it out of the older half of the list, from which records are dropped. */
+export function withRevision(list: VerdictList, revision: string, workload: string, verdict: Verdict): VerdictList {
+  const position = list.findIndex((record) => record.revision === revision);
+  if (position >= 0 && position < MAX_REVISIONS / 2) return list;
+  const initial = { revision, workload, verdict, reason: null, pod: null, token: 0, serial: 0, trials: 0, crashes: 0 };
+  return mergeLists(list, [{ ...(list[position] ?? initial), recency: (list[0]?.recency ?? 0) + 1 }]);
+}
+
+/** The other proven revisions of the workload that have pods, which an unproven revision must not replace. */
+export function protectedBy(record: RevisionRecord, list: VerdictList, presence: readonly Presence[]): VerdictList {
+  return list.filter(
+    ({ revision, workload, verdict }) =>
+      verdict === "proven" &&
+      workload === record.workload &&
+      revision !== record.revision &&
+      presence.some((each) => each.revision === revision),
+  );
+}
+
+/**
+ * How a revision ranks as a successor. A revision that replaces no proven pod needs no trial, so it ranks like a proven
+ * one, and like a revision that is not listed: at 0.
+ */
+export function standingOf(record: RevisionRecord, list: VerdictList, presence: readonly Presence[]): number {
+  if (record.verdict === "failed") return -2;
+  return record.verdict === "untried" && protectedBy(record, list, presence).length > 0 ? -1 : 0;
+}
+
+function mergeRecords(a: RevisionRecord, b: RevisionRecord): RevisionRecord {
+  const order = a.token - b.token || a.serial - b.serial || (tieBreaker(a) < tieBreaker(b) ? -1 : 1);
+  const { revision, workload, verdict, reason, pod, token, serial } = order < 0 ? b : a;
+  const max = (field: "trials" | "crashes" | "recency"): number => Math.max(a[field], b[field]);
+  const counters = { trials: max("trials"), crashes: max("crashes"), recency: max("recency") };
+  return { revision, workload, verdict, reason, pod, token, serial, ...counters };
+}
+
+/** Pods of one revision disagree only if they are configured differently. "untried" then wins. */
+function tieBreaker({ verdict, workload }: RevisionRecord): string {
+  return `${verdict} ${workload}`;
+}

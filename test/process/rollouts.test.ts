@@ -1,0 +1,93 @@
+/** Rolls broken and working releases of a program under tenure-run out to real sidecars. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { startGroup } from "../support/process-test.ts";
+import { unpackProgram } from "../support/released.ts";
+import { retryTimeouts } from "../support/safety.ts";
+import { MAIN, type Sidecar } from "../support/sidecar.ts";
+import { waitFor } from "../support/timeout.ts";
+import { NEEDS, startTenureRun, urlOf } from "./support/tenure-run.ts";
+
+retryTimeouts();
+
+const WAIT_MS = 40_000;
+const SLEEPER = ["sleep", "1000"];
+const FAILING_PROBE = { exec: { command: ["false"] }, periodSeconds: 1, failureThreshold: 11 };
+
+async function untilReadiness(pod: Sidecar, text: string): Promise<void> {
+  const status = text === "ok" ? 200 : 503;
+  await waitFor(
+    async () => expect(await pod.ops("/readyz?recovering")).toMatchObject({ status, text: `${text}\n` }),
+    WAIT_MS,
+  );
+}
+
+async function untilServing(pod: Sidecar): Promise<void> {
+  await waitFor(
+    async () => expect((await pod.cluster()).program).toMatchObject({ pod: pod.name, state: "ready" }),
+    WAIT_MS,
+  );
+}
+
+async function terminate(pod: Sidecar): Promise<void> {
+  pod.kill("SIGTERM");
+  await pod.exited;
+}
+
+describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
+  it("stops at a release that crashes or never becomes ready, and completes with one that works", async () => {
+    let [revision, main] = ["v1", MAIN];
+    const group = await startGroup({
+      size: 1,
+      main: () => main,
+      env: () =>
+        main === MAIN
+          ? { TENURE_VERIFY_ROLLOUTS: "true", TENURE_TRIAL_DURATION: "1s", POD_TEMPLATE_HASH: revision }
+          : {},
+    });
+    const old = await group.holder();
+    startTenureRun(urlOf(old), SLEEPER);
+    await waitFor(async () => expect(await old.metric('tenure_revision_state{state="proven"}')).toBe(1), WAIT_MS);
+    const release = async (next: string): Promise<Sidecar> => {
+      revision = next;
+      const pod = await group.startMember("app-1");
+      await waitFor(async () => expect((await pod.ops("/readyz?wait&recovering")).status).toBe(200), WAIT_MS);
+      return pod;
+    };
+
+    const crashing = await release("v2");
+    await untilReadiness(crashing, "revision v2 has not led successfully yet");
+    expect(await startTenureRun(urlOf(crashing), ["sh", "-c", "exit 2"]).exited).toBe(2);
+    await untilReadiness(crashing, "revision v2 failed: the program exited with status 2");
+    expect(await crashing.metric('tenure_revision_state{state="failed"}')).toBe(1);
+    await untilServing(old);
+    await terminate(crashing);
+
+    const hanging = await release("v3");
+    const run = startTenureRun(urlOf(hanging), [`--readiness-probe=${JSON.stringify(FAILING_PROBE)}`, ...SLEEPER]);
+    await waitFor(async () => expect((await old.cluster()).trial).toEqual({ revision: "v3", pod: "app-1" }), WAIT_MS);
+    await untilReadiness(hanging, "revision v3 failed: the program was not ready within 11 s");
+    await untilServing(old);
+    await run.stop();
+    await terminate(hanging);
+
+    const working = await release("v4");
+    const last = startTenureRun(urlOf(working), SLEEPER);
+    await untilReadiness(working, "ok");
+    await untilServing(working);
+    await last.stop();
+    await terminate(working);
+    await terminate(old);
+
+    // The verdicts outlive the group, and a rollback to 0.7.0 ignores their file even in a directory without a WAL.
+    const alone = await release("v4");
+    const { revisions = [] } = await alone.cluster();
+    const verdicts = revisions.map((each) => `${each.revision} ${each.verdict}`);
+    expect(verdicts.toSorted()).toEqual(["v1 proven", "v2 failed", "v3 failed", "v4 proven"]);
+    await terminate(alone);
+    rmSync(join(group.dataDir("app-1"), "wal"), { force: true });
+    main = await unpackProgram("0.7.0", group.directory);
+    await untilReadiness(await release("v4"), "ok");
+  }, 180_000);
+});
