@@ -25,14 +25,16 @@ export function renderAll(): ReadonlyMap<string, string> {
   return new Map(pages.map(([path, text]) => [relative(ROOT, path), text]));
 }
 
+function update(path: string, text: string): void {
+  if (readFileSync(`${ROOT}${path}`, "utf8") === text) return;
+  writeFileSync(`${ROOT}${path}`, text);
+  console.log(`wrote ${path}`);
+}
+
 if (import.meta.main) {
-  const files = new Map(renderAll());
+  for (const [path, text] of renderAll()) update(path, text);
+  // Helm validates the values against the schema, which must therefore be written first.
   const group = relative(ROOT, DEFAULT_GROUP_FILE);
-  if (toolSkipReason("helm") === null) files.set(group, renderDefaultGroup());
+  if (toolSkipReason("helm") === null) update(group, renderDefaultGroup());
   else console.log(`skipped ${group}, which needs Helm: run \`npm run tools\` if you changed the chart`);
-  for (const [path, text] of files) {
-    if (readFileSync(`${ROOT}${path}`, "utf8") === text) continue;
-    writeFileSync(`${ROOT}${path}`, text);
-    console.log(`wrote ${path}`);
-  }
 }
