@@ -36,6 +36,7 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [
     checkPeers,
     checkProgram,
+    checkRevisions,
     checkWorkloads,
     checkConnectivity,
     checkVacancy,
@@ -46,7 +47,7 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
     checkThisPod,
     checkVersions,
   ]
-    .flatMap((check) => check(cluster) ?? [])
+    .flatMap((check): Diagnosis | Diagnosis[] => check(cluster) ?? [])
     .map(({ kind, text, hints }) => ({ kind, text, hints: hints.map((hint) => inNamespace(hint, cluster)) }));
 }
 
@@ -78,6 +79,30 @@ function checkProgram({ program }: ClusterResponse): Diagnosis | null {
   if (!program || text === null) return null;
   const hints = [`kubectl logs ${program.pod} --all-containers --tail=20`, `kubectl describe pod ${program.pod}`];
   return { kind: "trouble", text, hints };
+}
+
+/** A failed revision without pods is history, and a revision that is on trial again has no verdict yet. */
+function checkRevisions({ revisions = [], trial }: ClusterResponse): Diagnosis[] {
+  return revisions.flatMap(({ revision, workload, verdict, reason, pod, pods }): Diagnosis[] => {
+    const subject = `revision ${revision} of ${workload}`;
+    if (trial?.revision === revision) {
+      return [{ kind: "note", text: `${subject} is on trial as the leader in ${trial.pod}`, hints: [] }];
+    }
+    const [first] = pods;
+    if (first === undefined || verdict === "proven") return [];
+    if (verdict === "untried") {
+      const text = `${subject} has not led yet. Its trial begins when its application requests leadership`;
+      return [{ kind: "note", text, hints: [] }];
+    }
+    const text =
+      `${subject} failed as the leader${pod === null ? "" : ` in ${pod}`}: ${reason ?? "the reason is unknown"}. ` +
+      "Roll back, or deploy a fix. To let it through, deploy it with verified rollouts turned off. " +
+      "The last command retries it, which interrupts the current leader:";
+    const hasLog = pod !== null && pods.includes(pod);
+    const logs = hasLog ? [`kubectl logs ${pod} --tail=20`, `kubectl logs ${pod} --tail=20 --previous`] : [];
+    const retry = `kubectl exec ${first} -c tenure -- tenure transfer --to ${first}`;
+    return [{ kind: "trouble", text, hints: [...logs, retry] }];
+  });
 }
 
 function checkWorkloads({ members }: ClusterResponse): Diagnosis | null {

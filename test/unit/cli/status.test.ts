@@ -5,6 +5,7 @@ import { fencingToken, memberId, term } from "../../../src/base/types.ts";
 import { formatElapsed } from "../../../src/cli/format.ts";
 import { renderStatus } from "../../../src/cli/status.ts";
 import type { LockListResponse } from "../../../src/ports/named-locks.ts";
+import type { RevisionStatus, TrialStatus } from "../../../src/ports/rollout.ts";
 import { type ClusterResponse, type ClusterMember, type PastTenure, REASONS } from "../../../src/ports/application.ts";
 
 const TOKEN = fencingToken(251_301_442_093_057);
@@ -107,6 +108,47 @@ app-2  follower        voter   connected  0.1.0       41
     const held = [{ name: "report", token: TOKEN, client: "a" }];
     const shown = text({ locks: { leader: "app-2", held } });
     expect(shown).toContain("report  app-1    -\nfor all named locks of the group, run: tenure locks");
+  });
+
+  describe("in a verified rollout", () => {
+    const failed: RevisionStatus = {
+      revision: "app-7c9d",
+      workload: "app",
+      verdict: "failed",
+      reason: "the program exited with status 3",
+      pod: "app-2",
+      trials: 1,
+      pods: ["app-2"],
+    };
+    const shown = (changes: Partial<RevisionStatus>, trial: TrialStatus | null = null): string =>
+      text({ cluster: { revisions: [{ ...failed, ...changes }], trial } }).slice(text({}).length);
+
+    it("names the failed revision, the reason and the remedies", () => {
+      expect(shown({})).toBe(`
+trouble   revision app-7c9d of app failed as the leader in app-2: the program
+          exited with status 3. Roll back, or deploy a fix. To let it through,
+          deploy it with verified rollouts turned off. The last command retries
+          it, which interrupts the current leader:
+try       kubectl logs app-2 --tail=20
+          kubectl logs app-2 --tail=20 --previous
+          kubectl exec app-2 -c tenure -- tenure transfer --to app-2
+`);
+    });
+
+    it("refers only to pods that still exist", () => {
+      expect(shown({ pods: ["app-0"] })).toContain(
+        "try       kubectl exec app-0 -c tenure -- tenure transfer --to app-0",
+      );
+      expect(shown({ pods: [] })).toBe("");
+    });
+
+    it("explains why a new pod is not ready yet, and is silent about a proven revision", () => {
+      expect(shown({ verdict: "untried" })).toContain("note      revision app-7c9d of app has not led yet");
+      expect(shown({}, { revision: "app-7c9d", pod: "app-2" })).toBe(
+        "\nnote      revision app-7c9d of app is on trial as the leader in app-2\n",
+      );
+      expect(shown({ verdict: "proven" })).toBe("");
+    });
   });
 
   it("shows the client that holds the lock", () => {
