@@ -24,11 +24,16 @@ replicas: 3
 # the group's name. Requires the tenure-inject chart; see docs/install/sidecar-injection.md.
 inject: false
 
+# Keeps a pod of a new revision unready until that revision has led successfully, so that a broken release cannot replace
+# the working pods; see docs/guides/high-availability.md#verified-rollouts. It applies to every workload of the group,
+# unless its entry in `workloads` or its pod label `tenure/verify-rollouts` differs.
+verifyRollouts: false
+
 # The workloads of an application that share this group, keyed by any name; see docs/guides/multiple-workloads.md. In
 # each entry, `serviceAccount` is an existing account that receives the sidecar's RBAC permissions, `locksOnly` keeps the
-# pods from becoming the leader, `priority` (0 to 100) prefers them as the leader, and `hook` prepares the group for a
-# pre-install or pre-upgrade hook.
-# @schema {additionalProperties: {type: [object, "null"], additionalProperties: false, properties: {serviceAccount: {type: [string, "null"]}, locksOnly: {type: [boolean, "null"]}, priority: {type: [integer, "null"], minimum: 0, maximum: 100}, hook: {type: [boolean, "null"]}}}}
+# pods from becoming the leader, `priority` (0 to 100) prefers them as the leader, `verifyRollouts` overrides the value of
+# that name, and `hook` prepares the group for a pre-install or pre-upgrade hook.
+# @schema {additionalProperties: {type: [object, "null"], additionalProperties: false, properties: {serviceAccount: {type: [string, "null"]}, locksOnly: {type: [boolean, "null"]}, priority: {type: [integer, "null"], minimum: 0, maximum: 100}, verifyRollouts: {type: [boolean, "null"]}, hook: {type: [boolean, "null"]}}}}
 workloads: {}
 
 image:
@@ -185,6 +190,10 @@ leaderService:
   # administrator can grant the broader `pods` instead; see SECURITY.md.
   # @schema {enum: [auto, pods/status, pods, none]}
   labelPermission: auto
+  # Routes to the leader even if its pod is unready, as it is during the trial of a verified rollout. This also overrides
+  # the application's readiness probe. If null, it is on with `verifyRollouts`, unless the kubelet runs such a probe.
+  # @schema {type: [boolean, "null"]}
+  publishNotReadyAddresses: null
 
 tls:
   # Source of the peer certificates. `chart`: a Job creates them, and a CronJob rotates them twice a year.

@@ -2,7 +2,7 @@
 # examples/kubernetes/README.md.
 # [values]
 hub:
-  labels: { tenure/inject: hub-lock, tenure/singleton: "yes" }
+  labels: { tenure/inject: hub-lock, tenure/singleton: "yes", tenure/verify-rollouts: "true" }
   annotations:
     tenure/command: env # runs the chart's args; tenure-run does the job of the image's entrypoint, tini
     tenure/relay: http

@@ -24,6 +24,7 @@ spec:
         app: node-red
         tenure/inject: node-red-lock
         tenure/singleton: "yes"
+        tenure/verify-rollouts: "true"
       annotations:
         tenure/command: node /usr/src/node-red/node_modules/node-red/red.js
         tenure/relay: http # the Service's targetPort

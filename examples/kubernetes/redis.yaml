@@ -1,6 +1,7 @@
 # Chart values that run Redis only on the leader, with its data on a volume that all pods share. Redis syncs each write
 # to that volume before it responds, so a failover loses no acknowledged write.
 # [values]
+verifyRollouts: true
 workload:
   singleton: true
   relay: true

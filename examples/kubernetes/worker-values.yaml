@@ -1,6 +1,7 @@
 # Chart values that run writer.ts from a ConfigMap, only on the leader. An application with its own image does not need
 # the volume.
 # [values]
+verifyRollouts: true
 workload:
   singleton: true
   image: tenure:0.8.0 # used only for its Node.js runtime

@@ -27,6 +27,7 @@ needs. The manifests go to standard output, and a report goes to standard error.
                         (default: from the container, or from the image with skopeo, crane or docker)
   --stop-signal SIGNAL  the signal that stops the program (default: from the image)
   --run-option=OPTION   an option for tenure-run, such as --stop-time=2s; may be repeated
+  --no-verify-rollouts  let a new pod become ready before its revision has led successfully
 
 Exit status: 0 success, also with warnings; 1 refusal or invalid input; 2 invalid command line.`;
 
@@ -36,6 +37,7 @@ const SINGLETON_FLAGS = {
   command: { type: "string" },
   "stop-signal": { type: "string" },
   "run-option": { type: "string", multiple: true },
+  "no-verify-rollouts": { type: "boolean" },
 } as const;
 
 const FLAGS = {
@@ -72,6 +74,7 @@ export interface Options {
   readonly command: readonly string[] | undefined;
   readonly stopSignal: string | undefined;
   readonly runOptions: readonly string[];
+  readonly verifiesRollouts: boolean;
 }
 
 export type Invocation =
@@ -169,6 +172,7 @@ export function parseOptions(args: readonly string[]): Invocation {
     command: flags.command === undefined ? undefined : parseCommand(flags.command),
     stopSignal: flags["stop-signal"],
     runOptions: flags["run-option"] ?? [],
+    verifiesRollouts: flags["no-verify-rollouts"] !== true,
   };
   return { kind: "run", options };
 }

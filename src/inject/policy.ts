@@ -5,6 +5,7 @@ import { parseCommand } from "./options.ts";
 import { checkProgram, findContainer } from "./program.ts";
 import { checkHostPorts, FIRST_RELAY_PORT, findTargets, type Route, type Target } from "./relay.ts";
 import type { Report } from "./report.ts";
+import { checkRollouts } from "./rollouts.ts";
 import { checkSidecar } from "./sidecar.ts";
 import { checkStorage } from "./storage.ts";
 import { annotationOf, isScalable, labelsOf, type Workload, workloadsIn } from "./workload.ts";
@@ -85,6 +86,7 @@ export function checkPolicyWorkload(workload: Workload, rendered: readonly unkno
   }
   const servedPorts = routes.map(({ to }) => to);
   checkSidecar(workload, group, servedPorts, report);
+  checkRollouts(workload, { ...group.template.metadata?.labels, ...labelsOf(workload) }, report);
   const labels = { ...labelsOf(workload), "tenure/group": name, ...(routes.length > 0 && { "tenure/relay": "true" }) };
   const advice = "Allow the port, or pass the group's values with --values if they enable networkPolicy.";
   checkNetwork({ workload, group, labels, routes, portNames }, advice, report);

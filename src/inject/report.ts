@@ -21,6 +21,8 @@ export const FINDINGS = {
   "stop-signal": "warning",
   "own-election": "warning",
   autoscaler: "warning",
+  "no-fallback": "warning",
+  "ordered-ready": "warning",
   egress: "warning",
   "default-image": "warning",
 } as const;

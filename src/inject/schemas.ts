@@ -75,11 +75,18 @@ export const AnyObject = v.looseObject({ metadata: Metadata });
 
 export const PodTemplate = v.object({ template: PodSchema });
 
+const Strategy = v.object({
+  type: text,
+  rollingUpdate: v.nullish(v.object({ maxUnavailable: v.nullish(v.union([v.number(), v.string()])) })),
+});
+
 export const Controller = v.object({
   spec: v.object({
     replicas: integer,
     selector: v.nullish(SelectorSchema),
     podManagementPolicy: text,
+    strategy: v.nullish(Strategy),
+    updateStrategy: v.nullish(Strategy),
     volumeClaimTemplates: list(v.object({ metadata: Metadata })),
     template: PodSchema,
   }),
@@ -91,6 +98,7 @@ export const CronJob = v.object({ spec: v.object({ jobTemplate: Controller }) })
 export const Service = v.object({
   spec: v.object({
     clusterIP: text,
+    publishNotReadyAddresses: flag,
     selector: record,
     ports: list(v.object({ port: v.number(), targetPort: v.nullish(port), protocol: text })),
   }),
@@ -99,7 +107,9 @@ export type ServicePort = NonNullable<v.InferInput<typeof Service>["spec"]["port
 
 export const Claim = v.object({ spec: v.object({ accessModes: list(v.string()) }) });
 
-export const DisruptionBudget = v.object({ spec: v.object({ selector: v.nullish(SelectorSchema) }) });
+export const DisruptionBudget = v.object({
+  spec: v.object({ selector: v.nullish(SelectorSchema), unhealthyPodEvictionPolicy: text }),
+});
 
 export const Autoscaler = v.object({ spec: v.object({ scaleTargetRef: v.object({ kind: text, name: text }) }) });
 

@@ -1,6 +1,7 @@
 /** Copies the group's pod template into a workload, as the admission policy copies it into a pod. */
 import type { Group } from "./group.ts";
 import type { Report } from "./report.ts";
+import { ownRolloutLabel } from "./rollouts.ts";
 import type { Container, Pod } from "./schemas.ts";
 import { allContainers, annotationOf, runningContainers, tcpPortsOf, type Workload } from "./workload.ts";
 
@@ -59,7 +60,8 @@ export function addSidecar(workload: Workload, group: Group, isSingleton: boolea
     report.needs(title, `tenure needs the name ${name}. Rename that container or volume.`);
 
   pod.metadata ??= {};
-  Object.assign((pod.metadata.labels ??= {}), metadata?.labels);
+  const labels = (pod.metadata.labels ??= {});
+  Object.assign(labels, metadata?.labels, ownRolloutLabel(labels));
   for (const [key, value] of Object.entries(metadata?.annotations ?? {})) {
     (pod.metadata.annotations ??= {})[key] = [annotationOf(workload, key), value].filter(Boolean).join(",");
   }

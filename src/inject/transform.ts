@@ -8,6 +8,7 @@ import { checkPolicyWorkload, policyGroupOf } from "./policy.ts";
 import { checkProgram, findContainer, findProgram } from "./program.ts";
 import { checkHostPorts, findTargets } from "./relay.ts";
 import type { Report } from "./report.ts";
+import { allowUnreadyPods, checkRollouts, verifySingleton } from "./rollouts.ts";
 import { AnyObject } from "./schemas.ts";
 import { addSidecar, checkSidecar } from "./sidecar.ts";
 import { makeSingleton, type Singleton } from "./singleton.ts";
@@ -93,6 +94,9 @@ function injectWorkload(workload: Workload, group: Group, context: Context): voi
   checkSidecar(workload, group, singleton?.targets.map(({ port }) => port) ?? [], report);
   addSidecar(workload, group, options.isSingleton, report);
   const routes = singleton === undefined ? [] : makeSingleton(singleton, group, options, report);
+  if (singleton !== undefined) verifySingleton(workload, options.verifiesRollouts, report);
+  allowUnreadyPods(workload, group, options.isSingleton);
+  checkRollouts(workload, labelsOf(workload), report);
   const pods = { workload, group, labels: labelsOf(workload), routes, portNames: portNamesOf(workload) };
   if (options.opensPorts) openPorts(pods, report);
   checkNetwork(pods, "Pass --network-policy to allow that traffic.", report);

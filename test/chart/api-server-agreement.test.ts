@@ -69,7 +69,7 @@ function fromChart(program: Program): unknown {
   const stopping = stopSignal === undefined ? {} : { stopSignal, hooks: "program" };
   const runOptions = served ? [ISOLATE] : [];
   const workload = { ...containerOf(program), singleton: isSingleton, relay: served, runOptions, ...stopping };
-  const values = { ...GROUPS[group], workload };
+  const values = { ...GROUPS[group], workload, verifyRollouts: isSingleton };
   // The chart's own workload would also get a leader Service.
   const { text } = render({ release: group, values, args: [`--namespace=${NAMESPACE}`] });
   return podOf(new Rendering(text.replace(/^.*TENURE_LEADER_SERVICE.*\n/mu, "")).get("StatefulSet"));
@@ -78,7 +78,11 @@ function fromChart(program: Program): unknown {
 function forPolicy(program: Program): object {
   const { group = "lock", isSingleton = true, served, stopSignal } = program;
   const stopping = stopSignal === undefined ? {} : { "tenure/stop-signal": stopSignal, "tenure/hooks": "program" };
-  const labels = { "tenure/inject": group, "tenure/singleton": String(isSingleton) };
+  const labels = {
+    "tenure/inject": group,
+    "tenure/singleton": String(isSingleton),
+    "tenure/verify-rollouts": isSingleton ? "true" : undefined,
+  };
   const relaying = served && { "tenure/relay": served.join(), "tenure/run-options": ISOLATE };
   const template = templateOf(program, labels, { ...relaying, ...stopping });
   const ownerReferences = [{ apiVersion: "apps/v1", kind: "StatefulSet", name: group, uid: "1", controller: true }];
@@ -121,7 +125,7 @@ function essenceOf(pod: unknown): object {
       ...each,
       env: each.env?.toSorted((a, b) => a.name.localeCompare(b.name)),
     })),
-    labels: ["tenure/group", "tenure/relay"].map((key) => at(pod, "metadata", "labels", key)),
+    labels: ["tenure/group", "tenure/relay", "tenure/verify-rollouts"].map((key) => at(pod, "metadata", "labels", key)),
     eviction: at(pod, "metadata", "annotations", "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"),
   };
 }

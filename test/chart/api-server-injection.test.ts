@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { type ApiResponse, ApiServer } from "./support/api-server.ts";
-import { at, CHART, type KubeObject, ROOT } from "./support/helm.ts";
+import { at, CHART, environmentOf, type KubeObject, ROOT } from "./support/helm.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 
 const NAMESPACE = "shop";
@@ -153,6 +153,24 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
     }, EVENTUALLY);
   });
 
+  it("verifies rollouts by the pod's label or the group's value, unless the image is too old", async () => {
+    server.helm(NAMESPACE, "install", "verified", CHART, "--set=inject=true,verifyRollouts=true");
+    server.helm(NAMESPACE, "install", "older", CHART, "--set=inject=true,image.tag=0.7.0");
+    const admit = (group: string, value?: string): Promise<ApiResponse> =>
+      admitPod({ group, labels: { "tenure/verify-rollouts": value } });
+    const switchOf = async (group: string, value?: string): Promise<string | undefined> => {
+      const response = await admit(group, value);
+      expect(response).toMatchObject({ status: 201 });
+      return environmentOf(parse(response) as KubeObject, "web")["TENURE_VERIFY_ROLLOUTS"];
+    };
+    await vi.waitFor(async () => {
+      expect([await switchOf("verified"), await switchOf("older")]).toEqual(["true", undefined]);
+    }, EVENTUALLY);
+    expect([await switchOf("lock"), await switchOf("lock", "yes")]).toEqual([undefined, "yes"]);
+    expect(await switchOf("verified", "false")).toBe("false");
+    expect((await admit("older", "true")).body).toContain("the group does not support it");
+  });
+
   describe("a Job", () => {
     const admitted = async (options: PodOptions): Promise<KubeObject> => {
       const response = await admitPod({ ...options, labels: { ...JOB_LABEL, ...options.labels } });
@@ -206,6 +224,7 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
   it.each<readonly [PodOptions, string]>([
     [{ labels: { "tenure/locks-only": "ture" } }, "tenure/locks-only is invalid"],
     [{ labels: { "tenure/priority": "101" } }, "tenure/priority is invalid"],
+    [{ labels: { "tenure/verify-rollouts": "ture" } }, "tenure/verify-rollouts is invalid"],
     [{ labels: { "tenure/locks-only": "True" }, singleton: "yes", command: "a" }, "never leads"],
   ])("rejects %j", async (options, message) => {
     for (const admit of [admitPod, admitDeployment]) expect((await admit(options)).body).toContain(message);

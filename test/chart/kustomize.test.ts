@@ -189,6 +189,17 @@ describe("the components", () => {
     expect(at(sidecarOf(rendering.get("Deployment")), "env")).toContainEqual({ name: "TENURE_PRIORITY", value: "9" });
   });
 
+  it("turn on verified rollouts, as the chart does", () => {
+    const components = ["../manifests/sidecar", "../manifests/verified-rollouts"];
+    const rendering = build(kustomization("verified", [workload("Deployment", "web")], components));
+    const environment = environmentOf(rendering.get("Deployment"), "web-1", { "pod-template-hash": "abc" });
+    expect(environment).toMatchObject({ TENURE_VERIFY_ROLLOUTS: "true", POD_TEMPLATE_HASH: "abc" });
+    expect(at(rendering.get("PodDisruptionBudget"), "spec", "unhealthyPodEvictionPolicy")).toBe("AlwaysAllow");
+    const metadata = { name: "web", labels: { "tenure/verify-rollouts": "false" } };
+    const exempt = build(kustomization("exempt", [{ ...workload("Deployment", "web"), metadata }], components));
+    expect(environmentOf(exempt.get("Deployment"), "web-1")).not.toHaveProperty("TENURE_VERIFY_ROLLOUTS");
+  });
+
   it("put several workloads and service accounts into one group", () => {
     const member = (name: string): object => ({ name, labels: { "tenure/member": "true" } });
     const pods = (serviceAccountName: string, labels: object = {}): object => ({

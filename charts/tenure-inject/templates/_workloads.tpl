@@ -18,6 +18,9 @@ annotations that would have no effect.
     {{ . }}[?'tenure/priority'].orValue('').matches('^0*([0-9]{0,2}|100)$')
   message: "The label tenure/priority is invalid: expected a whole number from 0 to 100."
 - expression: >-
+    {{ . }}[?'tenure/verify-rollouts'].orValue('').lowerAscii() in ['', 'true', 'yes', 'on', '1', 'false', 'no', 'off', '0']
+  message: "The label tenure/verify-rollouts is invalid: expected true or false."
+- expression: >-
     !variables.wantsSingleton || variables.usesNamedLock
     || !({{ $locksOnly }} in ['true', 'yes', 'on', '1'])
   message: "tenure/singleton runs the program on the leader, but a pod with tenure/locks-only never leads. Remove one of the labels."

@@ -97,7 +97,7 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: |-
-          variables.group.metadata.labels.map(key, JSONPatch{
+          variables.group.metadata.labels.map(key, key != 'tenure/verify-rollouts' || !(key in variables.labels), JSONPatch{
             op: 'add', path: '/metadata/labels/' + jsonpatch.escapeKey(key), value: variables.group.metadata.labels[key]
           })
           + (has(object.metadata.annotations) ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}])

@@ -13,6 +13,7 @@ fullnameOverride: {"default":""}
 commonLabels: {"default":{}}
 replicas: {"default":3,"nullable":true}
 inject: {"default":false}
+verifyRollouts: {"default":false}
 workloads: {"default":{}}
 image.repository: {"default":"tenure"}
 image.tag: {"default":""}
@@ -50,6 +51,7 @@ serviceAccount.name: {"default":""}
 serviceAccount.tokenSecret: {"default":""}
 leaderService.ports: {"default":[]}
 leaderService.labelPermission: {"default":"auto"}
+leaderService.publishNotReadyAddresses: {"default":null,"nullable":true}
 tls.secretName: {"default":""}
 tls.certManager.issuerRef: {"default":{}}
 tls.certManager.duration: {"default":"2160h"}

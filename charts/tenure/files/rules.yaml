@@ -128,6 +128,18 @@ groups:
             For 2 minutes, the program that tenure-run starts in the leader of {{ $labels.namespace }}/{{ $labels.group }}
             has not been ready, or has been crashing repeatedly.
 
+      - alert: TenureRevisionFailed
+        expr: max by (namespace, group, pod) (tenure_revision_state{group!="",state="failed"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureRevisionFailed.md
+          summary: The revision of pod {{ $labels.pod }} failed as the leader.
+          description: >-
+            The rollout of {{ $labels.namespace }}/{{ $labels.group }} has stalled, because the revision of pod
+            {{ $labels.pod }} failed as the leader. The command "tenure status" shows the reason. Roll back, retry with
+            "tenure transfer --to {{ $labels.pod }}", or let the revision through by turning verified rollouts off.
+
       # Detects an old token reported after a newer one, or the same token on two pods. Handovers cause neither, however
       # frequent they are, because the old leader stops reporting its token before the new leader starts.
       - alert: TenureTwoHolders

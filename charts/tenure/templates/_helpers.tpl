@@ -59,6 +59,9 @@ context and a key of `workloads`.
 {{ include "tenure.workloadLabels" . }}
 {{- else -}}
 {{ include "tenure.selectorLabels" . }}
+{{- if ((.Subcharts).tenure | default .).Values.verifyRollouts }}
+tenure/verify-rollouts: "true"
+{{- end }}
 {{- end -}}
 {{- end -}}
 

@@ -48,6 +48,9 @@ metadata:
   {{- include "tenure.metadata" (list $t (printf "%s-leader" (include "tenure.fullname" $t))) | nindent 2 }}
 spec:
   type: ClusterIP
+  {{- if include "tenure.publishesUnreadyLeader" $t }}
+  publishNotReadyAddresses: true
+  {{- end }}
   ports:
     {{- include "tenure.leaderServicePorts" $t | trim | nindent 4 }}
 {{- end -}}
@@ -134,6 +137,10 @@ metadata:
   {{- include "tenure.metadata" (list $t (include "tenure.fullname" $t)) | nindent 2 }}
 spec:
   maxUnavailable: {{ $t.Values.podDisruptionBudget.maxUnavailable }}
+  {{- if and (include "tenure.verifiesRollouts" $t) (semverCompare ">=1.27.0-0" $t.Capabilities.KubeVersion.Version) }}
+  # The pods of a failed revision stay unready, and must not block a node drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  {{- end }}
   selector:
     matchLabels:
       {{- include "tenure.selectorLabels" $t | nindent 6 }}

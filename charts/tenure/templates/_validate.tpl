@@ -3,6 +3,7 @@
 {{- include "tenure.accept" . -}}
 {{- include "tenure.validateWorkloads" . -}}
 {{- include "tenure.validateLeader" . -}}
+{{- include "tenure.validateRollouts" . -}}
 {{- $leaseMs := include "tenure.leaseMs" . | float64 -}}
 {{- $_ := include "tenure.drainMs" . -}}
 {{- /* `--set` passes a fraction as a string, to which the schema's bounds do not apply. */ -}}

@@ -18,8 +18,8 @@ between workloads from the pod's labels.
 {{/* Takes a list: the context and the entry's key. */}}
 {{- define "tenure.workloadLabels" -}}
 {{- $entry := include "tenure.workloadEntry" . | fromYaml -}}
-{{- $labels := include "tenure.selectorLabels" (first .) | fromYaml -}}
-{{- range $key, $label := dict "locksOnly" "tenure/locks-only" "priority" "tenure/priority" -}}
+{{- $labels := include "tenure.podLabels" (first .) | fromYaml -}}
+{{- range $key, $label := dict "locksOnly" "tenure/locks-only" "priority" "tenure/priority" "verifyRollouts" "tenure/verify-rollouts" -}}
 {{- if hasKey $entry $key }}{{ $_ := set $labels $label (get $entry $key | toString) }}{{ end -}}
 {{- end -}}
 {{- toYaml $labels -}}
@@ -53,6 +53,8 @@ between workloads from the pod's labels.
 {{- with .Values.leader.priorityByLabel.name }}{{ $_ := set $labels "TENURE_PRIORITY_KEY" . }}{{ end -}}
 {{- /* Kubernetes sets this label by itself, so an older sidecar could not start in any Job. */ -}}
 {{- if include "tenure.isOldImage" . }}{{ $_ := unset $labels "TENURE_JOB_NAME" }}{{ end -}}
+{{- /* An older sidecar refuses to start with the label. Without the variable, the policy rejects such a pod instead. */ -}}
+{{- if not (and .Values.inject (include "tenure.isBefore08" .)) }}{{ $_ := set $labels "TENURE_VERIFY_ROLLOUTS" "tenure/verify-rollouts" }}{{ end -}}
 {{- /* Server-side apply rejects a variable that is listed twice. */ -}}
 {{- range .Values.sidecar.env }}{{ $_ := unset $labels .name }}{{ end -}}
 {{- range $name, $label := $labels }}
@@ -67,7 +69,7 @@ between workloads from the pod's labels.
 {{- range .Values.sidecar.env }}{{ $variables = append $variables .name }}{{ end -}}
 {{- range $name, $_ := .Values.workloads -}}
 {{- $entry := include "tenure.workloadEntry" (list $ $name) | fromYaml -}}
-{{- range $key, $setting := dict "locksOnly" "locks-only" "priority" "priority" -}}
+{{- range $key, $setting := dict "locksOnly" "locks-only" "priority" "priority" "verifyRollouts" "verify-rollouts" -}}
 {{- $variable := printf "TENURE_%s" (upper $setting | replace "-" "_") -}}
 {{- if and (hasKey $entry $key) $.Chart.IsRoot -}}
 {{- fail (printf "workloads.%s.%s applies only if this chart is a dependency: set the label tenure/%s on the workload's pods instead" $name $key $setting) -}}

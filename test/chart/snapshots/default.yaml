@@ -257,6 +257,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/locks-only']" } }
             - name: TENURE_PRIORITY
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/priority']" } }
+            - name: TENURE_VERIFY_ROLLOUTS
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['tenure/verify-rollouts']" } }
           ports:
             - { name: peer, containerPort: 7400 }
             - { name: ops, containerPort: 9464 }

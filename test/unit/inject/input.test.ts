@@ -71,7 +71,10 @@ describe("YAML input", () => {
   it("changes a value with an anchor in only one place", async () => {
     const deployment = new Rendering(await outputOf(DEPLOYMENT)).get("Deployment");
     expect(deployment.metadata.labels).toEqual({ app: "wiki" });
-    expect(at(deployment, "spec", "template", "metadata", "labels")).toEqual({ app: "wiki", "tenure/group": "lock" });
+    expect(at(deployment, "spec", "template", "metadata", "labels")).toMatchObject({
+      app: "wiki",
+      "tenure/group": "lock",
+    });
   });
 
   it("may have CRLF, byte order marks and UTF-16", async () => {

@@ -1,0 +1,67 @@
+/** Turns on verified rollouts, and finds the update strategies with which they cannot protect a workload. */
+import type { Group } from "./group.ts";
+import type { Report } from "./report.ts";
+import { DisruptionBudget, Service } from "./schemas.ts";
+import { isScalable, type Labels, labelsOf, type Workload } from "./workload.ts";
+
+const LABEL = "tenure/verify-rollouts";
+const ON = /^(?:true|yes|on|1)$/iu;
+
+function isOn(labels: Labels): boolean {
+  const value = labels[LABEL];
+  return typeof value === "string" && ON.test(value);
+}
+
+/** A pod's own label takes precedence over the group's. */
+export function ownRolloutLabel(labels: Labels): Labels {
+  return LABEL in labels ? { [LABEL]: labels[LABEL] } : {};
+}
+
+/** Returns why a rollout can remove the last old pod before a new one is ready, and the remedy. */
+function strategyProblem({ manifest, spec }: Workload): string | undefined {
+  const replicas = spec.replicas ?? 1;
+  if (replicas === 0) return undefined;
+  if (spec.strategy?.type === "Recreate") return "The strategy is Recreate. Use RollingUpdate.";
+  if (manifest.kind === "StatefulSet" && replicas === 1) return "The StatefulSet has one replica. Use at least two.";
+  const limit = (spec.strategy ?? spec.updateStrategy)?.rollingUpdate?.maxUnavailable ?? 0;
+  const coversAll = limit === "100%" || Number(limit) >= replicas;
+  return coversAll ? `maxUnavailable is ${limit}, which covers all replicas. Lower it.` : undefined;
+}
+
+/** @param labels the labels of the workload's pods after injection */
+export function checkRollouts(workload: Workload, labels: Labels, report: Report): void {
+  const { manifest, spec, title } = workload;
+  if (!isScalable(workload) || !isOn(labels)) return;
+  const problem = strategyProblem(workload);
+  if (problem !== undefined) {
+    report.found("no-fallback", title, `A failed release would leave no old pod to return to. ${problem}`);
+  }
+  if (manifest.kind === "StatefulSet" && spec.podManagementPolicy !== "Parallel") {
+    const effect = "With OrderedReady, the rollback of a failed release waits until you delete its pod.";
+    report.found("ordered-ready", title, `${effect} Set podManagementPolicy to Parallel.`);
+  }
+}
+
+/** Sets the label of a singleton, unless its pod template or `--no-verify-rollouts` turns verified rollouts off. */
+export function verifySingleton(workload: Workload, isWanted: boolean, report: Report): void {
+  const labels = ((workload.pod.metadata ??= {}).labels ??= {});
+  if (isWanted) labels[LABEL] ??= "true";
+  else delete labels[LABEL];
+  if (!isOn(labels)) return;
+  const change =
+    "a new pod is ready only after its revision has led successfully (--no-verify-rollouts turns this off)";
+  report.changed(workload.title, change);
+}
+
+/** Adapts the group's objects to the unready pods of an unproven revision, as the chart's `verifyRollouts` does. */
+export function allowUnreadyPods(workload: Workload, group: Group, isSingleton: boolean): void {
+  if (!isOn(labelsOf(workload))) return;
+  for (const object of group.objects) {
+    if (object.kind === "PodDisruptionBudget") {
+      object.as(DisruptionBudget).spec.unhealthyPodEvictionPolicy = "AlwaysAllow";
+    } else if (object.kind === "Service" && object.name === `${group.name}-leader` && isSingleton) {
+      // tenure-run has taken over the program's readiness probe, so this overrides none.
+      object.as(Service).spec.publishNotReadyAddresses ??= true;
+    }
+  }
+}

@@ -1,0 +1,73 @@
+/** Tests the switch for verified rollouts in the chart. test/cluster/rollouts.test.ts shows its effect. */
+import { describe, expect, it } from "vitest";
+import { at, CHART, environmentOf, needs, render, renderError, type Rendering, runHelm } from "./support/helm.ts";
+import { parentChart } from "./support/parent-chart.ts";
+
+const SERVER = { image: "server", command: ["server"], ports: [{ containerPort: 80 }] };
+const PROBED = { ...SERVER, readinessProbe: { tcpSocket: { port: 80 } } };
+
+const switchOf = (rendering: Rendering, kind: string, name?: string): string | undefined =>
+  environmentOf(rendering.get(kind, name), "pod-0")["TENURE_VERIFY_ROLLOUTS"];
+const evictionPolicyOf = (rendering: Rendering): unknown =>
+  at(rendering.get("PodDisruptionBudget"), "spec", "unhealthyPodEvictionPolicy");
+
+describe("verifyRollouts", () => {
+  needs("helm");
+  const chart = parentChart("examples/shop");
+
+  it("is off by default", () => {
+    const rendering = render({ values: { workload: SERVER } });
+    expect(switchOf(rendering, "StatefulSet")).toBeUndefined();
+    expect(evictionPolicyOf(rendering)).toBeUndefined();
+    expect(at(rendering.get("Service", "app-leader"), "spec", "publishNotReadyAddresses")).toBeUndefined();
+  });
+
+  it("reaches the sidecar, and lets a drain evict unready pods where Kubernetes supports that", () => {
+    const rendering = render({ values: { verifyRollouts: true } });
+    expect(switchOf(rendering, "StatefulSet")).toBe("true");
+    expect(evictionPolicyOf(rendering)).toBe("AlwaysAllow");
+    const values = { verifyRollouts: true, sidecar: { native: false } };
+    expect(evictionPolicyOf(render({ values, kubernetes: "1.25.0" }))).toBeUndefined();
+  });
+
+  it.each([
+    [{ workloads: { worker: { verifyRollouts: true } } }, undefined],
+    [{ verifyRollouts: true }, "true"],
+    [{ verifyRollouts: true, workloads: { web: { verifyRollouts: false } } }, "false"],
+  ])("applies per workload of a parent chart with %j", (tenure, web) => {
+    const rendering = render({ chart: chart(), release: "shop", values: { tenure } });
+    expect(switchOf(rendering, "Deployment", "shop-worker")).toBe("true");
+    expect(switchOf(rendering, "Deployment", "shop-web")).toBe(web);
+    expect(evictionPolicyOf(rendering)).toBe("AlwaysAllow");
+  });
+
+  it.each([
+    ["an application without a readiness probe", { workload: SERVER }, true],
+    ["a singleton, whose probe tenure-run runs", { workload: { ...PROBED, singleton: true } }, true],
+    ["an application with a readiness probe", { workload: PROBED }, undefined],
+    ["an explicit choice", { workload: PROBED, leaderService: { publishNotReadyAddresses: true } }, true],
+    ["an explicit refusal", { workload: SERVER, leaderService: { publishNotReadyAddresses: false } }, undefined],
+  ])("decides whether the leader Service routes to a leader on trial for %s", (_, values, expected) => {
+    const service = render({ values: { verifyRollouts: true, ...values } }).get("Service", "app-leader");
+    expect(at(service, "spec", "publishNotReadyAddresses")).toBe(expected);
+  });
+
+  it("warns about a leader Service that refuses connections, and about a StatefulSet of one", () => {
+    const notesOf = (values: object): string =>
+      runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], JSON.stringify(values)).stdout;
+    const notes = notesOf({ verifyRollouts: true, replicas: 1, workload: PROBED });
+    expect(notes).toContain("cannot protect a StatefulSet of one");
+    expect(notes).toContain("app-leader refuses connections during the trial");
+    expect(notesOf({ verifyRollouts: true, workload: SERVER }).split("NOTES:")[1]).not.toContain("Warning");
+  });
+
+  it.each([
+    [{ verifyRollouts: true, image: { tag: "0.7.0" } }, "verifyRollouts requires 0.8.0 or later"],
+    [{ verifyRollouts: true, inject: true, leaderService: { ports: [{ port: 80 }] } }, "publishNotReadyAddresses"],
+    [{ inject: true, workloads: { web: { verifyRollouts: true } } }, "set the label tenure/verify-rollouts"],
+    [{ workload: { podLabels: { "tenure/verify-rollouts": "true" } } }, "use the value verifyRollouts"],
+    [{ verifyRollouts: true, sidecar: { env: [{ name: "TENURE_VERIFY_ROLLOUTS", value: "no" }] } }, "remove one"],
+  ])("rejects %j", (values, message) => {
+    expect(renderError({ values })).toContain(message);
+  });
+});
