@@ -204,6 +204,7 @@ export class HandoverMachine {
    */
   #seatSuccessor(active: Active, pod: PodFacts): void {
     const { heartbeatIntervalMs, leaseDurationMs } = this.#timing;
+    const catchUpMs = CATCH_UP_LEASES * leaseDurationMs;
     const chosen = this.#chosen(active, pod);
     const learner = chosen === null ? this.#group.preferredLearner(pod.now) : null;
     active.phase = "seating";
@@ -211,7 +212,7 @@ export class HandoverMachine {
     if (chosen !== null && CAUSES[active.cause].log === "required" && !pod.isStopping)
       active.preparation = this.#prepare(chosen, 0, leaseDurationMs, pod);
     else if (learner !== null && !pod.isStopping && avoidsFailedPod(this.#group, learner.name, pod.now))
-      active.preparation = this.#prepare(learner.name, CATCH_UP_LEASES * leaseDurationMs, leaseDurationMs, pod);
+      active.preparation = this.#prepare(learner.name, catchUpMs, catchUpMs, pod);
     else if (learner !== null && pod.recentSyncMs <= heartbeatIntervalMs)
       active.preparation = this.#prepare(learner.name, heartbeatIntervalMs, 0, pod);
   }

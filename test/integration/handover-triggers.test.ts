@@ -250,18 +250,18 @@ describe("a pod whose application has failed as the leader", () => {
     expect(await leadersAfter(exit, [9, 5, 0])).toEqual(leaders);
   });
 
-  it("is not tried again before a healthy learner, even if a sync outlasts a heartbeat interval", async () => {
+  it.each([500, 900])("is not tried again before a healthy learner if syncs take %i ms", async (syncMs) => {
     const world = await NodeWorld.formed(7, OPTIONS);
     const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
     await world.run(2_000, STEP_MS);
-    world.syncMs = () => 500;
+    world.syncMs = () => syncMs;
     const leaders = [world.leader()];
     while (leaders.length < 7) {
       const leader = world.leader();
       candidates[leader]?.crash();
       await world.until("another leader", () => (world.holders()[0] ?? leader) !== leader, 20_000);
       candidates[leader] = new Candidate(world, leader);
-      await world.run(1_000, STEP_MS);
+      await world.run(200, STEP_MS);
       leaders.push(world.leader());
     }
     expect(leaders.toSorted((a, b) => a - b)).toEqual(world.ordinals());

@@ -47,6 +47,8 @@ describe.each([
         runSickFollower(world, syncMs);
         world.runUntil(world.scheduler.nowMs + 3 * syncMs + 10_000);
       });
+      // No entry can be committed during a promotion that has to be retracted.
+      expect(world.env.counters.promotionRetracted).toBe(0);
       // The follower regains its seat once its disk has recovered.
       expect(world.machines.filter(isVoter)).toHaveLength(pods);
     },

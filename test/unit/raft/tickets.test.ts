@@ -211,6 +211,27 @@ describe("revocation (R4)", () => {
     expect(node.ticketPlan?.revoke).toEqual([ticketOf(1)]);
   });
 
+  it("waits longer for an owner that is syncing the configuration", () => {
+    const node = leader(member({ base: baseOf({ ...votersOf(2), tickets: ALL.slice(0, 2) }) }));
+    node.change({ kind: "addLearner", member: memberAt(3), supportsTickets: true });
+    run(node, 4 * H, []);
+    expect(node.ticketPlan?.revoke).toEqual([]);
+    run(node, H, []);
+    expect(node.ticketPlan?.revoke).toEqual([ticketOf(1)]);
+  });
+
+  it("waits longer under a stretched lease", () => {
+    const node = leader(
+      member({ base: baseOf({ ...votersOf(2), tickets: ALL.slice(0, 2) }), timing: { maxLeaseStretch: 4 } }),
+    );
+    node.after(H + 0.6 * D).tick();
+    replicate(node);
+    run(node, 7 * H, []);
+    expect(node.ticketPlan?.revoke).toEqual([]);
+    run(node, H, []);
+    expect(node.ticketPlan?.revoke).toEqual([ticketOf(1)]);
+  });
+
   it("does not count during the wait for earlier leaders, which may publish the ticket again", () => {
     const node = member();
     node.elect(5 * D);
