@@ -9,6 +9,7 @@ import { assert } from "../base/assert.ts";
 import { type LogIndex, logIndex, monotonicMs, type Now } from "../base/types.ts";
 import type { Entry } from "./entry.ts";
 import { isGroupLeaseValid, lockEnd, areLeasesValid, quorumDeadline, tenureOf } from "./leadership.ts";
+import type { HandoverCause } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
 import type { CoreState, Leadership } from "./state.ts";
@@ -69,9 +70,10 @@ export function appendRelease(state: CoreState, claim: LogIndex, out: Outbox): v
  * Releases the current claim without giving up Raft leadership; `runLeaderTasks` appends a new claim in the same step.
  * The client that held the old claim has stopped, so the new one need not wait for an issued deadline.
  */
-export function reclaim(state: CoreState, out: Outbox): void {
+export function reclaim(state: CoreState, cause: HandoverCause | null, out: Outbox): void {
   const { leadership, term } = state;
   if (leadership === null) return;
+  leadership.cause = cause;
   const { claimState } = leadership;
   const { claim, held } = claimState;
   if (claim === null || !held) return;

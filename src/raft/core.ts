@@ -306,8 +306,7 @@ export class Core {
       case "resign":
         return resign(state, input, now, out);
       case "reclaim":
-        if (state.leadership !== null) state.leadership.cause = input.cause ?? null;
-        return reclaim(state, out);
+        return reclaim(state, input.cause ?? null, out);
       case "reserve":
         return reserveTokens(state, input.entries, now, out);
       case "recordJobs":

@@ -17,13 +17,13 @@ const PROMPT_HEARTBEATS = 1.5;
 /** Slightly below 2, so that the second round detects an overdue member despite timer jitter. */
 const OVERDUE_HEARTBEATS = 1.9;
 /**
- * The minimum timeouts for a member that may be syncing its disk, as fractions of the usable lease. Without them, frequent
- * heartbeats would cost it its ticket or its seat again and again. They have no effect at the default timing.
+ * The minimum timeouts for a member that may be syncing its disk, as fractions of the usable lease. Without them,
+ * frequent heartbeats would cost it its ticket or its seat again and again. They have no effect at the default timing.
  */
 const SYNCING_FRACTIONS = { overdue: 0.45, unresponsive: 0.7 };
 /**
- * The minimum timeout for the ticket of one of three or more voters, as a fraction of the pledge. A revocation costs two
- * log entries and two writes of the Lease, and leaves a voter that has merely paused without a ticket in the meantime.
+ * The minimum timeout for the ticket of one of three or more voters, as a fraction of the pledge. A revocation costs
+ * two log entries and two writes of the Lease, and leaves a voter that has merely paused without a ticket meanwhile.
  */
 const PAUSE_TOLERANCE_FRACTION = 0.2;
 /** The timeout after a stall of the leader, in leases. A leader that keeps stalling must still revoke in time. */
