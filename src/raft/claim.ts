@@ -70,10 +70,10 @@ export function appendRelease(state: CoreState, claim: LogIndex, out: Outbox): v
  * Releases the current claim without giving up Raft leadership; `runLeaderTasks` appends a new claim in the same step.
  * The client that held the old claim has stopped, so the new one need not wait for an issued deadline.
  */
-export function reclaim(state: CoreState, cause: HandoverCause | null, out: Outbox): void {
+export function reclaim(state: CoreState, cause: HandoverCause | undefined, out: Outbox): void {
   const { leadership, term } = state;
   if (leadership === null) return;
-  leadership.cause = cause;
+  leadership.cause = cause ?? null;
   const { claimState } = leadership;
   const { claim, held } = claimState;
   if (claim === null || !held) return;

@@ -306,7 +306,7 @@ export class Core {
       case "resign":
         return resign(state, input, now, out);
       case "reclaim":
-        return reclaim(state, input.cause ?? null, out);
+        return reclaim(state, input.cause, out);
       case "reserve":
         return reserveTokens(state, input.entries, now, out);
       case "recordJobs":

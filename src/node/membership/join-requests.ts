@@ -117,7 +117,7 @@ export class JoinRequests {
     const supportsTickets =
       wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
     const change = supportsTickets ? { ...wanted, supportsTickets: true } : wanted;
-    if (!core.mayChange(now, change?.kind) || (change !== null && core.isChangeBlocked(change))) return null;
+    if (this.#mustWait(change, now)) return null;
     if (change !== null && !this.#isRepeated(change, view.lastIndex, now)) {
       if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
       return change;
@@ -135,6 +135,11 @@ export class JoinRequests {
   hasLegacyJoiner(now: MonotonicMs): boolean {
     for (const { supportsTickets } of this.#pending.values()) if (!supportsTickets) return true;
     return now < this.#awaitsLegacyUntilMs;
+  }
+
+  #mustWait(change: MemberChange | null, now: Now): boolean {
+    const { core } = this.#options;
+    return !core.mayChange(now, change?.kind) || (change !== null && core.isChangeBlocked(change));
   }
 
   /** When the number of voters last changed. A new leader counts from its election. */
