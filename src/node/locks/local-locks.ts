@@ -1,6 +1,6 @@
 /**
- * The pod's side of named locks, and its only entry point. The replica, sessions, HTTP polling and the operator commands
- * use this class, and nothing else in this directory except its types.
+ * The pod's side of named locks, and its only entry point. The replica, sessions, HTTP polling and the operator
+ * commands use this class, and nothing else in this directory except its types.
  *
  * It outlives the pod's groups. While the pod is in none, requests wait, and their reason is the state of the node.
  */
