@@ -40,9 +40,9 @@ describe.skipIf(missingProgram(["git"]) !== null)("the installed package (needs 
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
-  it("contains neither sources nor dependencies", () => {
+  it("contains no sources", () => {
     const files = readdirSync(pathOf("prefix", "lib", "node_modules", "tenure"));
-    expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "package.json"]);
+    expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "node_modules", "package.json"]);
   });
 
   it("runs `tenure inject`, with the chart in the package", async ({ skip }) => {

@@ -1,7 +1,19 @@
-/** Checks package.json and its lock file: no dependencies at installation, and a reproducible, portable install. */
+/** Checks package.json and its lock file: only approved runtime dependencies, and a reproducible, portable install. */
 import { describe, expect, it } from "vitest";
 import type { Finding, Tree } from "./support/tree.ts";
 import { readTree, treeOf } from "./support/tree.ts";
+
+/** The approved runtime dependencies. Adding one requires a decision record in docs/adr. */
+const RUNTIME = [
+  "@kubernetes/client-node",
+  "@peculiar/x509",
+  "express",
+  "pino",
+  "prom-client",
+  "reflect-metadata",
+  "valibot",
+  "yaml",
+];
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -18,13 +30,18 @@ export function findManifestProblems(tree: Tree): readonly Finding[] {
   const findings: Finding[] = [];
   const manifest = parse(tree, "package.json");
   const lock = parse(tree, "package-lock.json");
-  // The build bundles every package that it needs, so an installation must not download them again.
-  for (const kind of ["dependencies", "optionalDependencies", "peerDependencies", "bundleDependencies", "overrides"]) {
+  const runtime = Object.keys(objectAt(manifest, "dependencies"));
+  for (const name of runtime)
+    if (!RUNTIME.includes(name)) findings.push(`package.json:1: ${name} is not an approved runtime dependency`);
+  for (const name of RUNTIME) if (!runtime.includes(name)) findings.push(`package.json:1: ${name} is missing`);
+  for (const kind of ["optionalDependencies", "peerDependencies", "bundleDependencies", "overrides"]) {
     if (kind in manifest) findings.push(`package.json:1: ${kind} are not allowed`);
   }
-  const declared = JSON.stringify(objectAt(manifest, "devDependencies"));
-  if (JSON.stringify(objectAt(lock, "packages", "", "devDependencies")) !== declared) {
-    findings.push("package-lock.json:1: its devDependencies differ from package.json");
+  const root = objectAt(lock, "packages", "");
+  for (const kind of ["dependencies", "devDependencies"]) {
+    if (JSON.stringify(objectAt(root, kind)) !== JSON.stringify(objectAt(manifest, kind))) {
+      findings.push(`package-lock.json:1: its ${kind} differ from package.json`);
+    }
   }
   const locked = objectAt(lock, "packages");
   for (const [path, entry] of Object.entries(locked)) {
@@ -52,11 +69,12 @@ describe("package.json and its lock file", () => {
   });
 
   it("are reported when they are inconsistent", () => {
+    const dependencies = Object.fromEntries(RUNTIME.slice(1).map((name) => [name, "^1.0.0"]));
     const example = treeOf({
-      "package.json": JSON.stringify({ dependencies: { lodash: "^4.0.0" }, overrides: {} }),
+      "package.json": JSON.stringify({ dependencies: { ...dependencies, lodash: "^4.0.0" }, overrides: {} }),
       "package-lock.json": JSON.stringify({
         packages: {
-          "": { devDependencies: { a: "^1.0.0" } },
+          "": { dependencies },
           "node_modules/a": { resolved: "https://example.org/a.tgz", integrity: "sha512-a" },
           "node_modules/b": {},
           "node_modules/c": { integrity: "sha512-c", optionalDependencies: { d: "1.0.0", e: "1.0.0" } },
@@ -65,9 +83,10 @@ describe("package.json and its lock file", () => {
       }),
     });
     expect(findManifestProblems(example)).toEqual([
-      "package.json:1: dependencies are not allowed",
+      "package.json:1: lodash is not an approved runtime dependency",
+      "package.json:1: @kubernetes/client-node is missing",
       "package.json:1: overrides are not allowed",
-      "package-lock.json:1: its devDependencies differ from package.json",
+      "package-lock.json:1: its dependencies differ from package.json",
       'package-lock.json:1: node_modules/a is pinned to the URL "https://example.org/a.tgz"',
       "package-lock.json:1: node_modules/b has no integrity",
       "package-lock.json:1: e of node_modules/c is not locked, so `npm ci` fails",
