@@ -12,7 +12,7 @@ import { type Endpoint, withCertificates, withEndpoints } from "./endpoints.ts";
 import { pidOf } from "./footprint.ts";
 import { type HttpResponse, prepareRequest, pauseMs } from "./http-client.ts";
 
-const ETCD = process.env["BENCH_ETCD"] ?? pathOf("etcd");
+const ETCD = process.env["BENCH_ETCD"] ?? pathOf("bench-etcd");
 const SIZE = 3;
 const LEASE_SECONDS = 600;
 const START_TIMEOUT_MS = 30_000;

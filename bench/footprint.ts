@@ -36,7 +36,15 @@ export function pidOf(child: ChildProcess): number {
 }
 
 export function residentMiB(pid: number): number {
-  const found = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
+  return statusMiB(pid, /VmRSS:\s+(\d+)/);
+}
+
+export function peakResidentMiB(pid: number): number {
+  return statusMiB(pid, /VmHWM:\s+(\d+)/);
+}
+
+function statusMiB(pid: number, field: RegExp): number {
+  const found = field.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
   return Number(found?.[1] ?? Number.NaN) / KIB_PER_MIB;
 }
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LocalGroup } from "../test/support/local-group.ts";
 import { redirectEnv } from "../test/support/redirect-connections.ts";
+import { MAIN } from "../test/support/sidecar.ts";
 import { type Endpoint, withEndpoints } from "./endpoints.ts";
 
 export interface GroupOptions {
@@ -11,14 +12,16 @@ export interface GroupOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** The delay in each direction between two sidecars. */
   readonly delayMs?: number;
+  /** The bundle to run instead of dist/main.js. */
+  readonly main?: string;
 }
 
 export async function withGroup<T>(
   run: (group: LocalGroup) => Promise<T>,
-  { size = 3, env = {}, delayMs = 0 }: GroupOptions = {},
+  { size = 3, env = {}, delayMs = 0, main = MAIN }: GroupOptions = {},
 ): Promise<T> {
   const start = async (envOf: (name: string) => Readonly<Record<string, string>>): Promise<T> => {
-    const group = await LocalGroup.start({ size, secure: true, defaultTiming: true, env: envOf });
+    const group = await LocalGroup.start({ size, secure: true, defaultTiming: true, env: envOf, main: () => main });
     try {
       return await run(group);
     } finally {

@@ -6,7 +6,9 @@ import { execFileSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { join } from "node:path";
 import { missingProgram } from "../test/support/example-worker.ts";
+import type { LocalGroup } from "../test/support/local-group.ts";
 import { hasEtcd, withEtcd } from "./etcd.ts";
+import { cpuMs, peakResidentMiB, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
 import { CLIENTS, LOAD, type LoadCommand, LoadProgram, type Log, urlsOf, withGoProgram } from "./load-program.ts";
 import { withRedis } from "./redis.ts";
@@ -29,24 +31,72 @@ const WORKLOADS: readonly Workload[] = [
 const DELAY_MS = 1;
 const DELAYED_WORKLOADS: readonly Workload[] = [{ title: `16 callers, ${2 * DELAY_MS} ms round trip`, callers: 16 }];
 
-/** Needs Go. Python, Java, etcd and Redis are measured if they are installed. */
-export function measureLibraries(quick: boolean, log: Log): Promise<readonly Row[]> {
+/** Memory depends on the rate of the last few seconds, so it peaks only in a run that is this many rounds long. */
+const SUSTAINED_ROUNDS = 10;
+const BASELINE = " on the baseline";
+
+/** The groups of sidecars, by the suffix that the names of their load programs get. */
+type Groups = readonly (readonly [suffix: string, group: LocalGroup])[];
+
+/**
+ * Needs Go. Python, Java, etcd and Redis are measured if they are installed.
+ *
+ * @param baseline The bundle of another version, which serves the same client libraries.
+ */
+export function measureLibraries(quick: boolean, log: Log, baseline?: string): Promise<readonly Row[]> {
   return withGoProgram(log, async (go, directory) => {
     const others = otherLanguages(directory);
+    const ms = quick ? 700 : 2_000;
     const measure = (workloads: readonly Workload[], delayMs: number): Promise<readonly Row[]> =>
       withPeers(go, delayMs, (peers) =>
-        withGroup(
-          (group) => {
-            const urls = urlsOf(group);
-            const languages = Object.entries(others).map(([name, command]) => [name, [...command, ...urls]] as const);
-            const inGo = { ...peers, Go: [go, "tenure", ...urls] };
-            return runWorkloads(workloads, inGo, Object.fromEntries(languages), quick ? 700 : 2_000, log);
-          },
-          { delayMs },
-        ),
+        withGroups(baseline, delayMs, async (groups) => {
+          const inGo = { ...peers, ...forEachGroup(groups, { Go: [go, "tenure"] }) };
+          const rows = await runWorkloads(workloads, inGo, forEachGroup(groups, others), ms, log);
+          return delayMs > 0 ? rows : [...rows, ...(await measureSustained(go, groups, SUSTAINED_ROUNDS * ms, log))];
+        }),
       );
     return [...(await measure(WORKLOADS, 0)), ...(await measure(DELAYED_WORKLOADS, DELAY_MS))];
   });
+}
+
+function withGroups<T>(baseline: string | undefined, delayMs: number, run: (groups: Groups) => Promise<T>): Promise<T> {
+  const addBaseline = (own: Groups): Promise<T> =>
+    baseline === undefined
+      ? run(own)
+      : withGroup((group) => run([...own, [BASELINE, group]]), { delayMs, main: baseline });
+  return withGroup((group) => addBaseline([["", group]]), { delayMs });
+}
+
+function forEachGroup(groups: Groups, commands: Commands): Commands {
+  return Object.fromEntries(
+    Object.entries(commands).flatMap(([name, command]) =>
+      groups.map(([suffix, group]) => [`${name}${suffix}`, [...command, ...urlsOf(group)]] as const),
+    ),
+  );
+}
+
+async function measureSustained(go: string, groups: Groups, ms: number, log: Log): Promise<readonly Row[]> {
+  const rows: Row[] = [];
+  for (const [suffix, group] of groups) {
+    const title = `64 callers for ${ms / 1_000} s, Go${suffix}`;
+    log(`named locks, ${title} …`);
+    const pids = group.members.map(({ child }) => pidOf(child));
+    const totalCpuMs = (): number => pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
+    const program = new LoadProgram(title, [go, "tenure", ...urlsOf(group)]);
+    const beforeMs = totalCpuMs();
+    const { length: cycles } = await program.run({ callers: 64, ms, first: 0 }).finally(() => program.stop());
+    const peaks = pids.map(peakResidentMiB).toSorted((a, b) => b - a);
+    rows.push(
+      scalarRow(`${title}: cycles`, `${((cycles * 1_000) / ms).toFixed(0)} /s`, ""),
+      scalarRow(
+        `${title}: sidecar CPU per cycle`,
+        `${(((totalCpuMs() - beforeMs) * 1_000) / cycles).toFixed(0)} µs`,
+        "",
+      ),
+      scalarRow(`${title}: peak memory of each sidecar`, `${peaks.map(Math.round).join(", ")} MiB`, "96 MiB"),
+    );
+  }
+  return rows;
 }
 
 function withPeers<T>(go: string, delayMs: number, run: (peers: Commands) => Promise<T>): Promise<T> {
@@ -122,9 +172,14 @@ async function compare(programs: readonly LoadProgram[], { title, ...workload }:
     ),
     rowOf(`${title}, ${name}: acquire`, values, "ms", ""),
   ]);
-  const ratios = Object.entries({ etcd: "4 x", Redis: "0.5 x" }).flatMap(([peer, goal]) => {
-    const ratio = (latencies.get("Go")?.length ?? 0) / (latencies.get(peer)?.length ?? 0);
-    return latencies.has(peer) ? [scalarRow(`${title}, Go / ${peer}: cycles`, `${ratio.toFixed(2)} x`, goal)] : [];
-  });
+  const ratioRow = (name: string, peer: string, goal: string): readonly Row[] => {
+    const ratio = (latencies.get(name)?.length ?? 0) / (latencies.get(peer)?.length ?? 0);
+    return latencies.has(peer) ? [scalarRow(`${title}, ${name} / ${peer}: cycles`, `${ratio.toFixed(2)} x`, goal)] : [];
+  };
+  const ratios = [
+    ...ratioRow("Go", "etcd", "4 x"),
+    ...ratioRow("Go", "Redis", "0.5 x"),
+    ...programs.flatMap(({ name }) => ratioRow(name, `${name}${BASELINE}`, "1 x")),
+  ];
   return [...rows, ...ratios];
 }

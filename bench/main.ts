@@ -20,17 +20,19 @@ import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./s
 import { LEASE_MS, measureFailovers, measureHandovers } from "./leader-changes.ts";
 import { measureSyncs } from "./sync.ts";
 
-const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N]
+const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--baseline FILE]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
-\`npm run tools -- etcd\`, or set BENCH_ETCD to the path of an etcd binary. Redis is included if redis-server is
+\`npm run tools -- bench-etcd\`, or set BENCH_ETCD to the path of an etcd binary. Redis is included if redis-server is
 installed.
 
   --quick       use fewer runs (takes a few minutes)
   --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference,
                 clients, table, relay (needs haproxy)
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
+  --baseline FILE
+                the dist/main.js of another version, which then takes turns in the benchmark "locks"
   --help        print this help
 `;
 
@@ -39,6 +41,7 @@ const { values } = parseArgs({
     quick: { type: "boolean" },
     only: { type: "string" },
     locks: { type: "string" },
+    baseline: { type: "string" },
     help: { type: "boolean" },
   },
 });
@@ -174,7 +177,7 @@ async function main(): Promise<void> {
   if (wants("footprint")) rows.push(...(await footprint()));
   if (wants("members")) rows.push(...(await members()));
   if (wants("processes")) rows.push(...(await processes()));
-  if (wants("locks")) rows.push(...(await measureLibraries(quick, log)));
+  if (wants("locks")) rows.push(...(await measureLibraries(quick, log, values.baseline)));
   if (wants("scale")) rows.push(...(await measureScale(quick, log)));
   if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
   if (wants("interference")) rows.push(...(await interference()));
