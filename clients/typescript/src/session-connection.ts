@@ -6,6 +6,8 @@ import { limitDuration, parseObject, readResponse, RESPONSE_TIMEOUT_MS } from ".
 
 /** No message of a sidecar comes close to this length. */
 const MAX_LINE_LENGTH = 1024 * 1024;
+/** The sidecar processes this many messages at a time. */
+const MAX_MESSAGES_PER_TURN = 256;
 
 /** A message from the sidecar. Which fields are present depends on `event`. */
 export interface SessionEvent {
@@ -49,7 +51,7 @@ export function upgrade(url: string, client: string): Promise<Socket | null> {
 
 export class SessionConnection {
   readonly #socket: Socket;
-  #output = "";
+  #queue: object[] = [];
   #flushed: Promise<void> | undefined;
 
   constructor(socket: Socket, onEvent: (event: SessionEvent) => void, onClose: (error: Error) => void) {
@@ -77,15 +79,25 @@ export class SessionConnection {
 
   /** Messages of the same event-loop turn share one write. Resolves once the message has been passed to the socket. */
   send(message: object): Promise<void> {
-    this.#output += `${JSON.stringify(message)}\n`;
+    this.#queue.push(message);
     this.#flushed ??= new Promise((resolve) => {
       process.nextTick(() => {
-        if (this.#socket.writable) this.#socket.write(this.#output);
-        this.#output = "";
+        const messages = this.#queue.length > MAX_MESSAGES_PER_TURN ? asBurst(this.#queue) : this.#queue;
+        if (this.#socket.writable) this.#socket.write(messages.map((each) => `${JSON.stringify(each)}\n`).join(""));
+        this.#queue = [];
         this.#flushed = undefined;
         resolve();
       });
     });
     return this.#flushed;
   }
+}
+
+/**
+ * Thousands of calls block the event loop for a good part of a lease, and the next renewal then queues behind them. A
+ * burst therefore starts with a renewal, and the deadlines of its grants count from the write instead of from the call.
+ */
+function asBurst(messages: readonly object[]): readonly object[] {
+  const at = performance.now();
+  return [{ op: "renew", at }, ...messages.map((message) => ("at" in message ? { ...message, at } : message))];
 }
