@@ -30,42 +30,44 @@ const job = v.object({
   retryFailed: flag,
 });
 
-const messageSchema: v.GenericSchema<unknown, ClientMessage> = v.variant(
-  "op",
-  [
-    v.object({
-      op: v.literal("acquire"),
-      id,
-      name,
-      at: time,
-      try: flag,
-      fifo: flag,
-      permits: v.exactOptional(integerIn(2, MAX_PERMITS)),
-      job: v.exactOptional(job),
-      token: v.exactOptional(token),
-    }),
-    v.object({
-      op: v.literal("release"),
-      id,
-      name: v.exactOptional(name),
-      token: v.exactOptional(token),
-      keepMs: v.exactOptional(keepMs),
-      outcome: v.exactOptional(v.picklist(REPORTED_OUTCOMES, "must be succeeded, failed or interrupted")),
-    }),
-    v.object({ op: v.literal("renew"), at: time }),
-    v.object({
-      op: v.literal("share"),
-      id,
-      name,
-      of: integerIn(1, MAX_SHARED_LOCKS),
-      at: time,
-      more: flag,
-      held: v.exactOptional(held),
-    }),
-    v.object({ op: v.literal("abandon"), id, name: v.exactOptional(name) }),
-  ],
-  "must be acquire, share, renew, release or abandon",
-);
+const OPERATIONS = [
+  v.object({
+    op: v.literal("acquire"),
+    id,
+    name,
+    at: time,
+    try: flag,
+    fifo: flag,
+    permits: v.exactOptional(integerIn(2, MAX_PERMITS)),
+    job: v.exactOptional(job),
+    token: v.exactOptional(token),
+  }),
+  v.object({
+    op: v.literal("release"),
+    id,
+    name: v.exactOptional(name),
+    token: v.exactOptional(token),
+    keepMs: v.exactOptional(keepMs),
+    outcome: v.exactOptional(v.picklist(REPORTED_OUTCOMES, "must be succeeded, failed or interrupted")),
+  }),
+  v.object({ op: v.literal("renew"), at: time }),
+  v.object({
+    op: v.literal("share"),
+    id,
+    name,
+    of: integerIn(1, MAX_SHARED_LOCKS),
+    at: time,
+    more: flag,
+    held: v.exactOptional(held),
+  }),
+  v.object({ op: v.literal("abandon"), id, name: v.exactOptional(name) }),
+] as const;
+
+type MessageSchema = v.GenericSchema<unknown, ClientMessage>;
+
+const ANY_OPERATION: MessageSchema = v.variant("op", OPERATIONS, "must be acquire, share, renew, release or abandon");
+/** A variant builds an error for each option that it passes over, so it is used only if `op` is invalid. */
+const SCHEMAS = new Map<unknown, MessageSchema>(OPERATIONS.map((schema) => [schema.entries.op.literal, schema]));
 
 /** Returns the message, or an error with the code `message_invalid`. */
 export function parseClientMessage(line: string): ClientMessage | TenureError {
@@ -75,7 +77,8 @@ export function parseClientMessage(line: string): ClientMessage | TenureError {
   } catch {
     return new TenureError("message_invalid", "the message is not valid JSON; send one object per line");
   }
-  const parsed = v.safeParse(messageSchema, value, { abortEarly: true });
+  const op = typeof value === "object" && value !== null && "op" in value ? value.op : null;
+  const parsed = v.safeParse(SCHEMAS.get(op) ?? ANY_OPERATION, value, { abortEarly: true });
   if (parsed.success) return parsed.output;
   const [issue] = parsed.issues;
   const field = v.getDotPath(issue)?.slice(0, 64);

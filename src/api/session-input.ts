@@ -16,6 +16,8 @@ const LINE_OVERHEAD_BYTES = 64;
 const RENEW = /"op"\s*:\s*"renew"/u;
 const RELEASE = /"op"\s*:\s*"release"/u;
 
+const NON_ASCII = /\P{ASCII}/u;
+
 export interface InputBatch {
   readonly messages: readonly ClientMessage[];
   /** Why the line after the last message is invalid. The connection must then be closed. */
@@ -99,6 +101,6 @@ function parse(line: string): ClientMessage | TenureError | null {
   if (line.length > MAX_SESSION_MESSAGE_BYTES) {
     return new TenureError("message_invalid", `the message is longer than ${MAX_SESSION_MESSAGE_BYTES} bytes`);
   }
-  const text = Buffer.from(line, "latin1").toString("utf8");
+  const text = NON_ASCII.test(line) ? Buffer.from(line, "latin1").toString("utf8") : line;
   return text.trim() === "" ? null : parseClientMessage(text);
 }

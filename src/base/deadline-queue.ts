@@ -56,10 +56,10 @@ export class DeadlineQueue<Item> {
   }
 
   #top(): Entry<Item> | undefined {
-    let [top] = this.#heap;
+    let top = this.#heap[0];
     while (top !== undefined && this.#entries.get(top.item) !== top) {
       this.#removeTop();
-      [top] = this.#heap;
+      top = this.#heap[0];
     }
     return top;
   }

@@ -188,8 +188,9 @@ export class LockOutbox {
   readonly #self: Member;
   readonly #send: LockOutgoing[] = [];
   readonly #loopback: LockMessage[] = [];
-  readonly #changed = new Set<Topic>();
-  readonly #answered = new Set<Topic>();
+  /** Created on first use, because most steps need neither. */
+  #changed: Set<Topic> | null = null;
+  #answered: Set<Topic> | null = null;
   readonly #events: LockEvent[] = [];
 
   constructor(self: Member) {
@@ -215,11 +216,11 @@ export class LockOutbox {
   }
 
   markChanged(topic: Topic): void {
-    this.#changed.add(topic);
+    (this.#changed ??= new Set()).add(topic);
   }
 
   markAnswered(topic: Topic): void {
-    this.#answered.add(topic);
+    (this.#answered ??= new Set()).add(topic);
   }
 
   emit(event: LockEvent): void {
@@ -227,7 +228,8 @@ export class LockOutbox {
   }
 
   finish(reserve: number): LockEffects {
-    const [changed, answered] = [[...this.#changed], [...this.#answered]];
+    const changed = this.#changed === null ? [] : [...this.#changed];
+    const answered = this.#answered === null ? [] : [...this.#answered];
     return { send: this.#send, reserve, changed, answered, events: this.#events };
   }
 }

@@ -17,7 +17,7 @@ import {
 import type { Extension } from "../lease/issued-deadline.ts";
 import { type LeaseTiming, namedLockTtlMs } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
-import type { LeadershipView } from "../raft/leadership-view.ts";
+import type { LeadershipView, LeadingView } from "../raft/leadership-view.ts";
 import {
   type LocalHold,
   type LockEffects,
@@ -159,8 +159,8 @@ export class LockStateMachine {
 
   /** When the next tick is due, if ever. A late tick affects availability only, never safety. */
   wakeAt(now: Now): MonotonicMs | null {
-    const times = [this.#member.wakeAt(now), this.#leader?.wakeAt(now) ?? null].filter((time) => time !== null);
-    return times.length === 0 ? null : monotonicMs(Math.min(...times));
+    const next = Math.min(this.#member.wakeAt(now) ?? Infinity, this.#leader?.wakeAt(now) ?? Infinity);
+    return next === Infinity ? null : monotonicMs(next);
   }
 
   /** The locks that this pod's clients hold, excluding released locks within their keep time. */
@@ -215,6 +215,13 @@ export class LockStateMachine {
       if (isHandedOver) for (const chunk of previous.exportTable(round, now)) outbox.send(handedOverTo, chunk);
     }
     if (leading === null) return;
+    const leader = isSameLeadership && previous !== null ? previous : this.#createLeader(view, leading, now);
+    this.#leader = leader;
+    const table = leader.awaitsTable ? this.#assembler.complete(term, leading.firstRound - 1) : null;
+    if (table !== null) leader.importTable(table, now);
+  }
+
+  #createLeader(view: LeadershipView, leading: LeadingView, now: Now): LockLeader {
     const { self, core } = this.#options;
     const options = {
       self,
@@ -223,10 +230,7 @@ export class LockStateMachine {
       recordedKeeps: this.#recordedKeeps,
       tokenOf: (index: LogIndex) => core.tokenOf(index),
     };
-    const leader = isSameLeadership && previous !== null ? previous : new LockLeader(options, view, leading, now);
-    this.#leader = leader;
-    const table = leader.awaitsTable ? this.#assembler.complete(term, leading.firstRound - 1) : null;
-    if (table !== null) leader.importTable(table, now);
+    return new LockLeader(options, view, leading, now);
   }
 
   #dispatch(input: LockInput, view: LeadershipView, now: Now, outbox: LockOutbox): void {
@@ -282,7 +286,8 @@ export class LockStateMachine {
 
   /** Sends the reports and updates that are due. Messages to the local node are delivered within the same step. */
   #flush(view: LeadershipView, now: LockTime, outbox: LockOutbox): void {
-    let [rows, maxRows] = [0, MAX_LOOPBACK_ROWS_PER_ENTRY];
+    let rows = 0;
+    let maxRows = MAX_LOOPBACK_ROWS_PER_ENTRY;
     do {
       for (let message = outbox.takeLoopback(); message !== undefined; message = outbox.takeLoopback()) {
         rows += 1 + message.rows.length;

@@ -38,6 +38,8 @@ export class NodeGroupHealth implements GroupHealth {
   #isUnsupported({ core }: Replica, revision: number, now: Now): boolean {
     const { self, peers } = this.#node;
     const { voters } = core.configuration;
+    // The usual case is cheap, because every request that has to wait is explained.
+    if (voters.every((voter) => voter.id === self?.id || peers.supportsRevision(revision, voter))) return false;
     const { leader } = core.lockView(now);
     const votersBelow = (minimum: number): readonly Member[] =>
       voters.filter((voter) => voter.id !== self?.id && !peers.supportsRevision(minimum, voter));

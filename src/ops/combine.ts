@@ -16,12 +16,12 @@ export function combineObservers(observers: readonly Observer[]): Observer {
   };
   return {
     observe(event) {
-      for (const observer of observers) {
+      observers.forEach((observer) => {
         const message = notify(observer, event);
-        if (message === null) continue;
+        if (message === null) return;
         const fault: NodeEvent = { kind: "fault", code: "internal", where: `observer of ${event.kind}`, message };
         for (const other of observers) if (other !== observer) notify(other, fault);
-      }
+      });
     },
   };
 }

@@ -62,6 +62,8 @@ export class Core {
   #lastNow: Now;
   /** Caches `lockView` until the next step, because several callers request it with the same clock reading. */
   #lockView: { readonly now: Now; readonly view: LockView } | null = null;
+  /** Likewise, because every request for a named lock needs it. It does not depend on the time. */
+  #leadershipView: LeadershipView | null = null;
 
   constructor(options: CoreOptions) {
     this.#state = new CoreState(options);
@@ -78,6 +80,7 @@ export class Core {
   step(input: Input, now: Now): Effects {
     const state = this.#state;
     this.#lockView = null;
+    this.#leadershipView = null;
     const before = captureBaseline(state, this.#lastNow);
     this.#lastNow = now;
     const out = new Outbox();
@@ -134,7 +137,8 @@ export class Core {
 
   /** Returns the state that named locks depend on. Call it at every use rather than keeping the result. */
   leadershipView(): LeadershipView {
-    return leadershipViewOf(this.#state);
+    this.#leadershipView ??= leadershipViewOf(this.#state);
+    return this.#leadershipView;
   }
 
   /** Returns the member that would take over after a resignation at `now`, or null if none can. */

@@ -1,6 +1,6 @@
 /**
  * The part of the Raft state that named locks depend on (docs/internals/named-locks.md): the current leader, and the
- * bounds on how long its grants may be valid. The view is computed on each call and must not be retained.
+ * bounds on how long its grants may be valid. A view is valid only until the next step of the core.
  */
 import {
   type HolderMs,

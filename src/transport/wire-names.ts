@@ -94,7 +94,8 @@ function translate(value: unknown, fields: Translation["fields"]): unknown {
 
 function translateFields(value: Readonly<Record<string, unknown>>, fields: Translation["fields"]): object {
   const result: Record<string, unknown> = {};
-  for (const key of Object.keys(value)) {
+  // Unlike `Object.keys`, this allocates nothing. Neither a message nor parsed JSON inherits enumerable fields.
+  for (const key in value) {
     const translation = fields?.get(key);
     // Assigning `__proto__` would not create a field, but give the result the fields of its value.
     if (translation === null || key === "__proto__") continue;

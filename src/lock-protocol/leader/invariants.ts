@@ -10,7 +10,7 @@ import type { Grantee, LockEntry } from "./lock-set.ts";
 export function checkEntry(lock: LockEntry): void {
   const { holder, token, kept, set, subscribers, waiters, isRetained } = lock;
   assert(set.locks.has(lock), "an entry that has been evicted must not be used");
-  assert(waiters.size <= subscribers.size, "every waiter must be a subscriber");
+  assert(waiters.size <= subscribers.length, "every waiter must be a subscriber");
   if (holder === null) return assert(!isRetained, "only a held lock can be retained");
   assert(token !== null, "a held lock must have a token");
   assert(kept === null, "a held lock must not have a keep time");

@@ -449,17 +449,23 @@ export class LockLeader {
     const lock = this.#table.get(name);
     if (lock === undefined) return null;
     const { holder, token, kept, waiters, isKnown } = lock;
-    const row = { name, token: null, refused: false };
     if (holder !== null) {
-      const heldRow = { ...row, holder: holder.session.member.name };
-      if (holder.session !== session) return heldRow;
+      const holderName = holder.session.member.name;
+      if (holder.session !== session) return { name, token: null, refused: false, holder: holderName };
       const { recipient, revoking } = holder;
       const permit = this.#permits.requestOf(lock);
       const purpose = permit === undefined ? encodeRowRecipient(recipient) : { permit };
-      return { ...heldRow, token, ...purpose, ...(revoking.has(lock) && { wanted: true }) };
+      return {
+        name,
+        token,
+        refused: false,
+        holder: holderName,
+        ...purpose,
+        ...(revoking.has(lock) && { wanted: true }),
+      };
     }
-    if (kept !== null) return { ...row, holder: kept.by };
+    if (kept !== null) return { name, token: null, refused: false, holder: kept.by };
     const isUndecided = waiters.has(session) || this.#grantable.has(lock);
-    return isUndecided || !(this.#isGraceOver || isKnown) ? null : { ...row, holder: null };
+    return isUndecided || !(this.#isGraceOver || isKnown) ? null : { name, token: null, refused: false, holder: null };
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Placement: which waiter receives a free lock, and how the partitions of a set are balanced among its clients
- * (docs/internals/named-locks.md, "Placement"). A lock without a `/` in its name is a set of one.
+ * (docs/internals/named-locks.md, "Placement"). The locks without a `/` in their names are independent of
+ * each other, but share one `LockSet` to save memory.
  *
  * - Fewest first: a free lock goes to the waiter that holds the fewest locks of its set. Ties go to the longest waiter.
  *   The lock's queue limits which waiters may be passed over (wait-queue.ts).
@@ -44,7 +45,7 @@ export interface LockEntry {
   /** The pod that released the lock with a keep time, and the end of that time. */
   kept: (Keep & { readonly isRecorded: boolean }) | null;
   /** The members that wait for the lock or watch it. They are notified of each new holder. */
-  readonly subscribers: Set<MemberSession<LockEntry>>;
+  subscribers: readonly MemberSession<LockEntry>[];
   /** The subscribers that wait. */
   readonly waiters: WaitQueue<MemberSession<LockEntry>>;
 }
@@ -77,6 +78,9 @@ export interface Allocation extends Grantee {
 
 /** Whether the leader has recently received a message from the session's sidecar. */
 export type IsResponsive = (session: MemberSession<LockEntry>) => boolean;
+
+/** The name of the `LockSet` for the locks that belong to no set. */
+export const NO_SET = "";
 
 const BY_NAME: Recipient = { kind: "lock" };
 
@@ -215,13 +219,14 @@ export class LockSet {
     isResponsive: IsResponsive,
     now: Now,
   ): Grantee | null {
+    if (lock.waiters.size === 0 && permit === undefined && this.size === null) return null;
     let best: (Grantee & Contender) | null = null;
     const { waiters, isOverdue } = lock.waiters.candidates(isResponsive);
     if (permit !== undefined && permit.since < (waiters[0]?.since ?? Infinity)) {
       return { session: permit.session, recipient: BY_NAME, permit };
     }
     for (const { session, since } of waiters) {
-      const contender = { session, recipient: BY_NAME, held: this.#find(session, BY_NAME)?.holds.size ?? 0, since };
+      const contender = { session, recipient: BY_NAME, held: this.#heldByName(session), since };
       if (best === null || precedes(contender, best)) best = contender;
     }
     if (isOverdue || permit !== undefined || !this.#mayGoToShare(lock, now)) return best;
@@ -281,6 +286,10 @@ export class LockSet {
     let { index } = this.#floor;
     for (const lock of this.locks) index = logIndex(Math.max(index, lock.index ?? 0));
     this.#floor = { size: this.size, index };
+  }
+
+  #heldByName(session: MemberSession<LockEntry>): number {
+    return this.name === NO_SET ? 0 : (this.#find(session, BY_NAME)?.holds.size ?? 0);
   }
 
   #mayGoToShare(lock: LockEntry, now: Now): boolean {

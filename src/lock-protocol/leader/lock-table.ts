@@ -14,8 +14,11 @@ import { decodeRowRecipient, type LockReportRow, type ShareReportRow } from "../
 import { partitionOf, setOf } from "../name.ts";
 import { checkEntry } from "./invariants.ts";
 import type { MemberSession } from "./member-session.ts";
-import { type Grantee, type IsResponsive, type LockEntry, LockSet } from "./lock-set.ts";
+import { type Grantee, type IsResponsive, type LockEntry, LockSet, NO_SET } from "./lock-set.ts";
 import { WaitQueue, type Waiter } from "./wait-queue.ts";
+
+/** Shared, because the table retains thousands of idle entries. */
+const NO_SUBSCRIBERS: LockEntry["subscribers"] = [];
 
 export class LockTable {
   /** The limit on locks in use. */
@@ -97,7 +100,7 @@ export class LockTable {
 
   /** Creates an entry regardless of the capacity limit. */
   add(name: string): LockEntry {
-    const set = this.#getOrCreateSet(setOf(name));
+    const set = this.#getOrCreateSet(name.includes("/") ? setOf(name) : NO_SET);
     const lock: LockEntry = {
       name,
       set,
@@ -108,7 +111,7 @@ export class LockTable {
       index: null,
       isKnown: false,
       kept: null,
-      subscribers: new Set(),
+      subscribers: NO_SUBSCRIBERS,
       waiters: new WaitQueue(),
     };
     this.#locks.set(name, lock);
@@ -281,7 +284,7 @@ export class LockTable {
     const evicted: LockEntry[] = [];
     for (const [lock, since] of this.#idle) {
       if (since >= before) break;
-      assert(lock.holder === null && lock.subscribers.size === 0, "only an unused lock can be evicted");
+      assert(lock.holder === null && lock.subscribers.length === 0, "only an unused lock can be evicted");
       this.#idle.delete(lock);
       this.#kept.delete(lock);
       this.#locks.delete(lock.name);
@@ -366,19 +369,20 @@ export class LockTable {
     // A recorded keep time is loaded again if the lock is requested after its entry has been evicted.
     const needsEntry = kept?.isRecorded === false;
     // A sharded set keeps all its partitions in the table, because capacity is not checked again when a client joins.
-    const isIdle = holder === null && !needsEntry && subscribers.size === 0 && !set.includes(lock);
+    const isIdle = holder === null && !needsEntry && subscribers.length === 0 && !set.includes(lock);
     if (!isIdle) this.#idle.delete(lock);
     else if (!this.#idle.has(lock)) this.#idle.set(lock, now.monotonicMs);
   }
 }
 
 function subscribe(lock: LockEntry, session: MemberSession<LockEntry>): void {
-  lock.subscribers.add(session);
+  if (!lock.subscribers.includes(session)) lock.subscribers = lock.subscribers.concat(session);
   session.interests.add(lock);
 }
 
 function unsubscribe(lock: LockEntry, session: MemberSession<LockEntry>): void {
-  lock.subscribers.delete(session);
   lock.waiters.delete(session);
-  session.interests.delete(lock);
+  if (!session.interests.delete(lock)) return;
+  const { subscribers } = lock;
+  lock.subscribers = subscribers.length === 1 ? NO_SUBSCRIBERS : subscribers.filter((each) => each !== session);
 }

@@ -25,6 +25,12 @@ interface SetState {
 /** A lock is queued by name: a refused lock has no table entry, and an evicted one may get a new entry. */
 type UpdateItem = string | SetState | PermitUpdateRow;
 
+interface SentItem {
+  readonly item: UpdateItem;
+  readonly seq: number;
+  readonly sentAt: MonotonicMs;
+}
+
 /** Tracks one member's lease and the updates that it has yet to receive. Table entries are opaque to this class. */
 export class MemberSession<Lock extends { readonly name: string }> {
   readonly member: Member;
@@ -50,7 +56,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
   readonly #pendingGrants = new Set<string>();
   readonly #pending = new Set<UpdateItem>();
   /** The items that were sent but not acknowledged. Invariant: iteration is in ascending order of `seq`. */
-  readonly #unacked = new Map<UpdateItem, { readonly seq: number; readonly sentAt: MonotonicMs }>();
+  readonly #unacked = new Map<UpdateItem, SentItem>();
   /** The locks that did not fit into the table, until the member acknowledges the refusal or reports them again. */
   readonly #refused = new Set<string>();
   /** The sequence number of the last non-empty update. Invariant: #ackedSeq <= #sentSeq. */
@@ -83,7 +89,8 @@ export class MemberSession<Lock extends { readonly name: string }> {
   onAck(seq: number): void {
     if (seq < this.#ackedSeq) this.#requeueUnacked();
     this.#ackedSeq = Math.min(seq, this.#sentSeq);
-    for (const [item, sent] of this.#unacked) {
+    for (const sent of this.#unacked.values()) {
+      const { item } = sent;
       if (sent.seq > this.#ackedSeq) return;
       this.#unacked.delete(item);
       if (typeof item === "string" && !this.#pending.has(item)) this.#refused.delete(item);
@@ -183,7 +190,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
       count += 1;
       // Deleting first moves the item to the end of the map, which keeps #unacked ordered.
       this.#unacked.delete(item);
-      this.#unacked.set(item, { seq: last + 1, sentAt: now.monotonicMs });
+      this.#unacked.set(item, { item, seq: last + 1, sentAt: now.monotonicMs });
     }
     this.#lastRenewal = { origin, sentAt: now.monotonicMs };
     // An empty update only renews the lease, and consumes no sequence number.
@@ -201,10 +208,11 @@ export class MemberSession<Lock extends { readonly name: string }> {
   }
 
   #dequeue(): UpdateItem | null {
-    const [grant] = this.#pendingGrants;
-    const [item = null] = grant === undefined ? this.#pending : [grant];
-    if (grant !== undefined) this.#pendingGrants.delete(grant);
-    if (item !== null) this.#pending.delete(item);
+    const queue: Set<UpdateItem> = this.#pendingGrants.size > 0 ? this.#pendingGrants : this.#pending;
+    const item = queue.values().next().value;
+    if (item === undefined) return null;
+    queue.delete(item);
+    this.#pending.delete(item);
     return item;
   }
 }

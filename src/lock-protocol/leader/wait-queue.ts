@@ -20,9 +20,12 @@ export interface Waiter<Session> extends WaitRequest {
   bypasses: number;
 }
 
+const NONE: readonly never[] = [];
+
 /** Sessions are opaque to this class. */
 export class WaitQueue<Session> {
-  readonly #waiters = new Map<Session, Waiter<Session>>();
+  /** At most one per pod. Every entry of the table has a queue, and an empty Map would double its size. */
+  #waiters: readonly Waiter<Session>[] = NONE;
   /**
    * The waiter that was granted the lock, until its pod reports the lock again. A pod that never receives the grant has
    * no change to report, so its request must survive the grant's expiry.
@@ -30,27 +33,27 @@ export class WaitQueue<Session> {
   #served: Waiter<Session> | null = null;
 
   get size(): number {
-    return this.#waiters.size;
+    return this.#waiters.length;
   }
 
   /** The waiters, longest wait first. */
   get ordered(): readonly Waiter<Session>[] {
-    return [...this.#waiters.values()].toSorted((a, b) => a.since - b.since);
+    return this.size > 1 ? this.#waiters.toSorted((a, b) => a.since - b.since) : this.#waiters;
   }
 
   has(session: Session): boolean {
-    return this.#waiters.has(session);
+    return this.#get(session) !== undefined;
   }
 
   /** Adds or updates the pod's request. A repeated request keeps its count of bypasses. */
-  set(session: Session, { since, isFifo }: WaitRequest, bypasses = this.#waiters.get(session)?.bypasses ?? 0): void {
+  set(session: Session, { since, isFifo }: WaitRequest, bypasses = this.#get(session)?.bypasses ?? 0): void {
     if (this.#served?.session === session) this.#served = null;
-    this.#waiters.set(session, { session, since, isFifo, bypasses });
+    this.#put({ session, since, isFifo, bypasses });
   }
 
   delete(session: Session): void {
     if (this.#served?.session === session) this.#served = null;
-    this.#waiters.delete(session);
+    this.#remove(session);
   }
 
   /**
@@ -75,15 +78,29 @@ export class WaitQueue<Session> {
   /** @param session the pod whose waiter has been granted the lock, or null if the lock has gone to a share. */
   onGrant(session: Session | null): void {
     assert(this.#served === null, "the previous grant must have been released or have expired");
-    this.#served = session === null ? null : (this.#waiters.get(session) ?? null);
-    if (session !== null) this.#waiters.delete(session);
+    this.#served = session === null ? null : (this.#get(session) ?? null);
+    if (session !== null) this.#remove(session);
     const servedSince = this.#served?.since ?? Infinity;
-    for (const waiter of this.#waiters.values()) if (waiter.since < servedSince) waiter.bypasses += 1;
+    for (const waiter of this.#waiters) if (waiter.since < servedSince) waiter.bypasses += 1;
   }
 
   /** The holder's lease has expired. If its pod has not reported since the grant, it is still waiting. */
   onExpiry(): void {
-    if (this.#served !== null) this.#waiters.set(this.#served.session, this.#served);
+    if (this.#served !== null) this.#put(this.#served);
     this.#served = null;
+  }
+
+  #get(session: Session): Waiter<Session> | undefined {
+    return this.#waiters.find((waiter) => waiter.session === session);
+  }
+
+  #put(waiter: Waiter<Session>): void {
+    const position = this.#waiters.findIndex(({ session }) => session === waiter.session);
+    this.#waiters = position < 0 ? this.#waiters.concat(waiter) : this.#waiters.with(position, waiter);
+  }
+
+  #remove(session: Session): void {
+    if (!this.has(session)) return;
+    this.#waiters = this.size === 1 ? NONE : this.#waiters.filter((waiter) => waiter.session !== session);
   }
 }

@@ -178,7 +178,7 @@ export class RenewalExpiries {
 
   /** Returns the latest expiry among the renewals after the first `count`, or null if there were none. */
   after(count: number): HolderMs | null {
-    const [first] = this.#expiries;
+    const first = this.#expiries[0];
     if (first === undefined || first.ordinal > count) return first?.expiresAt ?? null;
     return this.#expiries[this.#expiries.findLastIndex(({ ordinal }) => ordinal <= count) + 1]?.expiresAt ?? null;
   }

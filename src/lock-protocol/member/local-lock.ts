@@ -69,8 +69,7 @@ interface Subscriber {
   reportedAt: HolderMs | null;
 }
 
-interface Waiter extends Subscriber {
-  readonly since: MonotonicMs;
+interface Waiter extends Subscriber, LocalGrantee {
   isFifo: boolean;
   /** A suspended waiter keeps its place in the queue but is passed over. */
   isSuspended: boolean;
@@ -97,9 +96,9 @@ export class LocalLock {
   isRefused = false;
   /** The send time of the latest report that the leader had processed when it sent a row for this lock. */
   answeredAt: HolderMs | null = null;
-  /** The wait queue, in order of arrival. */
-  readonly #waiters = new Map<string, Waiter>();
-  readonly #watchers = new Map<string, Subscriber>();
+  /** The wait queue, in order of arrival. Both maps are null instead of empty, which keeps a tombstone small. */
+  #waiters: Map<string, Waiter> | null = null;
+  #watchers: Map<string, Subscriber> | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -108,13 +107,16 @@ export class LocalLock {
   /** Returns false if nothing has changed that the leader needs to know. */
   subscribe({ kind, client, isFifo = false }: LockInterest, now: Now): boolean {
     if (kind === "watch") {
+      this.#watchers ??= new Map();
       if (this.#watchers.has(client)) return false;
       this.#watchers.set(client, { reportedAt: null });
       return true;
     }
+    this.#waiters ??= new Map();
     const waiter = this.#waiters.get(client);
     if (waiter === undefined) {
-      this.#waiters.set(client, { since: now.monotonicMs, isFifo, reportedAt: null, isSuspended: false });
+      const since = now.monotonicMs;
+      this.#waiters.set(client, { client, since, share: null, isFifo, reportedAt: null, isSuspended: false });
       return true;
     }
     if (!waiter.isSuspended && waiter.isFifo === isFifo) return false;
@@ -128,25 +130,27 @@ export class LocalLock {
   /** Returns true if the client was first in the queue, which is the only one that the leader knows of. */
   suspend(client: string): boolean {
     const wasFirst = this.firstWaiter?.client === client;
-    const waiter = this.#waiters.get(client);
+    const waiter = this.#waiters?.get(client);
     if (waiter !== undefined) waiter.isSuspended = true;
     return wasFirst;
   }
 
   /** Returns false if the client had no such request. */
-  unsubscribe({ kind, client }: LockInterest): boolean {
-    return this.#subscribersOf(kind).delete(client);
+  unsubscribe({ kind, client }: Pick<LockInterest, "kind" | "client">): boolean {
+    const wasSubscribed = this.#subscribersOf(kind)?.delete(client) ?? false;
+    if (this.#waiters?.size === 0) this.#waiters = null;
+    if (this.#watchers?.size === 0) this.#watchers = null;
+    return wasSubscribed;
   }
 
   get hasSubscribers(): boolean {
-    return this.#waiters.size > 0 || this.#watchers.size > 0;
+    return this.#waiters !== null || this.#watchers !== null;
   }
 
   /** The longest-waiting client that is not suspended, if any. */
   get firstWaiter(): (LocalGrantee & { readonly isFifo: boolean }) | null {
-    for (const [client, { since, isFifo, isSuspended }] of this.#waiters) {
-      if (!isSuspended) return { client, since, isFifo, share: null };
-    }
+    if (this.#waiters === null) return null;
+    for (const waiter of this.#waiters.values()) if (!waiter.isSuspended) return waiter;
     return null;
   }
 
@@ -179,20 +183,16 @@ export class LocalLock {
     const before = this.answeredAt ?? -Infinity;
     if (ackedReportAt === null || ackedReportAt <= before) return false;
     this.answeredAt = ackedReportAt;
+    if (!this.hasSubscribers) return false;
     return this.#subscribers.some(
       ({ reportedAt }) => reportedAt !== null && reportedAt > before && reportedAt <= ackedReportAt,
     );
   }
 
-  /** A digest of the state that clients can observe, except for the remaining time. Used to detect changes. */
-  get visibleState(): string {
-    return `${this.holder} ${this.isKnown} ${this.isRefused} ${this.token} ${this.hold?.isWanted}`;
-  }
-
   /** Builds the row for a report that is being sent now. */
   toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
     this.wasReported = true;
-    for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
+    if (this.hasSubscribers) for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
     const { name, token, hold, endedIn, keepUntil } = this;
     const waiter = isEligible && !this.isBlocked(now) ? this.firstWaiter : null;
     return {
@@ -212,18 +212,27 @@ export class LocalLock {
   /** Returns the client's status, and records the deadline in it. A holder gets a deadline even if it only watches. */
   issueStatus({ kind, client }: LockInterest, isEligible: boolean, maxTtlMs: number, now: Now): LockStatus {
     const hold = this.hold !== null && now.holderMs < expiryOf(this.hold) ? this.hold : null;
-    const reportedAt = this.#subscribersOf(kind).get(client)?.reportedAt ?? null;
+    const reportedAt = this.#subscribersOf(kind)?.get(client)?.reportedAt ?? null;
     const isAnswered =
       hold !== null || (reportedAt !== null && this.answeredAt !== null && this.answeredAt >= reportedAt);
-    const common = { holder: this.holder, client: hold?.client ?? null, isAnswered };
+    const { holder, token } = this;
     if (hold === null || hold.client !== client || hold.isDraining) {
       const fallback = isEligible ? this.#reason(hold, isAnswered) : "ineligible";
       const reason = hold?.client === client ? "draining" : fallback;
-      return { isLeader: false, token: null, remainingMs: 0, deadline: null, reason, ...common };
+      return {
+        isLeader: false,
+        token: null,
+        remainingMs: 0,
+        deadline: null,
+        reason,
+        holder,
+        client: hold?.client ?? null,
+        isAnswered,
+      };
     }
     const { deadline, remainingMs } = deadlineOf(expiryOf(hold), now, maxTtlMs);
     hold.issued.record(deadline);
-    return { isLeader: true, token: this.token, remainingMs, deadline, reason: "holder", ...common };
+    return { isLeader: true, token, remainingMs, deadline, reason: "holder", holder, client, isAnswered };
   }
 
   /** Records and returns a new deadline, if the client holds the lock under this token and the hold is not draining. */
@@ -252,8 +261,14 @@ export class LocalLock {
     assert(this.hold === null, "a pod must not hold a lock twice");
     assert(this.token !== null, "a hold must have a token");
     assert(!this.isBlocked(now), "a lock must not be accepted before the deadline of its expired hold");
-    const initial = {
+    this.unsubscribe({ kind: "lock", client });
+    this.hold = {
+      client,
       since: now.monotonicMs,
+      until: now.holderMs,
+      confirmedBy,
+      confirmedAfter: confirmedBy.renewals.count,
+      share,
       keptUntil: null,
       issued: new IssuedDeadline(),
       renewal: null,
@@ -261,9 +276,6 @@ export class LocalLock {
       isDraining: false,
       drainUntil: Infinity,
     };
-    this.#waiters.delete(client);
-    const confirmedAfter = confirmedBy.renewals.count;
-    this.hold = { client, until: now.holderMs, confirmedBy, confirmedAfter, share, ...initial };
     share?.holds.add(this);
   }
 
@@ -297,10 +309,11 @@ export class LocalLock {
   }
 
   get #subscribers(): readonly Subscriber[] {
-    return [...this.#waiters.values(), ...this.#watchers.values()];
+    const waiters = this.#waiters === null ? [] : [...this.#waiters.values()];
+    return this.#watchers === null ? waiters : [...waiters, ...this.#watchers.values()];
   }
 
-  #subscribersOf(kind: LockInterest["kind"]): Map<string, Subscriber> {
+  #subscribersOf(kind: LockInterest["kind"]): Map<string, Subscriber> | null {
     return kind === "lock" ? this.#waiters : this.#watchers;
   }
 

@@ -226,11 +226,11 @@ export class LockMember {
   /** Handles expiries and leader changes. It runs first in each step, so that an expired hold is not renewed (N1). */
   tick(view: LeadershipView, now: Now, outbox: LockOutbox): void {
     if (this.#nextExpiry !== null && now.holderMs >= this.#nextExpiry) this.#expire(now, outbox);
-    for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, outbox);
-    const unblocked = this.#blocked.takeDue(now.monotonicMs);
-    for (const lock of unblocked) this.#session?.enqueue(lock);
-    this.#requeueSetsOf(unblocked);
-    for (const lock of this.#tombstones.evictExpired(this.#session, now)) this.#forget(lock);
+    if (this.#kept.size > 0) for (const lock of this.#kept.takeDue(now.monotonicMs)) this.#end(lock, outbox);
+    if (this.#blocked.size > 0) this.#unblock(now);
+    if (this.#tombstones.mayHaveExpired(now)) {
+      for (const lock of this.#tombstones.evictExpired(this.#session, now)) this.#forget(lock);
+    }
     this.#syncSession(view, outbox);
   }
 
@@ -292,9 +292,17 @@ export class LockMember {
   }
 
   #getOrCreate(name: string): LocalLock {
-    const lock = this.#locks.get(name) ?? new LocalLock(name);
+    const known = this.#locks.get(name);
+    if (known !== undefined) return known;
+    const lock = new LocalLock(name);
     this.#locks.set(name, lock);
     return lock;
+  }
+
+  #unblock(now: Now): void {
+    const unblocked = this.#blocked.takeDue(now.monotonicMs);
+    for (const lock of unblocked) this.#session?.enqueue(lock);
+    this.#requeueSetsOf(unblocked);
   }
 
   /** The pod cannot accept a lock of these sets while one is blocked, so their requests are withdrawn for that time. */
@@ -371,10 +379,12 @@ export class LockMember {
     outbox: LockOutbox,
   ): void {
     const lock = this.#getOrCreate(row.name);
-    const before = lock.visibleState;
+    const { holder, isKnown, isRefused, token } = lock;
+    const wasWanted = lock.hold?.isWanted;
     this.#applyGrant(lock, row, session, now, outbox);
     if (lock.applyUpdate(row, update.ackedReportAt)) outbox.markAnswered(lockTopic(lock.name));
-    if (lock.visibleState !== before) this.#markChanged(lock, outbox);
+    const isSameResponse = lock.holder === holder && lock.isKnown === isKnown && lock.isRefused === isRefused;
+    if (!isSameResponse || lock.token !== token || lock.hold?.isWanted !== wasWanted) this.#markChanged(lock, outbox);
     this.#retireIfUnused(lock);
   }
 

@@ -95,7 +95,8 @@ export class RenewalGroup<Grant extends RenewedGrant> {
 
 /** The latest deadline that was issued for the hold, by itself or through its group. */
 export function issuedDeadlineOf({ issued, renewal }: RenewedHold): MonotonicMs | null {
-  const [own, shared] = [issued.until, renewal?.group.issued.until ?? null];
+  const own = issued.until;
+  const shared = renewal?.group.issued.until ?? null;
   return own === null || (shared !== null && shared > own) ? shared : own;
 }
 

@@ -22,6 +22,8 @@ export class Tombstones {
   readonly #neverGranted = new Set<LocalLock>();
   /** The latest time at which the release of an evicted token was acknowledged. */
   #watermark = -Infinity;
+  /** The first of `#granted`, if it is known. Finding it is slow, because an iterator has to skip deleted entries. */
+  #oldest: LocalLock | null = null;
 
   constructor(retentionMs: number) {
     this.#retentionMs = retentionMs;
@@ -38,6 +40,7 @@ export class Tombstones {
   }
 
   delete(lock: LocalLock): void {
+    if (lock === this.#oldest) this.#oldest = null;
     this.#granted.delete(lock);
     this.#neverGranted.delete(lock);
   }
@@ -45,6 +48,13 @@ export class Tombstones {
   /** Whether an update that echoes this origin timestamp may repeat a grant whose token has been evicted. */
   predatesEviction(originAt: HolderMs): boolean {
     return originAt <= this.#watermark;
+  }
+
+  /** A cheap test for whether `evictExpired` can return anything. */
+  mayHaveExpired(now: Now): boolean {
+    if (this.#neverGranted.size > 0) return true;
+    this.#oldest ??= this.#granted.values().next().value ?? null;
+    return now.holderMs - (this.#oldest?.acknowledgedAt ?? Infinity) >= this.#retentionMs;
   }
 
   /** Removes and returns the tombstones that are no longer needed. */

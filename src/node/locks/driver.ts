@@ -115,6 +115,6 @@ export class NamedLockDriver {
   }
 
   #withWallTime(now: Now): LockTime {
-    return { ...now, wallMs: unixMs(this.#options.clock) };
+    return { monotonicMs: now.monotonicMs, holderMs: now.holderMs, wallMs: unixMs(this.#options.clock) };
   }
 }

@@ -184,7 +184,7 @@ export class LocalLocks {
    * @param now must not precede an earlier change, or the leader would discard the report as overtaken (N7).
    */
   request(interest: Interest, now = this.#options.clock.now()): Refused | null {
-    const error = this.#requests.has(interest) ? null : this.#checkLimit(this.#requests.size, "too_many_locks");
+    const error = this.#checkLimit(this.#requests.size, interest);
     if (error !== null) return { kind: "refused", error };
     this.touch(interest.client);
     this.#requests.add(interest, now);
@@ -193,7 +193,7 @@ export class LocalLocks {
 
   /** Returns the error for another request of a session, if the pod has reached its limit. */
   checkSessionRequest(): TenureError | null {
-    return this.#checkLimit(this.#sessionRequests, "too_many_waiters");
+    return this.#checkLimit(this.#sessionRequests, null);
   }
 
   countSessionRequests(change: number): void {
@@ -323,8 +323,8 @@ export class LocalLocks {
   }
 
   /** Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. */
-  release(hold: LocalHold, keepMs = 0): void {
-    this.#keepTimes.release(hold, keepMs);
+  release(hold: LocalHold, keepMs = 0, now?: Now): void {
+    this.#keepTimes.release(hold, keepMs, now);
   }
 
   /** Releases the hold once its issued deadline has passed, unless `joinRenewal` is called for it before. */
@@ -383,14 +383,17 @@ export class LocalLocks {
     this.#notify(this.#requests.attach(driver), "change");
   }
 
-  /** Clients treat the two codes differently, so each count has its own. */
-  #checkLimit(count: number, code: "too_many_locks" | "too_many_waiters"): TenureError | null {
+  /** @param interest null for the request of a session. It has its own code, which clients treat differently. */
+  #checkLimit(count: number, interest: Interest | null): TenureError | null {
     const limit = this.#options.limits.maxLockRequests;
-    if (count < limit) return null;
-    const state =
-      code === "too_many_locks"
-        ? `hold or wait for ${limit} locks, the limit per pod; retry after locks are released`
-        : `have ${limit} lock requests, the limit per pod`;
+    if (count < limit || (interest !== null && this.#requests.has(interest))) return null;
+    const [code, state] =
+      interest === null
+        ? (["too_many_waiters", `have ${limit} lock requests, the limit per pod`] as const)
+        : ([
+            "too_many_locks",
+            `hold or wait for ${limit} locks, the limit per pod; retry after locks are released`,
+          ] as const);
     return new TenureError(code, `the clients of this pod already ${state}`);
   }
 

@@ -34,7 +34,8 @@ export class Notifications {
 
   /** Call the returned function once, to remove the listener. */
   add(interest: Interest, listener: Listener): () => void {
-    const [topic, key] = [topicOf(interest), keyOf(interest)];
+    const topic = topicOf(interest);
+    const key = keyOf(interest);
     const listeners = this.#listeners.get(topic) ?? new Map<Listener, Interest>();
     this.#listeners.set(topic, listeners.set(listener, interest));
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
@@ -58,8 +59,8 @@ export class Notifications {
   #deliver(): void {
     const batch = this.#pending;
     this.#pending = new Map();
-    for (const [topic, event] of batch) {
-      for (const [listener, interest] of this.#listeners.get(topic) ?? []) listener(this.#classify(interest, event));
-    }
+    batch.forEach((event, topic) => {
+      this.#listeners.get(topic)?.forEach((interest, listener) => listener(this.#classify(interest, event)));
+    });
   }
 }

@@ -47,6 +47,8 @@ export class NodeLocks implements NamedLocks, Sessions {
   /** The index of all topics that are not in #indexes. It is at least as high as any evicted index. */
   #defaultIndex: number;
   #lastIndex: number;
+  /** Sessions use no indexes, so none is cached until a poll has received one. */
+  #wasPolled = false;
 
   constructor(node: TenureNode) {
     const { clock, timing } = node.options;
@@ -185,10 +187,12 @@ export class NodeLocks implements NamedLocks, Sessions {
   }
 
   #indexOf(topic: Topic): number {
+    this.#wasPolled = true;
     return this.#indexes.get(topic) ?? this.#defaultIndex;
   }
 
   #recordChanges(topics: readonly Topic[]): void {
+    if (!this.#wasPolled) return;
     for (const topic of topics) {
       this.#lastIndex += 1;
       this.#indexes.delete(topic);

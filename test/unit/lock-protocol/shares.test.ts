@@ -168,15 +168,19 @@ describe("fewest-first assignment", () => {
     expect(fixture.counts).toEqual([2, 3, 3]);
   });
 
-  it("also spreads the locks of a set that are requested by name", () => {
+  it.each([
+    ["also spreads the locks of a set that are requested by name", "controllers/", THREE],
+    ["does not apply to locks without a set, which go to the longest waiter", "", ONE],
+  ])("%s", (_, set, winner) => {
     const fixture = new ShareFixture();
-    fixture.sendReport(ONE, [{ name: "controllers/gc", waitedMs: 0, isSubscribed: true }]);
-    fixture.sendReport(TWO, [{ name: "controllers/cron", waitedMs: 0, isSubscribed: true }]);
-    fixture.sendReport(ONE, [{ name: "controllers/cron", waitedMs: 900, isSubscribed: true }]);
-    fixture.sendReport(THREE, [{ name: "controllers/cron", waitedMs: 0, isSubscribed: true }]);
-    const cron = fixture.held.get(TWO.name)?.get("controllers/cron");
-    fixture.sendReport(TWO, [{ name: "controllers/cron", token: cron?.token ?? null, renewed: true }]);
-    expect(fixture.held.get(THREE.name)?.has("controllers/cron")).toBe(true);
+    const name = `${set}cron`;
+    fixture.sendReport(ONE, [{ name: `${set}gc`, waitedMs: 0, isSubscribed: true }]);
+    fixture.sendReport(TWO, [{ name, waitedMs: 0, isSubscribed: true }]);
+    fixture.sendReport(ONE, [{ name, waitedMs: 900, isSubscribed: true }]);
+    fixture.sendReport(THREE, [{ name, waitedMs: 0, isSubscribed: true }]);
+    const cron = fixture.held.get(TWO.name)?.get(name);
+    fixture.sendReport(TWO, [{ name, token: cron?.token ?? null, renewed: true }]);
+    expect(fixture.held.get(winner.name)?.has(name)).toBe(true);
   });
 
   it("gives each client in a pod its own share", () => {
