@@ -1997,7 +1997,9 @@ components:
         priority:
           type: [integer, "null"]
           format: int64
-          description: The member's current priority. Known to the member and to the Raft leader. Added in 0.7.0.
+          description: |
+            The member's current priority. Known to the member and to the Raft leader, which sees -1 for a pod of a failed
+            revision. Added in 0.7.0.
         address:
           type: [string, "null"]
           description: The member's IP address, in the format of `/leader`. Absent before 0.7.0.

@@ -14,6 +14,9 @@ import type { DefaultLock } from "./default-lock.ts";
 import type { HandoverDriver } from "./handover-driver.ts";
 import type { Trials } from "./trials.ts";
 
+/** Below every configurable priority. An election, and a leader before 0.8.0, rank pods by priority alone. */
+const FAILED_PRIORITY = -1;
+
 type Settings =
   | "applicationTimeoutMs"
   | "drainTimeoutMs"
@@ -76,14 +79,16 @@ export class HandoverTriggers {
 
   #report({ monotonicMs }: Now, apiResponseAt: MonotonicMs | null): void {
     const { node, pod, offer } = this.#options;
-    const { activity, failure, priorityOverride } = pod;
+    const { activity, failure, priorityOverride, revisions } = pod;
+    // Without an application timeout, anonymous requests never count as demand, and would never get their trial.
+    const isPolling = node.applicationTimeoutMs === 0 && activity.hasSeenRequest && !activity.sessions.hasSeenClient;
     const demand = {
-      wantsLock: activity.wantsLock(monotonicMs),
+      wantsLock: activity.wantsLock(monotonicMs) || (revisions.isVerified && isPolling),
       hasClientId: activity.sessions.hasActiveClient(monotonicMs),
     };
     const hasApiAccess = monotonicMs - (apiResponseAt ?? -Infinity) < API_LOSS_TIMEOUT_MS;
     const preference = {
-      priority: priorityOverride ?? node.priority,
+      priority: revisions.own?.verdict === "failed" ? FAILED_PRIORITY : (priorityOverride ?? node.priority),
       hasApiAccess: node.handoverOnApiLoss === true ? hasApiAccess : null,
       failedAt: failure?.at ?? null,
     };

@@ -57,6 +57,7 @@ export class Sidecar implements TransportOwner {
       entropy: { id: () => memberId(id()), seed },
       observer: { observe: (event) => world.onEvent(this, event) },
       fatal: (error) => this.fatal(error),
+      ...pod.options,
     });
   }
 

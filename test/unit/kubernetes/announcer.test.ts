@@ -121,6 +121,20 @@ describe("Announcer", () => {
     expect(failures).toEqual([]);
   });
 
+  it("creates a warning for a failed revision, beside the one for its program", async () => {
+    start("app-0");
+    const [announcer] = announcers;
+    const judged = { kind: "revisionJudged", revision: "v2", pod: "app-0" } as const;
+    announcer?.observe({ kind: "programChanged", token: fencingToken(5), failed: false, state: "not-ready" });
+    announcer?.observe({ ...judged, verdict: "failed", reason: "the application resigned" });
+    announcer?.observe({ ...judged, verdict: "proven", reason: null });
+    await eventually(() => expect(messages()).toHaveLength(2));
+    expect(messages()).toContainEqual(
+      expect.stringContaining('v2 failed: the application resigned. To retry it, run "tenure transfer --to app-0"'),
+    );
+    expect(failures).toEqual([]);
+  });
+
   it("publishes a vacancy if no other pod acquires the lock", async () => {
     const tenure = start("app-0");
     tenure(5);

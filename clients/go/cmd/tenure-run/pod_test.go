@@ -20,6 +20,21 @@ func TestTheStartTimeFollowsTheProbes(t *testing.T) {
 	}
 }
 
+func TestTheTrialTimeoutFollowsTheProbes(t *testing.T) {
+	slow := &probe{InitialDelaySeconds: 5, PeriodSeconds: 10, FailureThreshold: 3}
+	frequent := &probe{PeriodSeconds: 1, FailureThreshold: 1, SuccessThreshold: 2}
+	for expected, probes := range map[int32]map[string]*probe{
+		0:  {liveness: slow},
+		10: {readiness: frequent},
+		35: {readiness: slow},
+		37: {startup: slow, readiness: frequent},
+	} {
+		if actual := trialTimeout(probes); actual != seconds(expected) {
+			t.Errorf("the trial timeout is %v, but expected %d s", actual, expected)
+		}
+	}
+}
+
 func TestAnInvalidGracePeriodIsUnknown(t *testing.T) {
 	for text, expected := range map[string]time.Duration{"": 0, "soon": 0, "-1s": 0, "45": 45 * time.Second} {
 		t.Setenv("TENURE_GRACE_PERIOD", text)

@@ -1,0 +1,311 @@
+/** Verified rollouts of simulated workloads (docs/internals/rollouts.md). */
+import { describe, expect, it } from "vitest";
+import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
+import { START_TIMEOUT_MS, type Template, TRIAL_MS } from "../simulation/rollouts/pod.ts";
+
+const V1: Template = { revision: "v1", behavior: "works" };
+const V2: Template = { revision: "v2", behavior: "works" };
+const V3: Template = { revision: "v3", behavior: "works" };
+const CRASHING: Template = { revision: "v2", behavior: "crashes" };
+
+async function failedRollout(replicas: number, template = CRASHING, first = V1): Promise<RolloutCluster> {
+  const cluster = await RolloutCluster.of(replicas, first);
+  cluster.workload.template = template;
+  await cluster.until("the failure", () => cluster.verdicts("v2").join() === "failed" && cluster.serving === "v1");
+  return cluster;
+}
+
+async function runningTrial(template = V2, first = V1): Promise<RolloutCluster> {
+  const cluster = await RolloutCluster.of(2, first);
+  cluster.workload.template = template;
+  await cluster.until("the trial", () => cluster.serving === "v2");
+  return cluster;
+}
+
+function expectStalled(cluster: RolloutCluster): void {
+  expect([cluster.serving, cluster.drains("trial"), [...cluster.everReady]]).toEqual(["v1", 1, ["v1"]]);
+}
+
+describe.each([
+  ["Deployment", 1],
+  ["Deployment", 2],
+  ["Deployment", 5],
+  ["StatefulSet", 2],
+  ["StatefulSet", 3],
+] as const)("a %s of %i", (kind, replicas) => {
+  it("rolls a working release out with one trial", async () => {
+    const cluster = await RolloutCluster.of(replicas, V1, kind);
+    const { tenures } = cluster;
+    cluster.workload.template = V2;
+    await cluster.until("a ready pod", () => cluster.everReady.has("v2"));
+    expect(cluster.statusIn(cluster.podOf("v2"), "v2")?.verdict).toBe("proven");
+    await cluster.untilComplete();
+    expect([cluster.serving, cluster.tenures - tenures]).toEqual(["v2", 1]);
+    expect(cluster.outageMs).toBeLessThanOrEqual(1_500);
+  });
+
+  it.each([
+    ["crashes", "the program exited with status 2", 2_500, V1],
+    ["hangs", "the program was not ready within 15 s", START_TIMEOUT_MS + 2_500, V3],
+  ] as const)("keeps its pods if a release %s, and then accepts another", async (behavior, reason, outageMs, next) => {
+    const cluster = await RolloutCluster.of(replicas, V1, kind);
+    cluster.workload.template = { revision: "v2", behavior };
+    await cluster.run(90_000);
+    expectStalled(cluster);
+    expect(cluster.podOf("v2").api?.objection()).toBe(`revision v2 failed: ${reason}`);
+    expect(cluster.outageMs).toBeLessThanOrEqual(outageMs);
+    cluster.workload.template = next;
+    await cluster.untilComplete();
+    expect([cluster.serving, cluster.drains("trial")]).toEqual([next.revision, next === V1 ? 1 : 2]);
+  });
+});
+
+describe("an application without tenure-run", () => {
+  it.each(["library", "poller"] as const)("is proven by keeping its hold, as a %s", async (kind) => {
+    const cluster = await RolloutCluster.of(2, { ...V1, kind });
+    cluster.workload.template = { ...V2, kind };
+    await cluster.untilComplete();
+    expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 1]);
+  });
+
+  it("gets its trial as a poller without an application timeout", async () => {
+    const poller = { kind: "poller", options: { applicationTimeoutMs: 0 } } as const;
+    const cluster = await RolloutCluster.of(2, { ...V1, ...poller });
+    cluster.workload.template = { ...V2, ...poller };
+    await cluster.untilComplete();
+    expect(cluster.drains("trial")).toBe(1);
+  });
+
+  it.each([
+    ["library", "crashes", "the application exited or stopped responding"],
+    ["library", "resigns", "the application resigned"],
+    ["poller", "crashes", "the application exited or stopped responding"],
+  ] as const)("fails as a %s that %s", async (kind, behavior, reason) => {
+    const cluster = await failedRollout(2, { revision: "v2", behavior, kind }, { ...V1, kind });
+    await cluster.run(30_000);
+    expectStalled(cluster);
+    expect(cluster.statusIn(cluster.leader, "v2")?.reason).toBe(reason);
+  });
+
+  it("is not displaced by a failed revision that sends a client ID", async () => {
+    const cluster = await failedRollout(2, { revision: "v2", behavior: "hangs" }, { ...V1, kind: "poller" });
+    await cluster.run(30_000);
+    cluster.leader.terminate();
+    await cluster.run(30_000);
+    expect([cluster.serving, cluster.podOf("v2").starts]).toEqual(["v1", 1]);
+  });
+});
+
+describe("a failed revision", () => {
+  it("is not tried again after its pod is replaced or its sidecar restarts", async () => {
+    const cluster = await failedRollout(2);
+    cluster.podOf("v2").terminate();
+    await cluster.run(20_000);
+    cluster.podOf("v2").restartSidecar();
+    await cluster.run(20_000);
+    expectStalled(cluster);
+  });
+
+  it.each([1, 3])("stays failed and unready after all sidecars restart, beside %i old pods", async (replicas) => {
+    const cluster = await failedRollout(replicas, { revision: "v2", behavior: "hangs" });
+    for (const pod of cluster.pods) pod.restartSidecar();
+    await cluster.run(2_000);
+    expect([cluster.verdicts("v1"), cluster.verdicts("v2")]).toEqual([["proven"], ["failed"]]);
+    await cluster.run(30_000);
+    expectStalled(cluster);
+    expect(cluster.podsOf("v1").every(({ isReady }) => isReady)).toBe(true);
+  });
+
+  it("stays failed and unready while the group is replaced", async () => {
+    const cluster = await failedRollout(1, { revision: "v2", behavior: "hangs" });
+    await cluster.run(10_000);
+    const { slot } = cluster.podOf("v2");
+    const { groupId } = cluster.world.node(slot);
+    cluster.podOf("v1").restartSidecar(20_000);
+    await cluster.run(45_000);
+    expect(cluster.world.node(slot).groupId).not.toBe(groupId);
+    expectStalled(cluster);
+  });
+
+  it("stays unready while a node drain moves the only old pod", async () => {
+    const cluster = await failedRollout(1);
+    cluster.isPaused = true;
+    cluster.podOf("v1").terminate();
+    await cluster.run(30_000);
+    cluster.isPaused = false;
+    await cluster.run(20_000);
+    expectStalled(cluster);
+  });
+
+  it("leads, and in the end is ready, if no other pod is left", async () => {
+    const cluster = await failedRollout(1, { revision: "v2", behavior: "hangs" });
+    cluster.isPaused = true;
+    cluster.podOf("v1").terminate();
+    await cluster.run(70_000);
+    expect([cluster.leader.template.revision, cluster.leader.isReady]).toEqual(["v2", true]);
+  });
+
+  it("does not take over by priority", async () => {
+    const options = { priorityTakeoverDelayMs: 1_000 };
+    const cluster = await failedRollout(2, { ...CRASHING, options: { ...options, priority: 9 } }, { ...V1, options });
+    await cluster.run(30_000);
+    cluster.leader.terminate();
+    await cluster.run(10_000);
+    expect([cluster.serving, cluster.podOf("v2").starts]).toEqual(["v1", 1]);
+  });
+
+  it("loses the election after a failover, whatever its priority", async () => {
+    const cluster = await failedRollout(2, { ...CRASHING, options: { priority: 9 } });
+    await cluster.run(15_000);
+    cluster.leader.restartSidecar(10_000);
+    await cluster.run(8_000);
+    expect([cluster.serving, cluster.drains("trial_failed")]).toEqual(["v1", 0]);
+  });
+
+  it.each([
+    ["works", "proven", "v2"],
+    ["hangs", "failed", "v1"],
+  ] as const)("gets another trial from a transfer, and if it then %s, is %s", async (behavior, verdict, serving) => {
+    const cluster = await failedRollout(2);
+    const pod = cluster.podOf("v2");
+    pod.behavior = behavior;
+    await cluster.run(5_000);
+    void cluster.leader.api?.transfer(pod.name);
+    await cluster.run(TRIAL_MS - 1_000);
+    expect(cluster.leader).toBe(pod);
+    await cluster.run(20_000);
+    expect([cluster.verdicts("v2"), cluster.serving]).toEqual([[verdict], serving]);
+  });
+
+  it("is let through by a rollout without the setting", async () => {
+    const cluster = await failedRollout(2);
+    cluster.workload.template = { revision: "v3", behavior: "hangs", options: { verifyRollouts: false } };
+    await cluster.untilComplete();
+    expect(cluster.drains("trial")).toBe(1);
+  });
+});
+
+describe("a trial", () => {
+  it.each([
+    ["a transfer", "tenure-run", (cluster: RolloutCluster): void => void cluster.leader.api?.transfer(null)],
+    ["a restart of the sidecar", "tenure-run", (cluster: RolloutCluster) => cluster.leader.restartSidecar(5_000)],
+    ["an eviction", "tenure-run", (cluster: RolloutCluster) => cluster.leader.terminate()],
+    ["an eviction", "library", (cluster: RolloutCluster) => cluster.leader.terminate()],
+    ["an eviction that kills the application", "library", (cluster: RolloutCluster) => cluster.leader.terminate(false)],
+  ] as const)("is repeated after %s, with %s", async (_, kind, interrupt) => {
+    const cluster = await runningTrial({ ...V2, kind });
+    interrupt(cluster);
+    await cluster.untilComplete();
+    expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 2]);
+  });
+
+  it("is started three times at most", async () => {
+    const cluster = await runningTrial();
+    for (let seconds = 0; seconds < 70; seconds += 1) {
+      if (cluster.serving === "v2") void cluster.leader.api?.transfer(null);
+      await cluster.run(1_000);
+    }
+    expect(cluster.drains("trial")).toBe(3);
+    expect(cluster.podOf("v2").api?.objection()).toBe("revision v2 failed: its trial was interrupted 3 times");
+  });
+
+  it("is interrupted neither by a takeover nor by the trial of an overlapping rollout", async () => {
+    const options = { priorityTakeoverDelayMs: 1_000 };
+    const cluster = await runningTrial({ ...V2, options }, { ...V1, options: { ...options, priority: 9 } });
+    cluster.isPaused = true;
+    await cluster.addPod(cluster.workload, V3);
+    await cluster.until("both proofs", () => cluster.verdicts("v3").join() === "proven");
+    expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 2]);
+  });
+
+  it("protects pods without the setting", async () => {
+    const cluster = await failedRollout(2, CRASHING, { ...V1, options: { verifyRollouts: false } });
+    expectStalled(cluster);
+  });
+});
+
+describe("a proven revision", () => {
+  async function provenBesideOld(template = V2): Promise<RolloutCluster> {
+    const cluster = await runningTrial(template);
+    cluster.isPaused = true;
+    await cluster.addPod(cluster.workload, template);
+    await cluster.until("the proof", () => cluster.verdicts("v2").join() === "proven");
+    return cluster;
+  }
+
+  it("keeps leadership when an old sidecar restarts, or when its leader is evicted", async () => {
+    const cluster = await provenBesideOld();
+    cluster.podOf("v1").restartSidecar();
+    await cluster.addPod(cluster.workload, V1);
+    await cluster.run(15_000);
+    cluster.leader.terminate();
+    await cluster.run(5_000);
+    expect([cluster.serving, cluster.drains("trial")]).toEqual(["v2", 1]);
+  });
+
+  it("fails after two crashes while the previous revision has pods", async () => {
+    const cluster = await provenBesideOld({ revision: "v2", behavior: "crashesLater" });
+    await cluster.run(30_000);
+    expect([cluster.verdicts("v2"), cluster.serving]).toEqual([["failed"], "v1"]);
+    expect(cluster.podsOf("v2").map(({ isReady, starts }) => [isReady, starts])).toEqual([
+      [false, 1],
+      [false, 1],
+    ]);
+  });
+
+  it("keeps its proof if only a later revision has pods, so that a rollback stays possible", async () => {
+    const cluster = await provenBesideOld();
+    for (const pod of cluster.podsOf("v1")) pod.behavior = "crashes";
+    void cluster.leader.api?.transfer(cluster.podOf("v1").name);
+    await cluster.until("two crashes", () =>
+      cluster.podsOf("v1").every(({ slot }) => cluster.world.node(slot).pod.failure !== null),
+    );
+    await cluster.run(5_000);
+    expect(cluster.verdicts("v1")).toEqual(["proven"]);
+  });
+});
+
+describe("no trial is awaited", () => {
+  it.each(["hangs", "neverRequests"] as const)("by a first installation that %s", async (behavior) => {
+    const cluster = new RolloutCluster();
+    cluster.workloads.push({ name: "app", kind: "StatefulSet", replicas: 3, template: { revision: "v1", behavior } });
+    await cluster.untilComplete(15_000);
+    expect(cluster.drains("trial")).toBe(0);
+  });
+
+  it("by new pods of a proven revision", async () => {
+    const cluster = await RolloutCluster.of(1, V1);
+    cluster.workload.replicas = 6;
+    await cluster.untilComplete(5_000);
+    expect([cluster.drains("trial"), cluster.outageMs]).toEqual([0, 0]);
+  });
+
+  it("by another workload that never requests leadership, or by a locks-only pod", async () => {
+    const cluster = await RolloutCluster.of(2, V1);
+    const template: Template = { revision: "web1", behavior: "neverRequests", options: { verifyRollouts: false } };
+    const web = { name: "web", kind: "Deployment", replicas: 2, template } as const;
+    for (const revision of ["web1", "web2", "web3"]) {
+      cluster.workloads[1] = {
+        ...web,
+        template: revision === "web1" ? template : { ...template, revision, options: {} },
+      };
+      await cluster.untilComplete(20_000);
+    }
+    cluster.isPaused = true;
+    const job = await cluster.addPod(cluster.workload, { ...V2, options: { locksOnly: true } });
+    await cluster.until("a ready pod", () => job.isReady, 5_000);
+    expect([cluster.drains("trial"), cluster.outageMs]).toEqual([0, 0]);
+  });
+
+  it("after all pods have been lost", async () => {
+    const cluster = await failedRollout(2);
+    cluster.workload.template = V3;
+    for (const pod of cluster.pods) {
+      pod.restartSidecar();
+      pod.terminate();
+    }
+    await cluster.untilComplete(60_000);
+    await cluster.until("a leader", () => cluster.serving === "v3", 900_000);
+    expect(cluster.drains("trial")).toBe(1);
+  });
+});
