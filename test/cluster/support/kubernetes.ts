@@ -23,6 +23,7 @@ const PROGRAMS = [
   "client.mjs",
   "journal.mjs",
   "recorder.mjs",
+  "release.mjs",
   "store.mjs",
   "stubborn.mjs",
   "task.mjs",
@@ -124,6 +125,12 @@ export class Namespace {
   async bind(pod: string, node: string): Promise<void> {
     await this.kubectl("wait", "--for=create", `pod/${pod}`, "--timeout=120s");
     await this.create({ apiVersion: "v1", kind: "Binding", metadata: { name: pod }, target: { name: node } });
+  }
+
+  /** Requests an eviction, as a node drain does. Fails if a disruption budget forbids it. */
+  async evict(pod: string): Promise<void> {
+    const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name: pod } };
+    await this.create(eviction, `--raw=/api/v1/namespaces/${this.name}/pods/${pod}/eviction`);
   }
 
   async create(object: object, ...args: readonly string[]): Promise<string> {

@@ -8,7 +8,7 @@ import { request } from "node:http";
 import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
-const [host, writers] = process.argv.slice(2);
+const [host, writers, port = 80] = process.argv.slice(2);
 const INTERVAL_MS = 100;
 const CONNECT_TIMEOUT_MS = 20_000;
 
@@ -17,7 +17,7 @@ const log = (outcome) => console.log(JSON.stringify({ ...outcome, atMs: Date.now
 /** Resolves with a connection, or with null after it has logged the failure. */
 const open = () =>
   new Promise((resolve) => {
-    const socket = connect({ host, port: 80, timeout: CONNECT_TIMEOUT_MS });
+    const socket = connect({ host, port, timeout: CONNECT_TIMEOUT_MS });
     const refuse = (error) => {
       log({ kind: "refused", cause: error.message });
       resolve(null);
