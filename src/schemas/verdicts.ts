@@ -16,7 +16,6 @@ const record: Schema<RevisionRecord> = v.object({
   token: count,
   serial: count,
   trials: count,
-  crashes: count,
   recency: count,
 });
 

@@ -25,8 +25,6 @@ export interface RevisionRecord extends Judgement {
   readonly serial: number;
   /** The trials that leaders have started. */
   readonly trials: number;
-  /** The crashes since the proof, while an earlier revision had pods. */
-  readonly crashes: number;
   /** A logical clock. The record with the lowest value is dropped from a full list. */
   readonly recency: number;
 }
@@ -56,7 +54,7 @@ export function mergeLists(list: VerdictList, other: VerdictList): VerdictList {
 export function withRevision(list: VerdictList, revision: string, workload: string, verdict: Verdict): VerdictList {
   const position = list.findIndex((record) => record.revision === revision);
   if (position >= 0 && position < MAX_REVISIONS / 2) return list;
-  const initial = { revision, workload, verdict, reason: null, pod: null, token: 0, serial: 0, trials: 0, crashes: 0 };
+  const initial = { revision, workload, verdict, reason: null, pod: null, token: 0, serial: 0, trials: 0 };
   return mergeLists(list, [{ ...(list[position] ?? initial), recency: (list[0]?.recency ?? 0) + 1 }]);
 }
 
@@ -83,8 +81,8 @@ export function standingOf(record: RevisionRecord, list: VerdictList, presence: 
 function mergeRecords(a: RevisionRecord, b: RevisionRecord): RevisionRecord {
   const order = a.token - b.token || a.serial - b.serial || (tieBreaker(a) < tieBreaker(b) ? -1 : 1);
   const { revision, workload, verdict, reason, pod, token, serial } = order < 0 ? b : a;
-  const max = (field: "trials" | "crashes" | "recency"): number => Math.max(a[field], b[field]);
-  const counters = { trials: max("trials"), crashes: max("crashes"), recency: max("recency") };
+  const max = (field: "trials" | "recency"): number => Math.max(a[field], b[field]);
+  const counters = { trials: max("trials"), recency: max("recency") };
   return { revision, workload, verdict, reason, pod, token, serial, ...counters };
 }
 

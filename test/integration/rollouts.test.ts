@@ -225,10 +225,10 @@ describe("a trial", () => {
 });
 
 describe("a proven revision", () => {
-  async function provenBesideOld(template = V2): Promise<RolloutCluster> {
-    const cluster = await runningTrial(template);
+  async function provenBesideOld(): Promise<RolloutCluster> {
+    const cluster = await runningTrial(V2);
     cluster.isPaused = true;
-    await cluster.addPod(cluster.workload, template);
+    await cluster.addPod(cluster.workload, V2);
     await cluster.until("the proof", () => cluster.verdicts("v2").join() === "proven");
     return cluster;
   }
@@ -243,14 +243,13 @@ describe("a proven revision", () => {
     expect([cluster.serving, cluster.drains("trial")]).toEqual(["v2", 1]);
   });
 
-  it("fails after two crashes while the previous revision has pods", async () => {
-    const cluster = await provenBesideOld({ revision: "v2", behavior: "crashesLater" });
+  it("fails if it crashes while the previous revision has pods", async () => {
+    const cluster = await runningTrial({ revision: "v2", behavior: "crashesLater" });
+    cluster.isPaused = true;
+    await cluster.until("the proof", () => cluster.verdicts("v2").join() === "proven");
     await cluster.run(30_000);
     expect([cluster.verdicts("v2"), cluster.serving]).toEqual([["failed"], "v1"]);
-    expect(cluster.podsOf("v2").map(({ isReady, starts }) => [isReady, starts])).toEqual([
-      [false, 1],
-      [false, 1],
-    ]);
+    expect(cluster.podsOf("v2").map(({ isReady, starts }) => [isReady, starts])).toEqual([[false, 1]]);
   });
 
   it("keeps its proof if only a later revision has pods, so that a rollback stays possible", async () => {

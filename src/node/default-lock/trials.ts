@@ -28,8 +28,6 @@ import type { DefaultLock } from "./default-lock.ts";
 const DEFAULT_TRIAL_DURATION_MS = 10_000;
 /** The pause before a trial is repeated, in which a late verdict on the previous one arrives. */
 const REPEAT_DELAY_MS = 2 * STOP_SIGNAL_WAIT_MS;
-/** A single crash may be the fault of the node, or of a service that the application depends on. */
-const CRASHES_TO_REVOKE = 2;
 
 export interface TrialsOptions {
   readonly node: Pick<NodeOptions, "drainTimeoutMs" | "timing" | "trialDurationMs">;
@@ -168,10 +166,8 @@ export class Trials {
       if (own.verdict === "untried" || isRetry)
         revisions.judge(own, { verdict: "failed", reason: finding.reason, token });
     } else if (finding.kind === "crashed" && revisions.protectedBy(own).some((other) => other.token < own.token)) {
-      const counted = { ...own, crashes: own.crashes + 1 };
-      const reason = `${finding.reason}, in crash ${counted.crashes} since the proof`;
-      if (counted.crashes < CRASHES_TO_REVOKE) revisions.merge([counted]);
-      else revisions.judge(counted, { verdict: "failed", reason, token });
+      // An old pod usually takes over, and leads until the rollout removes it. A second crash would come too late.
+      revisions.judge(own, { verdict: "failed", reason: `${finding.reason} after a successful trial`, token });
     }
   }
 

@@ -25,7 +25,6 @@ const FAILED: RevisionRecord = {
   token: 5,
   serial: 2,
   trials: 1,
-  crashes: 0,
   recency: 1,
 };
 
@@ -37,7 +36,6 @@ it("merges lists to the same result in any order", () => {
     token: small,
     serial: small,
     trials: small,
-    crashes: small,
     recency: small,
   };
   const list = fc.array(

@@ -201,7 +201,6 @@ const LARGEST: { readonly [Kind in PeerMessage["kind"]]: PeerMessage } = {
       token: MAX,
       serial: MAX,
       trials: MAX,
-      crashes: MAX,
       recency: MAX,
     })),
     view: {
