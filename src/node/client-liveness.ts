@@ -227,6 +227,11 @@ export class ApplicationActivity {
     return !this.sessions.hasSeenClient && !this.hasTimedOut(now);
   }
 
+  /** Whether an application without a client ID has polled, and no timeout will ever show that it is active. */
+  get isPollingWithoutTimeout(): boolean {
+    return this.#timeoutMs === Infinity && this.hasSeenRequest && !this.sessions.hasSeenClient;
+  }
+
   /** Whether a process in this pod wants the lock and can be expected to use it. */
   wantsLock(now: MonotonicMs): boolean {
     return this.sessions.hasSeenClient ? this.sessions.hasActiveClient(now) : this.isActive(now);

@@ -49,6 +49,11 @@ export class ProgramRuns {
     return this.#own !== null && hasCompleted(this.#own.report) && this.#ownCompletions === 1;
   }
 
+  /** Whether programs in this pod keep exiting with status 0, unlike a one-off task. */
+  get hasCompletedRepeatedly(): boolean {
+    return this.#ownCompletions > 1;
+  }
+
   /** The latest run in any pod. */
   get latest(): ProgramRun | null {
     return this.#toRun(this.#runs[0] ?? null);

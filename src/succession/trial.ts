@@ -9,13 +9,18 @@ const DEFAULT_TIMEOUT_MS = 60_000;
  * SIGTERM within this time.
  */
 export const STOP_SIGNAL_WAIT_MS = 5_000;
+/** A request within this time after a resignation may be the end of an earlier long poll. */
+const LAST_POLL_MS = 1_000;
 
 /** What the sidecar knows about the application in a tenure. */
 export interface Conduct {
   /** Whether the tenure continues, and is not being drained. */
   readonly isLeading: boolean;
   readonly isPodStopping: boolean;
+  /** Whether these requests would get a revision its trial. Sporadic ones do not, so they must not prove it either. */
   readonly wantsLock: boolean;
+  /** When any process in the pod last requested the lock. */
+  readonly requestedAtMs: number;
   /** When the application last showed that it is running as the leader. Null if it has not used the tenure. */
   readonly activeAtMs: number | null;
   /** Null unless `tenure-run` has reported a program. */
@@ -67,18 +72,19 @@ export class Trial {
     return finding;
   }
 
-  #failureOf({ program, ending, wantsLock }: Conduct, nowMs: number): Finding | null {
+  #failureOf({ program, ending, wantsLock, requestedAtMs }: Conduct, nowMs: number): Finding | null {
     if (program !== null && program.failure !== null) return { kind: "crashed", reason: program.failure };
     if (!this.isOver(nowMs)) return null;
     if (ending === "crashed") return { kind: "crashed", reason: "the application exited or stopped responding" };
     // An application that is shutting down resigns too, but does not request the lock again.
-    return ending === "resigned" && wantsLock ? { kind: "resigned", reason: "the application resigned" } : null;
+    const hasRequested = wantsLock && requestedAtMs - (this.#endedAtMs ?? Infinity) > LAST_POLL_MS;
+    return ending === "resigned" && hasRequested ? { kind: "resigned", reason: "the application resigned" } : null;
   }
 
   #healthOf({ wantsLock, activeAtMs, program }: Conduct, nowMs: number): Finding | null {
-    if (wantsLock || activeAtMs !== null) this.#startedAtMs ??= nowMs;
-    if (this.#startedAtMs === null || this.#reported.has("healthy")) return null;
+    if (wantsLock) this.#startedAtMs ??= nowMs;
     this.#firstActiveAtMs ??= activeAtMs;
+    if (this.#startedAtMs === null || this.#reported.has("healthy")) return null;
     const sinceMs = program === null ? this.#firstActiveAtMs : program.readySinceMs;
     if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= this.#durationMs) return { kind: "healthy" };
     const timeoutMs = program?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
@@ -90,7 +96,7 @@ export class Trial {
 }
 
 /** A member that is responsive and eligible, and requests leadership. */
-export interface Candidate extends Pick<PeerView, "member" | "revision"> {
+export interface Candidate extends Pick<PeerView, "hasClientId" | "member" | "revision"> {
   readonly standing: number;
   readonly isVoter: boolean;
 }

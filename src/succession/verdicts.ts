@@ -50,10 +50,20 @@ export function mergeLists(list: VerdictList, other: VerdictList): VerdictList {
   return sorted.slice(0, MAX_REVISIONS);
 }
 
-/** Adds a running pod's revision, or keeps it out of the older half of the list, from which records are dropped. */
-export function withRevision(list: VerdictList, revision: string, workload: string, verdict: Verdict): VerdictList {
+/**
+ * Adds a running pod's revision, or moves it out of the older half of the list, from which records are dropped. It
+ * overtakes only for the sake of a revision without pods, or the running revisions would keep displacing each other.
+ */
+export function withRevision(
+  list: VerdictList,
+  revision: string,
+  workload: string,
+  verdict: Verdict,
+  presence: readonly Presence[] = [],
+): VerdictList {
   const position = list.findIndex((record) => record.revision === revision);
-  if (position >= 0 && position < MAX_REVISIONS / 2) return list;
+  const hasPods = (record: RevisionRecord): boolean => presence.some((each) => each.revision === record.revision);
+  if (position >= 0 && (position < MAX_REVISIONS / 2 || list.slice(0, position).every(hasPods))) return list;
   const initial = { revision, workload, verdict, reason: null, pod: null, token: 0, serial: 0, trials: 0 };
   return mergeLists(list, [{ ...(list[position] ?? initial), recency: (list[0]?.recency ?? 0) + 1 }]);
 }

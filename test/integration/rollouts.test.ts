@@ -1,5 +1,7 @@
 /** Verified rollouts of simulated workloads (docs/internals/rollouts.md). */
 import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { PROTECTION_GRACE_MS } from "../../src/node/rollout/revisions.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { START_TIMEOUT_MS, type Template, TRIAL_MS } from "../simulation/rollouts/pod.ts";
 
@@ -7,6 +9,7 @@ const V1: Template = { revision: "v1", behavior: "works" };
 const V2: Template = { revision: "v2", behavior: "works" };
 const V3: Template = { revision: "v3", behavior: "works" };
 const CRASHING: Template = { revision: "v2", behavior: "crashes" };
+const SILENT: Template = { revision: "v2", behavior: "neverRequests" };
 
 async function failedRollout(replicas: number, template = CRASHING, first = V1): Promise<RolloutCluster> {
   const cluster = await RolloutCluster.of(replicas, first);
@@ -20,6 +23,13 @@ async function runningTrial(template = V2, first = V1): Promise<RolloutCluster> 
   cluster.workload.template = template;
   await cluster.until("the trial", () => cluster.serving === "v2");
   return cluster;
+}
+
+async function pollAnonymously(cluster: RolloutCluster, intervalMs: number, times: number): Promise<void> {
+  for (let count = 0; count < times; count += 1) {
+    for (const { api } of cluster.pods) api?.leader();
+    await cluster.run(intervalMs);
+  }
 }
 
 function expectStalled(cluster: RolloutCluster): void {
@@ -74,6 +84,35 @@ describe("an application without tenure-run", () => {
     cluster.workload.template = { ...V2, ...poller };
     await cluster.untilComplete();
     expect(cluster.drains("trial")).toBe(1);
+  });
+
+  it("fails as a poller without an application timeout that has ended before its trial", async () => {
+    const options = { applicationTimeoutMs: 0 };
+    const cluster = await RolloutCluster.of(1, { ...V1, kind: "poller", options });
+    cluster.workload.template = { ...SILENT, options };
+    await cluster.until("a new pod", () => cluster.podsOf("v2").length > 0);
+    cluster.podOf("v2").api?.leader();
+    await cluster.run(65_000);
+    expectStalled(cluster);
+  });
+
+  it("gets no trial for a health check, if the application that it replaces sends a client ID", async () => {
+    const cluster = await RolloutCluster.of(1, V1);
+    cluster.workload.template = SILENT;
+    await pollAnonymously(cluster, 2_000, 12);
+    expect([cluster.outageMs, [...cluster.everReady]]).toEqual([0, ["v1"]]);
+  });
+
+  it("is not blamed for a resignation at the start of a slow shutdown", async () => {
+    const cluster = await RolloutCluster.of(1, V1);
+    cluster.isPaused = true;
+    const api = present((await cluster.addPod(cluster.workload, SILENT)).api, "the sidecar must run");
+    api.trackConnection("client");
+    await cluster.until("the trial", () => api.leader("client").isLeader);
+    await cluster.run(1_000);
+    void api.resign(null, api.leader("client").token);
+    await cluster.run(7_000);
+    expect([cluster.serving, cluster.verdicts("v2")]).toEqual(["v1", ["untried"]]);
   });
 
   it.each([
@@ -134,6 +173,16 @@ describe("a failed revision", () => {
     await cluster.run(30_000);
     cluster.isPaused = false;
     await cluster.run(20_000);
+    expectStalled(cluster);
+  });
+
+  it("stays unready while it is cut off from the group", async () => {
+    const cluster = await failedRollout(1);
+    await cluster.addPod(cluster.workload, V1);
+    cluster.isPaused = true;
+    await cluster.run(5_000);
+    cluster.world.isolate(cluster.podOf("v2").slot);
+    await cluster.run(PROTECTION_GRACE_MS + 5_000);
     expectStalled(cluster);
   });
 
@@ -218,6 +267,21 @@ describe("a trial", () => {
     expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 2]);
   });
 
+  it("does not fail if a one-off task is followed at once by the pod's service", async () => {
+    const cluster = await RolloutCluster.of(1, SILENT);
+    const pod = cluster.leader;
+    const api = present(pod.api, "the sidecar must run");
+    const close = api.trackConnection("client");
+    const token = present(api.leader("client").token, "the pod must lead");
+    api.reportProgram({ token, state: "exited", exit: { status: 0, cause: "self" } });
+    void api.resign(null, token);
+    close();
+    pod.behavior = "works";
+    await cluster.until("the service", () => cluster.serving === "v2");
+    await cluster.run(1_000);
+    expect(cluster.verdicts("v2")).toEqual(["untried"]);
+  });
+
   it("protects pods without the setting", async () => {
     const cluster = await failedRollout(2, CRASHING, { ...V1, options: { verifyRollouts: false } });
     expectStalled(cluster);
@@ -270,6 +334,14 @@ describe("no trial is awaited", () => {
     cluster.workloads.push({ name: "app", kind: "StatefulSet", replicas: 3, template: { revision: "v1", behavior } });
     await cluster.untilComplete(15_000);
     expect(cluster.drains("trial")).toBe(0);
+  });
+
+  it("by an application that polls too rarely to be handed leadership", async () => {
+    const cluster = await RolloutCluster.of(1, { ...SILENT, revision: "v1" });
+    await pollAnonymously(cluster, 65_000, 2);
+    expect(cluster.verdicts("v1")).toEqual(["untried"]);
+    cluster.workload.template = SILENT;
+    await cluster.untilComplete(10_000);
   });
 
   it("by new pods of a proven revision", async () => {

@@ -81,9 +81,8 @@ export class HandoverTriggers {
     const { node, pod, offer } = this.#options;
     const { activity, failure, priorityOverride, revisions } = pod;
     // Without an application timeout, anonymous requests never count as demand, and would never get their trial.
-    const isPolling = node.applicationTimeoutMs === 0 && activity.hasSeenRequest && !activity.sessions.hasSeenClient;
     const demand = {
-      wantsLock: activity.wantsLock(monotonicMs) || (revisions.isVerified && isPolling),
+      wantsLock: activity.wantsLock(monotonicMs) || (revisions.isVerified && activity.isPollingWithoutTimeout),
       hasClientId: activity.sessions.hasActiveClient(monotonicMs),
     };
     const hasApiAccess = monotonicMs - (apiResponseAt ?? -Infinity) < API_LOSS_TIMEOUT_MS;

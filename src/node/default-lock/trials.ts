@@ -19,7 +19,7 @@ import {
   STOP_SIGNAL_WAIT_MS,
   Trial,
 } from "../../succession/trial.ts";
-import { findRecord } from "../../succession/verdicts.ts";
+import { findRecord, type RevisionRecord } from "../../succession/verdicts.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import type { VerdictExchange } from "../rollout/exchange.ts";
@@ -137,7 +137,8 @@ export class Trials {
     const status = lock.status(now);
     const run = programs.runOf(token);
     const hasExitStatus = (run?.exit ?? null) !== null;
-    const isCrash = run !== null && hasExitStatus && (hasFailed(run) || (hasCompleted(run) && !programs.isOwnTaskDone));
+    const isCrash =
+      run !== null && hasExitStatus && (hasFailed(run) || (hasCompleted(run) && programs.hasCompletedRepeatedly));
     const anonymousIdleMs =
       activity.sessions.hasSeenClient || !activity.hasSeenRequest ? Infinity : activity.idleMs(nowMs);
     const idleMs = status.client === null ? anonymousIdleMs : activity.sessions.idleMs(status.client, nowMs);
@@ -145,7 +146,8 @@ export class Trials {
     return {
       isLeading: status.token === token,
       isPodStopping: pod.stopping,
-      wantsLock: activity.wantsLock(nowMs),
+      wantsLock: activity.wantsLock(nowMs) || activity.isPollingWithoutTimeout,
+      requestedAtMs: nowMs - activity.idleMs(nowMs),
       activeAtMs: nowMs - idleMs >= sinceMs ? nowMs - idleMs : null,
       program: run && {
         readySinceMs: run.state === "ready" ? nowMs - run.forMs : null,
@@ -186,9 +188,9 @@ export class Trials {
     if (standings.size === 0) return [];
     const ready = peers.filter((peer) => peer.eligible && peer.wantsLock && !isSilent(peer, leaderLeaseMs, now));
     const ranked = core.ranking(now).flatMap(({ id }) => ready.filter(({ member }) => member.id === id));
-    return ranked.map(({ member, revision }) => {
+    return ranked.map(({ member, revision, hasClientId }) => {
       const isVoter = configuration.voters.some(({ id }) => id === member.id);
-      return { member, revision, isVoter, standing: standings.get(revision ?? "") ?? 0 };
+      return { member, revision, hasClientId, isVoter, standing: standings.get(revision ?? "") ?? 0 };
     });
   }
 
@@ -201,9 +203,10 @@ export class Trials {
       const target = replacementOf(this.#candidates, this.#standingOf(revisions.revision))?.member.name;
       return target === undefined ? null : { cause: "trial_failed", target, drainTimeoutMs };
     }
-    for (const { member, revision, standing } of this.#candidates) {
+    for (const { member, revision, standing, hasClientId } of this.#candidates) {
       const record = findRecord(revisions.records, revision);
       if (standing === 0 || record?.verdict !== "untried") continue;
+      if (!hasClientId && this.#replacesClients(record)) continue;
       if (record.trials > 0 && nowMs - revisions.trialSeenAtMs < REPEAT_DELAY_MS) continue;
       if (record.trials < MAX_TRIALS) {
         this.#uncounted = record.revision;
@@ -212,6 +215,14 @@ export class Trials {
       revisions.judge(record, { verdict: "failed", reason: `its trial was interrupted ${record.trials} times`, token });
     }
     return null;
+  }
+
+  /** If the proven revisions send a client ID, a pod's anonymous requests are only a health check. */
+  #replacesClients(record: RevisionRecord): boolean {
+    const { revisions, activity } = this.#options.pod;
+    const self = { revision: revisions.revision, hasClientId: activity.sessions.hasSeenClient };
+    const proven = revisions.protectedBy(record);
+    return [self, ...this.#candidates].some((pod) => pod.hasClientId && findRecord(proven, pod.revision) !== undefined);
   }
 
   #standingOf(revision: string | null): number {

@@ -94,11 +94,13 @@ export class Revisions {
    * Why the pod must not be ready, or null.
    *
    * @param expectsView A Raft leader is about to describe the group, if it has not yet.
+   * @param isCutOff The group may be running without this pod, so its last description still applies.
    */
-  objection(expectsView: boolean): string | null {
+  objection(expectsView: boolean, isCutOff: boolean): string | null {
     const { own } = this;
     if (own === undefined || own.verdict === "proven") return null;
-    if (!this.#isHeld && !(expectsView && this.#view === null)) return null;
+    const isHeld = this.#isHeld || (isCutOff && this.protectedBy(own).length > 0);
+    if (!isHeld && !(expectsView && this.#view === null)) return null;
     const problem = own.verdict === "failed" ? `failed: ${own.reason}` : "has not led successfully yet";
     return `revision ${own.revision} ${problem}`;
   }
@@ -163,7 +165,7 @@ export class Revisions {
     const { revision, isVerified } = this;
     if (revision === null) return records;
     const workload = this.#options.podWorkload ?? workloadInName(this.#options.name, revision);
-    return withRevision(records, revision, workload, isVerified ? "untried" : "proven");
+    return withRevision(records, revision, workload, isVerified ? "untried" : "proven", this.#view?.presence);
   }
 
   #set(records: VerdictList): void {

@@ -65,6 +65,13 @@ it("drops old revisions from a full list, but not one that has a pod", () => {
   ]);
 });
 
+it("does not reorder a list in which every revision has pods", () => {
+  const presence = Array.from({ length: MAX_REVISIONS }, (_, index) => ({ revision: `r${index}`, pods: ["app-0"] }));
+  let list: VerdictList = [];
+  for (const { revision } of presence) list = withRevision(list, revision, "app", "untried", presence);
+  expect(withRevision(list, "r0", "app", "untried", presence)).toBe(list);
+});
+
 it("saves the list in a file, and rejects a damaged one", async () => {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
