@@ -6,7 +6,6 @@
  * `needsRetention` alone decides that, for jobs and for plain locks.
  */
 import { MAX_RETAINED_KEEP_MS } from "../../base/limits.ts";
-import type { Now } from "../../base/types.ts";
 import { isKeptAt } from "../../job-records/rules.ts";
 import type { LocalHold } from "../../lock-protocol/effect.ts";
 import { isOfLock } from "../../lock-protocol/leader/recorded-keeps.ts";
@@ -51,9 +50,9 @@ export class KeepTimes {
    * Releases a plain lock that must stay unavailable for `keepMs`. The pod retains the lock at least until the group
    * has recorded the keep time.
    */
-  release(hold: LocalHold, keepMs: number, now?: Now): void {
+  release(hold: LocalHold, keepMs: number): void {
     const { jobs, clock } = this.#options;
-    this.#requests.release(hold, keepMs, now);
+    this.#requests.release(hold, keepMs);
     if (keepMs <= 0) return;
     const { name } = hold;
     const startedAt = clock.monotonic();

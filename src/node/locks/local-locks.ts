@@ -323,8 +323,8 @@ export class LocalLocks {
   }
 
   /** Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. */
-  release(hold: LocalHold, keepMs = 0, now?: Now): void {
-    this.#keepTimes.release(hold, keepMs, now);
+  release(hold: LocalHold, keepMs = 0): void {
+    this.#keepTimes.release(hold, keepMs);
   }
 
   /** Releases the hold once its issued deadline has passed, unless `joinRenewal` is called for it before. */

@@ -208,11 +208,11 @@ export class PendingRequests {
   }
 
   /** Releases a lock whose client has stopped working. This ends a lock request, but not a share request. */
-  release({ name, share, client, token }: LocalHold, keepMs: number, now?: Now): void {
+  release({ name, share, client, token }: LocalHold, keepMs: number): void {
     const request = share === null ? this.#requests.get(keyOf({ kind: "lock", name, client })) : undefined;
     if (request !== undefined) this.#delete(request);
     this.#releasesInTurn += 1;
-    this.#driver?.step({ kind: "release", name, token, keepMs }, now);
+    this.#driver?.step({ kind: "release", name, token, keepMs });
   }
 
   /** The pod no longer retains a lock that it has released with a keep time. */

@@ -101,9 +101,9 @@ export class SessionContext {
     this.lose(grant, "abandoned");
   }
 
-  release(grant: Grant, keepMs = 0, now?: Now): void {
+  release(grant: Grant, keepMs = 0): void {
     const hold = this.stopRenewing(grant);
-    if (hold !== null) this.locks.release(hold, keepMs, now);
+    if (hold !== null) this.locks.release(hold, keepMs);
   }
 
   /** The connection has closed, and the client may be working. It keeps the lock if it resumes it in time. */

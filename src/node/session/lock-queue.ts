@@ -89,7 +89,7 @@ export class LockQueue extends Target {
     const waitingJob = this.#waiting.get(id)?.job ?? null;
     waitingJob?.cancel();
     if (grant !== undefined && runningJob !== undefined) runningJob.release(this.context.stopRenewing(grant), message);
-    else if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS), now);
+    else if (grant !== undefined) this.context.release(grant, Math.min(keepMs ?? 0, MAX_LOCK_KEEP_MS));
     this.#end(id);
     // A waiting job may have had the lock for its claim.
     if (grant !== undefined || waitingJob !== null) this.#evaluate([], now);
@@ -139,7 +139,7 @@ export class LockQueue extends Target {
   #evaluate(requests: Iterable<QueuedRequest>, now: Now, reportsChanges = false): void {
     if (this.#waiting.size === 0) return this.#withdrawIfLost();
     const { context, interest } = this;
-    const refusal = this.#current === null ? context.locks.request(interest, now) : null;
+    const refusal = this.#current === null ? context.locks.request(interest) : null;
     if (refusal !== null) return this.#rejectAll(refusal.error);
     this.#grantIfHeld(now);
     if (this.#waiting.size === 0) return;
