@@ -26,6 +26,7 @@ import {
 
 const SMALL = ["TERMS=2", "ENTRIES=4"];
 const MEDIUM = ["TERMS=2", "ENTRIES=5"];
+const LOST_RETRACTION = ["FOUNDERS=1", "LOST_RETRACTION", ...MEDIUM];
 const FOUR_FOUNDERS = "FOUNDERS=15";
 const OTHERS = ["OTHERS", "GROUPS=1"];
 const HEALING = ["FORMED", "WITH_MAJORITY", "EAGER", "NO_LOCK", "SPAN=2"];
@@ -41,6 +42,7 @@ const RULES: readonly Case[] = [
   membership("members: 2 initial voters, 3 terms, 2 changes", "holds", "FOUNDERS=3"),
   membership("members: retraction, 3 terms", "holds", "FOUNDERS=1"),
   membership("members: retraction, 2 terms, 3 changes", "holds", "FOUNDERS=1", ...MEDIUM, "CHANGES=3"),
+  long(membership("members: a lost retraction", "holds", ...LOST_RETRACTION, "CHANGES=3")),
   membership("members: retraction after a demotion", "holds", "FOUNDERS=3", ...MEDIUM, "CHANGES=3"),
   membership("members: 3 initial voters, 3 terms, 1 change", "holds", "ENTRIES=4", "CHANGES=1"),
   long(membership("members: 3 initial voters, 3 terms, 2 changes", "holds")),
@@ -166,6 +168,7 @@ const MUTANTS: readonly Case[] = [
   longGrants("a stretch without an entry", "refuted", "STRETCH HANDOVER LEADERS=2 MUTANT_STRETCHES_WITHOUT_ENTRY"),
   membership("members: no wait", "refuted", ...SMALL, "MUTANT_NO_WAIT"),
   membership("members: acks of learners count", "refuted", "MUTANT_LEARNERS_COUNT"),
+  membership("members: a lost retraction, no promise", "refuted", ...LOST_RETRACTION, "MUTANT_RETRACTION_NO_PROMISE"),
   membership("members: two changes in flight", "refuted", "MUTANT_TWO_CHANGES_AT_ONCE"),
   sampled(membership("members: one entry swaps two", "refuted", "MUTANT_SWAP")),
   membership("members: change before the noop is committed", "refuted", FOUR_FOUNDERS, "MUTANT_CHANGE_BEFORE_COMMIT"),

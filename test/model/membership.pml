@@ -7,7 +7,8 @@
  * a new leader neither holds the lock nor changes the configuration until the reported promises of a majority have
  * expired.
  *
- * The one exception is that a leader which is the only committed voter may retract an uncommitted promotion.
+ * The one exception is that a leader which is the only committed voter may retract an uncommitted promotion. A leader's
+ * own entries are durable at once, except that with LOST_RETRACTION it may restart before it has synced a retraction.
  *
  * A leader may remove any voter at any time, responsive or not, and continue with any majority of the rest. A removed
  * voter keeps its log and promises, may still campaign, and may receive appends, as if it had been demoted or had not
@@ -284,6 +285,30 @@ inline win(i, newer, set) {
       configure(i); \
       settle(i); DONE }
 
+#ifdef MUTANT_RETRACTION_NO_PROMISE
+#define PROMISE_OF_ROUND(l) promise[l]
+#else
+#define PROMISE_OF_ROUND(l) PROMISED
+#endif
+
+/* The leader commits the promotion and holds the lock alone, and then restarts with the promotion as its last entry. */
+#define LOSE_RETRACTION(v, sent) \
+  :: d_step { \
+      leads[i] && OWN_TERM_COMMITTED(i) && !LAST_CHANGE_COMMITTED(i) && RETRACTS(i, BIT(v)) && WAIT_OVER(i) && \
+      changes < CHANGES && length[i] < ENTRIES && (!sent || term[v] <= term[i]) -> \
+      printf("%d, leader of term %d, retracts %d and restarts; the entry was sent: %d\n", i, term[i], v, sent); \
+      changes++; \
+      append(i, BIT(i)); \
+      configure(i); \
+      promise[i] = PROMISE_OF_ROUND(i); \
+      if \
+      :: sent -> adopt(v, term[i]); log[v] = log[i]; length[v] = length[i]; configure(v); promise[v] = PROMISED \
+      :: else \
+      fi; \
+      length[i]--; log[i] = PREFIX(log[i], length[i]); \
+      settle(i); \
+      stepDown(i); configure(i); DONE }
+
 /* A change that only adds or removes learners. Later changes need not wait for its commit. */
 #define CHANGE_OF_LEARNERS \
   :: d_step { \
@@ -313,6 +338,10 @@ proctype Node(byte i) {
   HANDOVER(0) HANDOVER(1) HANDOVER(2) HANDOVER(3)
   CHANGE(1) CHANGE(2) CHANGE(4) CHANGE(8)
   CHANGE_OF_LEARNERS
+#ifdef LOST_RETRACTION
+  LOSE_RETRACTION(0, 0) LOSE_RETRACTION(1, 0) LOSE_RETRACTION(2, 0) LOSE_RETRACTION(3, 0)
+  LOSE_RETRACTION(0, 1) LOSE_RETRACTION(1, 1) LOSE_RETRACTION(2, 1) LOSE_RETRACTION(3, 1)
+#endif
 #ifdef MUTANT_SWAP
   CHANGE(9) CHANGE(10) CHANGE(12)
 #endif
