@@ -126,6 +126,11 @@ describe("an application without tenure-run", () => {
     expect(cluster.statusIn(cluster.leader, "v2")?.reason).toBe(reason);
   });
 
+  it("fails if it keeps resigning and leading again", async () => {
+    const cluster = await RolloutCluster.of(2, { revision: "v1", behavior: "resigns", kind: "library" });
+    expect(cluster.verdicts("v1")).toEqual(["failed"]);
+  });
+
   it("is not displaced by a failed revision that sends a client ID", async () => {
     const cluster = await failedRollout(2, { revision: "v2", behavior: "hangs" }, { ...V1, kind: "poller" });
     await cluster.run(30_000);
@@ -280,6 +285,19 @@ describe("a trial", () => {
     await cluster.until("the service", () => cluster.serving === "v2");
     await cluster.run(1_000);
     expect(cluster.verdicts("v2")).toEqual(["untried"]);
+  });
+
+  it("is awaited by a pod that loses the group just after joining it", async () => {
+    const cluster = await RolloutCluster.of(3, V1);
+    cluster.isPaused = true;
+    const pod = await cluster.addPod(cluster.workload, SILENT);
+    const { transport } = cluster.world.node(pod.slot).options;
+    const send = transport.send.bind(transport);
+    transport.send = (to, message) => message.kind !== "verdicts" && send(to, message);
+    await cluster.world.until("the join", () => pod.api?.ready() === true);
+    cluster.world.isolate(pod.slot);
+    await cluster.run(10_000);
+    expect([cluster.world.node(pod.slot).pod.revisions.view, pod.isReady]).toEqual([null, false]);
   });
 
   it("protects pods without the setting", async () => {

@@ -46,6 +46,8 @@ interface Tenure {
   readonly sinceMs: number;
   /** An operator has made this pod the leader, which gives a failed revision another trial. */
   readonly isRetry: boolean;
+  /** Kept here, because the pod remembers only how its latest tenure ended. */
+  ending: Conduct["ending"];
 }
 
 export class Trials {
@@ -113,14 +115,16 @@ export class Trials {
   }
 
   #judge(token: FencingToken | null, now: Now): void {
-    const { node, pod, cause } = this.#options;
+    const { node, pod, lock, cause } = this.#options;
     const nowMs = now.monotonicMs;
     if (!pod.revisions.isVerified) return;
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);
-      this.#tenures = [{ trial, sinceMs: nowMs, isRetry: cause() === "transfer" }, ...this.#tenures];
+      this.#tenures = [{ trial, sinceMs: nowMs, isRetry: cause() === "transfer", ending: null }, ...this.#tenures];
     }
     for (const tenure of this.#tenures) {
+      if (pod.failure?.token === tenure.trial.token) tenure.ending = "crashed";
+      else if (lock.wasResigned(tenure.trial.token)) tenure.ending ??= "resigned";
       const finding = tenure.trial.update(this.#conductIn(tenure, now), nowMs);
       if (finding !== null) this.#record(finding, tenure);
     }
@@ -130,7 +134,7 @@ export class Trials {
     this.#isOnTrial = isUndecided && current?.trial.token === token && current.trial.isOpen;
   }
 
-  #conductIn({ trial: { token }, sinceMs }: Tenure, now: Now): Conduct {
+  #conductIn({ trial: { token }, sinceMs, ending }: Tenure, now: Now): Conduct {
     const { pod, lock } = this.#options;
     const { activity, programs } = pod;
     const nowMs = now.monotonicMs;
@@ -142,7 +146,6 @@ export class Trials {
     const anonymousIdleMs =
       activity.sessions.hasSeenClient || !activity.hasSeenRequest ? Infinity : activity.idleMs(nowMs);
     const idleMs = status.client === null ? anonymousIdleMs : activity.sessions.idleMs(status.client, nowMs);
-    const ending = pod.failure?.token === token ? "crashed" : lock.wasResigned(token) ? "resigned" : null;
     return {
       isLeading: status.token === token,
       isPodStopping: pod.stopping,

@@ -94,13 +94,13 @@ export class Revisions {
    * Why the pod must not be ready, or null.
    *
    * @param expectsView A Raft leader is about to describe the group, if it has not yet.
-   * @param isCutOff The group may be running without this pod, so its last description still applies.
+   * @param isCutOff The group may be running without this pod, so proven pods may exist.
    */
   objection(expectsView: boolean, isCutOff: boolean): string | null {
     const { own } = this;
     if (own === undefined || own.verdict === "proven") return null;
-    const isHeld = this.#isHeld || (isCutOff && this.protectedBy(own).length > 0);
-    if (!isHeld && !(expectsView && this.#view === null)) return null;
+    const mayProtect = this.#view === null || this.protectedBy(own).length > 0;
+    if (!this.#isHeld && !(isCutOff && mayProtect) && !(expectsView && this.#view === null)) return null;
     const problem = own.verdict === "failed" ? `failed: ${own.reason}` : "has not led successfully yet";
     return `revision ${own.revision} ${problem}`;
   }

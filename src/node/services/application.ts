@@ -148,7 +148,8 @@ export class NodeApplication implements Application {
     // An older leader starts no trial.
     const isSupported = leader === undefined || peers.supportsRevision(MIN_REVISION_VERDICTS, leader);
     const hasLeader = replica !== null && (leaderId === this.#node.self?.id || !replica.lock.isLeaderless(now));
-    return pod.revisions.objection(hasLeader && isSupported, !hasLeader && !this.recovering());
+    const isCutOff = !hasLeader && !this.recovering() && !this.#node.awaitsIncompatiblePeers;
+    return pod.revisions.objection(hasLeader && isSupported, isCutOff);
   }
 
   /** Whether the application may start although the pod is not ready, because its group is lost. */
