@@ -11,6 +11,12 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 export const STOP_SIGNAL_WAIT_MS = 5_000;
 /** A request within this time after a resignation may be the end of an earlier long poll. */
 const LAST_POLL_MS = 1_000;
+/**
+ * Without a client ID, a longer pause between requests may be a crash and a restart, so the healthy time starts again.
+ * The kubelet's backoff exceeds the timeout after four restarts, so further pauses are the application's own rhythm.
+ */
+const MAX_PAUSE_MS = 3_000;
+const MAX_SUSPECTED_RESTARTS = 4;
 
 /** What the sidecar knows about the application in a tenure. */
 export interface Conduct {
@@ -23,6 +29,7 @@ export interface Conduct {
   readonly requestedAtMs: number;
   /** When the application last showed that it is running as the leader. Null if it has not used the tenure. */
   readonly activeAtMs: number | null;
+  readonly hasClientId: boolean;
   /** Null unless `tenure-run` has reported a program. */
   readonly program: {
     readonly readySinceMs: number | null;
@@ -45,6 +52,8 @@ export class Trial {
   readonly #reported = new Set<Finding["kind"]>();
   #startedAtMs: number | null = null;
   #firstActiveAtMs: number | null = null;
+  #lastActiveAtMs: number | null = null;
+  #suspectedRestarts = 0;
   #endedAtMs: number | null = null;
 
   constructor(token: FencingToken, durationMs: number) {
@@ -78,12 +87,14 @@ export class Trial {
     if (ending === "crashed") return { kind: "crashed", reason: "the application exited or stopped responding" };
     // An application that is shutting down resigns too, but does not request the lock again.
     const hasRequested = wantsLock && requestedAtMs - (this.#endedAtMs ?? Infinity) > LAST_POLL_MS;
-    return ending === "resigned" && hasRequested ? { kind: "resigned", reason: "the application resigned" } : null;
+    const reason = "the application resigned, or its leader callback failed";
+    return ending === "resigned" && hasRequested ? { kind: "resigned", reason } : null;
   }
 
-  #healthOf({ wantsLock, activeAtMs, program }: Conduct, nowMs: number): Finding | null {
+  #healthOf(conduct: Conduct, nowMs: number): Finding | null {
+    const { wantsLock, activeAtMs, program } = conduct;
     if (wantsLock) this.#startedAtMs ??= nowMs;
-    this.#firstActiveAtMs ??= activeAtMs;
+    this.#recordActivity(conduct);
     if (this.#startedAtMs === null || this.#reported.has("healthy")) return null;
     const sinceMs = program === null ? this.#firstActiveAtMs : program.readySinceMs;
     if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= this.#durationMs) return { kind: "healthy" };
@@ -92,6 +103,17 @@ export class Trial {
     if (nowMs - waitingSinceMs < timeoutMs) return null;
     const problem = program === null ? "the application did not use its leadership" : "the program was not ready";
     return { kind: "timedOut", reason: `${problem} within ${timeoutMs / 1_000} s` };
+  }
+
+  #recordActivity({ activeAtMs, hasClientId }: Conduct): void {
+    if (activeAtMs === null) return;
+    const hasPaused = !hasClientId && activeAtMs - (this.#lastActiveAtMs ?? activeAtMs) > MAX_PAUSE_MS;
+    if (hasPaused && this.#suspectedRestarts < MAX_SUSPECTED_RESTARTS) {
+      this.#suspectedRestarts += 1;
+      this.#firstActiveAtMs = null;
+    }
+    this.#firstActiveAtMs ??= activeAtMs;
+    this.#lastActiveAtMs = activeAtMs;
   }
 }
 

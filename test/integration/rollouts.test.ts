@@ -117,13 +117,30 @@ describe("an application without tenure-run", () => {
 
   it.each([
     ["library", "crashes", "the application exited or stopped responding"],
-    ["library", "resigns", "the application resigned"],
+    ["library", "resigns", "the application resigned, or its leader callback failed"],
     ["poller", "crashes", "the application exited or stopped responding"],
   ] as const)("fails as a %s that %s", async (kind, behavior, reason) => {
     const cluster = await failedRollout(2, { revision: "v2", behavior, kind }, { ...V1, kind });
     await cluster.run(30_000);
     expectStalled(cluster);
     expect(cluster.statusIn(cluster.leader, "v2")?.reason).toBe(reason);
+  });
+
+  it.each([20_000, 0])("fails as a poller in a crash loop, with a timeout of %i ms", async (applicationTimeoutMs) => {
+    const poller = { kind: "poller", options: { applicationTimeoutMs } } as const;
+    const cluster = await RolloutCluster.of(2, { ...V1, ...poller });
+    await cluster.run(20_000);
+    cluster.workload.template = { ...CRASHING, ...poller };
+    await cluster.run(200_000);
+    expectStalled(cluster);
+  });
+
+  it("is proven as a poller that pauses between its requests", async () => {
+    const cluster = await RolloutCluster.of(1, { ...V1, behavior: "neverRequests" });
+    await pollAnonymously(cluster, 4_000, 10);
+    cluster.workload.template = SILENT;
+    await pollAnonymously(cluster, 4_000, 15);
+    expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 1]);
   });
 
   it("fails if it keeps resigning and leading again", async () => {

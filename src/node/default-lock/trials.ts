@@ -152,6 +152,7 @@ export class Trials {
       wantsLock: activity.wantsLock(nowMs) || activity.isPollingWithoutTimeout,
       requestedAtMs: nowMs - activity.idleMs(nowMs),
       activeAtMs: nowMs - idleMs >= sinceMs ? nowMs - idleMs : null,
+      hasClientId: status.client !== null,
       program: run && {
         readySinceMs: run.state === "ready" ? nowMs - run.forMs : null,
         timeoutMs: programs.startTimeoutMs,

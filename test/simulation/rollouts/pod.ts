@@ -12,12 +12,14 @@ export const START_TIMEOUT_MS = 15_000;
 const POLL_MS = 250;
 const START_MS = 500;
 const RESTART_MS = 3_000;
+/** The kubelet's delays before the successive restarts of a container, with a second for its start. */
+const BACKOFF_MS = [1_000, 11_000, 21_000, 41_000, 81_000];
 
 export interface Template {
   readonly revision: string;
   /** What the application does as the leader. `crashesLater` does so just after its proof. */
   readonly behavior: "works" | "crashes" | "crashesLater" | "resigns" | "hangs" | "neverRequests";
-  /** Default: "tenure-run", the only kind that can hang. A poller sends no client ID, and cannot restart. */
+  /** Default: "tenure-run", the only kind that can hang. A poller sends no client ID. */
   readonly kind?: "tenure-run" | "library" | "poller";
   readonly options?: PodOptions;
 }
@@ -131,7 +133,8 @@ export class RolloutPod {
     if (forMs < (behavior === "crashesLater" ? TRIAL_MS + 3_000 : POLL_MS)) return;
     if (behavior === "resigns") return this.#resign({ status: 0, cause: "self" });
     if (this.#isSupervised) this.#resign({ status: 2, cause: "self" });
-    this.#exit(this.template.kind === "poller" ? Infinity : this.#world.clock.nowMs + RESTART_MS);
+    const downMs = this.template.kind === "poller" ? (BACKOFF_MS[this.starts - 1] ?? Infinity) : RESTART_MS;
+    this.#exit(this.#world.clock.nowMs + downMs);
   }
 
   #resign(exit: ProgramExit): void {
