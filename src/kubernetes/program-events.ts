@@ -27,7 +27,7 @@ export class ProgramEvents {
     if (event.kind === "revisionJudged" && event.verdict === "failed") {
       const message =
         `Revision ${event.revision} failed: ${event.reason}. To retry it, run "tenure transfer --to ${event.pod}". ` +
-        "To let it through, roll it out without TENURE_VERIFY_ROLLOUTS.";
+        "To let it through, deploy it with verified rollouts turned off.";
       this.#pending.set("revision", { reason: "RevisionFailed", message });
       return true;
     }

@@ -109,6 +109,9 @@ func (h *health) watchReadiness(ctx context.Context) {
 				isReady = false
 				h.setReady(false)
 				h.log("the program is not ready: %v", err)
+			} else if !isReady && failures == 1 {
+				// The trial of a verified rollout ends before the threshold is reached.
+				h.log("the readiness probe has not passed yet: %v", err)
 			}
 		}
 	}
