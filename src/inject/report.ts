@@ -22,6 +22,7 @@ export const FINDINGS = {
   "own-election": "warning",
   autoscaler: "warning",
   "no-fallback": "warning",
+  "no-trial": "warning",
   "ordered-ready": "warning",
   egress: "warning",
   "default-image": "warning",

@@ -17,6 +17,15 @@ export function ownRolloutLabel(labels: Labels): Labels {
   return LABEL in labels ? { [LABEL]: labels[LABEL] } : {};
 }
 
+/** Whether `tenure-run` holds a named lock, so that the program never leads. */
+function usesNamedLock({ pod }: Workload): boolean {
+  return pod.spec.containers.some(({ command }) => {
+    const [program = "", ...words] = command ?? [];
+    const options = words.slice(0, words.indexOf("--"));
+    return program.endsWith("/tenure-run") && options.some((option) => /^--?lock(?:=.|$)/u.test(option));
+  });
+}
+
 /** Returns why a rollout can remove the last old pod before a new one is ready, and the remedy. */
 function strategyProblem({ manifest, spec }: Workload): string | undefined {
   const replicas = spec.replicas ?? 1;
@@ -32,6 +41,10 @@ function strategyProblem({ manifest, spec }: Workload): string | undefined {
 export function checkRollouts(workload: Workload, labels: Labels, report: Report): void {
   const { manifest, spec, title } = workload;
   if (!isScalable(workload) || !isOn(labels)) return;
+  if (usesNamedLock(workload)) {
+    const problem = "Under --lock the program never leads, so a release gets no trial.";
+    return report.found("no-trial", title, `${problem} Remove --lock, or turn verified rollouts off.`);
+  }
   const problem = strategyProblem(workload);
   if (problem !== undefined) {
     report.found("no-fallback", title, `A failed release would leave no old pod to return to. ${problem}`);
@@ -47,7 +60,7 @@ export function verifySingleton(workload: Workload, isWanted: boolean, report: R
   const labels = ((workload.pod.metadata ??= {}).labels ??= {});
   if (isWanted) labels[LABEL] ??= "true";
   else delete labels[LABEL];
-  if (!isOn(labels)) return;
+  if (!isOn(labels) || usesNamedLock(workload)) return;
   const change =
     "a new pod is ready only after its revision has led successfully (--no-verify-rollouts turns this off)";
   report.changed(workload.title, change);

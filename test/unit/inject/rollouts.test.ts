@@ -33,6 +33,8 @@ describe("verified rollouts", () => {
     [unavailable("100%"), SINGLETON, ["no-fallback"]],
     [unavailable(1), [...SINGLETON, "--replicas=1"], ["no-fallback"]],
     [unavailable(1), SINGLETON, []],
+    [{}, [...SINGLETON, "--run-option=--lock=a"], ["no-trial"]],
+    [{}, [...SINGLETON, "--run-option=--lock=a", "--no-verify-rollouts"], []],
     [{}, [...SINGLETON, "--replicas=1"], []],
     [{ kind: "StatefulSet" }, [...SINGLETON, "--replicas=1"], ["no-fallback"]],
     [{ kind: "StatefulSet" }, SINGLETON, []],
