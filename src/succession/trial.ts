@@ -11,12 +11,10 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 export const STOP_SIGNAL_WAIT_MS = 5_000;
 /** A request within this time after a resignation may be the end of an earlier long poll. */
 const LAST_POLL_MS = 1_000;
-/**
- * Without a client ID, a longer pause between requests may be a crash and a restart, so the healthy time starts again.
- * The kubelet's backoff exceeds the timeout after four restarts, so further pauses are the application's own rhythm.
- */
-const MAX_PAUSE_MS = 3_000;
-const MAX_SUSPECTED_RESTARTS = 4;
+/** Without a client ID, a restart shows only as a pause between requests. One this short goes unnoticed. */
+const UNNOTICED_PAUSE_MS = 3_000;
+/** The kubelet's backoff doubles, so a pause that exceeds the earlier ones by this factor may be another restart. */
+const PAUSE_GROWTH = 1.5;
 
 /** What the sidecar knows about the application in a tenure. */
 export interface Conduct {
@@ -53,7 +51,7 @@ export class Trial {
   #startedAtMs: number | null = null;
   #firstActiveAtMs: number | null = null;
   #lastActiveAtMs: number | null = null;
-  #suspectedRestarts = 0;
+  #toleratedPauseMs = UNNOTICED_PAUSE_MS;
   #endedAtMs: number | null = null;
 
   constructor(token: FencingToken, durationMs: number) {
@@ -97,7 +95,8 @@ export class Trial {
     this.#recordActivity(conduct);
     if (this.#startedAtMs === null || this.#reported.has("healthy")) return null;
     const sinceMs = program === null ? this.#firstActiveAtMs : program.readySinceMs;
-    if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= this.#durationMs) return { kind: "healthy" };
+    const requiredMs = this.#requiredMs(conduct);
+    if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= requiredMs) return { kind: "healthy" };
     const timeoutMs = program?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     const waitingSinceMs = sinceMs === null ? this.#startedAtMs : (activeAtMs ?? this.#startedAtMs);
     if (nowMs - waitingSinceMs < timeoutMs) return null;
@@ -105,11 +104,16 @@ export class Trial {
     return { kind: "timedOut", reason: `${problem} within ${timeoutMs / 1_000} s` };
   }
 
+  /** The kubelet's first restart is immediate, so two runs of a poller can look like one. */
+  #requiredMs({ program, hasClientId }: Conduct): number {
+    return program === null && !hasClientId ? 2 * this.#durationMs + UNNOTICED_PAUSE_MS : this.#durationMs;
+  }
+
   #recordActivity({ activeAtMs, hasClientId }: Conduct): void {
     if (activeAtMs === null) return;
-    const hasPaused = !hasClientId && activeAtMs - (this.#lastActiveAtMs ?? activeAtMs) > MAX_PAUSE_MS;
-    if (hasPaused && this.#suspectedRestarts < MAX_SUSPECTED_RESTARTS) {
-      this.#suspectedRestarts += 1;
+    const pauseMs = activeAtMs - (this.#lastActiveAtMs ?? activeAtMs);
+    if (!hasClientId && pauseMs > this.#toleratedPauseMs) {
+      this.#toleratedPauseMs = PAUSE_GROWTH * pauseMs;
       this.#firstActiveAtMs = null;
     }
     this.#firstActiveAtMs ??= activeAtMs;

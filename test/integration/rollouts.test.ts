@@ -135,6 +135,15 @@ describe("an application without tenure-run", () => {
     expectStalled(cluster);
   });
 
+  it("fails as a poller whose first two runs add up to the trial's duration", async () => {
+    const options = { applicationTimeoutMs: 20_000, trialDurationMs: 2 * TRIAL_MS };
+    const cluster = await RolloutCluster.of(2, { ...V1, kind: "poller", options });
+    await cluster.run(30_000);
+    cluster.workload.template = { revision: "v2", behavior: "crashesLater", kind: "poller", options };
+    await cluster.run(150_000);
+    expectStalled(cluster);
+  });
+
   it("is proven as a poller that pauses between its requests", async () => {
     const cluster = await RolloutCluster.of(1, { ...V1, behavior: "neverRequests" });
     await pollAnonymously(cluster, 4_000, 10);
