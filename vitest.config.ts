@@ -11,7 +11,7 @@ import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION } from "./test/short-ru
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos,clients,bank}/**/*.test.ts", "test/unit/transport/rotation.test.ts"];
 /** These tests keep two cores busy while they renew leases, so they cannot run alongside others. */
-const CAPACITY_TESTS = ["test/process/capacity.test.ts", "test/process/limits.test.ts"];
+const CAPACITY_TESTS = ["test/process/{capacity,limits}.test.ts", "test/clients/pauses/pauses.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "quorum-loss", "singleton", "strict", "workloads"].map(
@@ -125,6 +125,7 @@ export default defineConfig({
           include: CAPACITY_TESTS,
           pool: "forks",
           fileParallelism: false,
+          maxConcurrency: 12,
           testTimeout: 300_000,
           sequence: { groupOrder: 4 },
         },
