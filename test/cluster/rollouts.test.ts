@@ -75,9 +75,17 @@ class Installation {
 
   /** Checks what a stalled rollout leaves. A StatefulSet has given up one old pod for the trial. */
   async expectOnlyOldPods(release: number): Promise<void> {
-    expect(await this.readyReleases()).toEqual(
-      Array.from({ length: this.kind === "StatefulSet" ? 2 : 3 }, () => release),
-    );
+    const expected = Array.from({ length: this.kind === "StatefulSet" ? 2 : 3 }, () => release);
+    const seen: number[] = [];
+    // A pod of the previous rollout may still be terminating, and a busy machine can make a probe time out.
+    const hasSettled = async (): Promise<void> => {
+      const ready = await this.readyReleases();
+      seen.push(...ready);
+      expect(ready).toEqual(expected);
+    };
+    await waitFor(hasSettled, TIMEOUT_MS, POLL_MS);
+    console.log(`${this.kind}: the ready releases were ${seen.join(", ")}`);
+    expect(Math.max(...seen)).toBe(release);
   }
 
   status(pod: string): Promise<string> {
