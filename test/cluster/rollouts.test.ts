@@ -84,7 +84,6 @@ class Installation {
       expect(ready).toEqual(expected);
     };
     await waitFor(hasSettled, TIMEOUT_MS, POLL_MS);
-    console.log(`${this.kind}: the ready releases were ${seen.join(", ")}`);
     expect(Math.max(...seen)).toBe(release);
   }
 

@@ -12,7 +12,7 @@ import { Candidate, holdersSince } from "./support/candidates.ts";
 import { startLibraryLeaders } from "./support/library-leader.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
-/** rollouts.test.ts covers the triggers that need pods of several revisions. */
+/** trial-triggers.test.ts covers the triggers that need pods of several revisions. */
 type HandoverCause = Exclude<AnyCause, "trial" | "trial_failed">;
 const CAUSES = HANDOVER_CAUSES.filter((cause) => cause !== "trial" && cause !== "trial_failed");
 
