@@ -15,6 +15,8 @@ const LAST_POLL_MS = 1_000;
 const UNNOTICED_PAUSE_MS = 3_000;
 /** The kubelet's backoff doubles, so a pause that exceeds the earlier ones by this factor may be another restart. */
 const PAUSE_GROWTH = 1.5;
+/** A slow start lengthens every pause and hides that factor, but the backoff still grows by at least twice this. */
+const MAX_PAUSE_GROWTH_MS = 5_000;
 
 /** What the sidecar knows about the application in a tenure. */
 export interface Conduct {
@@ -113,7 +115,7 @@ export class Trial {
     if (activeAtMs === null) return;
     const pauseMs = activeAtMs - (this.#lastActiveAtMs ?? activeAtMs);
     if (!hasClientId && pauseMs > this.#toleratedPauseMs) {
-      this.#toleratedPauseMs = PAUSE_GROWTH * pauseMs;
+      this.#toleratedPauseMs = Math.min(PAUSE_GROWTH * pauseMs, pauseMs + MAX_PAUSE_GROWTH_MS);
       this.#firstActiveAtMs = null;
     }
     this.#firstActiveAtMs ??= activeAtMs;

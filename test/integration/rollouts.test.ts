@@ -32,6 +32,15 @@ async function pollAnonymously(cluster: RolloutCluster, intervalMs: number, time
   }
 }
 
+async function crashLoop(applicationTimeoutMs: number, startUpMs: number): Promise<RolloutCluster> {
+  const poller = { kind: "poller", startUpMs, options: { applicationTimeoutMs } } as const;
+  const cluster = await RolloutCluster.of(2, { ...V1, ...poller });
+  await cluster.run(20_000);
+  cluster.workload.template = { ...CRASHING, ...poller };
+  await cluster.run(200_000);
+  return cluster;
+}
+
 function expectStalled(cluster: RolloutCluster): void {
   expect([cluster.serving, cluster.drains("trial"), [...cluster.everReady]]).toEqual(["v1", 1, ["v1"]]);
 }
@@ -127,12 +136,11 @@ describe("an application without tenure-run", () => {
   });
 
   it.each([20_000, 0])("fails as a poller in a crash loop, with a timeout of %i ms", async (applicationTimeoutMs) => {
-    const poller = { kind: "poller", options: { applicationTimeoutMs } } as const;
-    const cluster = await RolloutCluster.of(2, { ...V1, ...poller });
-    await cluster.run(20_000);
-    cluster.workload.template = { ...CRASHING, ...poller };
-    await cluster.run(200_000);
-    expectStalled(cluster);
+    expectStalled(await crashLoop(applicationTimeoutMs, 0));
+  });
+
+  it("fails as a poller in a crash loop that is slow to start", async () => {
+    expectStalled(await crashLoop(0, 11_000));
   });
 
   it("fails as a poller whose first two runs add up to the trial's duration", async () => {

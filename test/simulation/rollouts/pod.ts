@@ -21,6 +21,8 @@ export interface Template {
   readonly behavior: "works" | "crashes" | "crashesLater" | "resigns" | "hangs" | "neverRequests";
   /** Default: "tenure-run", the only kind that can hang. A poller sends no client ID. */
   readonly kind?: "tenure-run" | "library" | "poller";
+  /** How much longer than a second a poller takes to start again. */
+  readonly startUpMs?: number;
   readonly options?: PodOptions;
 }
 
@@ -133,7 +135,8 @@ export class RolloutPod {
     if (forMs < (behavior === "crashesLater" ? TRIAL_MS + 3_000 : POLL_MS)) return;
     if (behavior === "resigns") return this.#resign({ status: 0, cause: "self" });
     if (this.#isSupervised) this.#resign({ status: 2, cause: "self" });
-    const downMs = this.template.kind === "poller" ? (BACKOFF_MS[this.starts - 1] ?? Infinity) : RESTART_MS;
+    const { kind, startUpMs = 0 } = this.template;
+    const downMs = kind === "poller" ? (BACKOFF_MS[this.starts - 1] ?? Infinity) + startUpMs : RESTART_MS;
     this.#exit(this.#world.clock.nowMs + downMs);
   }
 
