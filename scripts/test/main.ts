@@ -52,6 +52,8 @@ const BUILD: Step = { name: "build", program: process.execPath, args: [join(ROOT
 const STALE_BUILD: Step = { ...BUILD, args: [...BUILD.args, "--if-stale"] };
 /** Without this cache, every process that a test starts strips the types from its sources again. */
 const COMPILE_CACHE = join(ROOT, ".cache", "node");
+/** Maven runs for only a few seconds, in which the JVM's optimizing compiler costs more than it gains. */
+const MAVEN_OPTS = `${process.env["MAVEN_OPTS"] ?? ""} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`;
 /** A command prefix that runs its arguments on a new cluster, or without one if the host cannot start it. */
 const ON_CLUSTER = [join(ROOT, "test", "cluster", "machine", "cluster"), "run", "--"];
 
@@ -128,13 +130,14 @@ function shortRun(): Tests {
 
 /**
  * Stages run in order, and the entries of a stage run concurrently. The fast, process and capacity tests include real
- * timeouts of a second or less, so they share the machine with neither the cluster nor the compilers. The process and
- * cluster tests mostly wait, and the tests in simulated time use the CPU time that they leave.
+ * timeouts of a second or less, so they share the machine with neither the cluster nor the compilers. The tests in
+ * simulated time run at the lowest priority, and use the CPU time that the others leave.
  */
 function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
   const fast: Tests = { name: "tests", args: ["--project=fast"], isBrief: true };
   if (options.includes("--all")) {
-    const extended: Tests = { name: "extended", args: ["--project=extended"] };
+    const capacity: Tests = { name: "capacity", args: ["--project=capacity"] };
+    const extended: Tests = { name: "extended", args: ["--project=extended"], next: capacity };
     const onCluster = ["--project=cluster", "--project=nodes"];
     const cluster: Tests = { name: "cluster", args: onCluster, wrapper: ON_CLUSTER, next: extended };
     return [
@@ -143,7 +146,6 @@ function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
         { name: "process", args: ["--project=process"], next: cluster },
         { name: "compute", args: ["--project=computing"] },
       ],
-      [{ name: "capacity", args: ["--project=capacity"] }],
     ];
   }
   return options.length > 0 ? [[{ name: "tests", args: options }]] : [[fast], [shortRun()]];
@@ -203,7 +205,7 @@ async function runVitest(
   );
   const vitest = [process.execPath, join(ROOT, "node_modules", "vitest", "vitest.mjs"), "run"];
   const command = [...wrapper, ...vitest, ...reporters, ...filters];
-  const env = { TEST_SUMMARY_FILE: summaryFile, NODE_COMPILE_CACHE: COMPILE_CACHE };
+  const env = { TEST_SUMMARY_FILE: summaryFile, NODE_COMPILE_CACHE: COMPILE_CACHE, MAVEN_OPTS };
   const result = await run({ name, command, env, inheritsOutput });
   const summary = readSummary(summaryFile);
   rmSync(directory, { recursive: true });

@@ -52,8 +52,10 @@ export function compileJava(directory: string, program = "Driver", shedLock = ""
   const modules = join(root, "clients", "java", shedLock === "" ? "client" : "*");
   const sources = globSync(join(modules, "src", "main", "java", "**", "*.java"));
   const classes = [directory, shedLock].join(delimiter);
-  // Each driver runs for only a few seconds, so these options and those of the JVM minimize the startup time.
+  // The compiler and each driver run for only a few seconds, so these options minimize the startup time.
+  const jvm = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
   const options = ["--release", "17", "-XDstringConcat=inline", "-d", directory, "-cp", classes];
-  execFileSync("javac", [...options, driverPath(`${program}.java`, root), ...sources]);
-  return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes, program];
+  const files = [driverPath(`${program}.java`, root), ...sources];
+  execFileSync("javac", [...jvm.map((option) => `-J${option}`), ...options, ...files]);
+  return ["java", ...jvm, "-cp", classes, program];
 }
