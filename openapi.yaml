@@ -165,6 +165,10 @@ paths:
             The application stopped because its deadline was not renewed in time. The sidecar then counts a lapse
             instead of a graceful release.
           schema: { type: boolean, default: false }
+        - name: failed
+          in: query
+          description: The application stopped because of an error. The pod then ranks lower as a successor.
+          schema: { type: boolean, default: false }
       requestBody:
         required: false
         content:

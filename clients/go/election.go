@@ -2,10 +2,13 @@ package tenure
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
 )
 
 // panicBackoff keeps a callback that always panics from cycling through terms at full speed.
@@ -55,8 +58,9 @@ func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error
 		defer close(e.done)
 		defer endCampaign()
 		for e.ctx.Err() == nil {
-			e.err = lock.runLock(e.ctx, source, lock.holdOptions(lock.logOverrun), e.lead(callbacks))
-			if e.err != nil {
+			err := lock.runLock(e.ctx, source, lock.holdOptions(lock.logOverrun), e.lead(callbacks))
+			if err != nil && !errors.Is(err, backend.JobFailed) {
+				e.err = err
 				slog.Error(fmt.Sprintf("%v. The election has ended", e.err))
 				return
 			}
@@ -71,17 +75,19 @@ func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error
 
 // lead returns the function that runs one term. It returns before a loss only if OnElected panics.
 func (e *Election) lead(callbacks Callbacks) Work {
-	return func(ctx context.Context, hold *Hold) error {
+	return func(ctx context.Context, hold *Hold) (err error) {
 		e.hold.Store(hold)
 		if callbacks.OnElected == nil || callSafely("OnElected", func() { callbacks.OnElected(hold) }) {
 			<-ctx.Done()
+		} else {
+			err = backend.JobFailed
 		}
 		e.hold.Store(nil)
 		hold.cancel(errReleased)
 		if callbacks.OnRevoked != nil {
 			callSafely("OnRevoked", callbacks.OnRevoked)
 		}
-		return nil
+		return err
 	}
 }
 

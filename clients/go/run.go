@@ -86,12 +86,21 @@ func (l *Lock) logOverrun() {
 func (l *Lock) runLock(ctx context.Context, source backend.Backend, options holdOptions, work Work) error {
 	options.extendsDrain = true
 	r := l.submit(source, backend.Request{Name: l.Name, RetryOn: capacityErrors}, nil)
-	defer r.ticket.Close(backend.Unknown, backend.Confirmed)
+	hasFailed := false
+	defer func() {
+		outcome := backend.Unknown
+		if hasFailed && l.Name == "" && ctx.Err() == nil {
+			outcome = backend.JobFailed
+		}
+		r.ticket.Close(outcome, backend.Confirmed)
+	}()
 	for {
 		wasLost := false
 		hold, err := r.next(ctx, options)
 		if hold != nil {
+			hasFailed = true // If the function panics.
 			wasLost, err = hold.run(ctx, work)
+			hasFailed = err != nil && !wasLost && !errors.Is(err, ErrLost)
 		}
 		if ctx.Err() != nil {
 			return nil

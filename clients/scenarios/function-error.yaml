@@ -4,6 +4,6 @@
 - { program: runs }
 - { seen: held, token: 7 }
 - { program: fails }
-- { seen: release, token: 7, connections: 0 }
+- { seen: release, token: 7, connections: 0, failed: true }
 - { seen: failed }
 - { seen: exit, status: 0 }

@@ -4,6 +4,6 @@
 - { program: runs }
 - { seen: held, token: 7 }
 - { program: returns }
-- { seen: release, token: 7, connections: 0, expiring: false }
+- { seen: release, token: 7, connections: 0, expiring: false, failed: false }
 - { seen: ended }
 - { seen: exit, status: 0 }

@@ -23,7 +23,7 @@ const ROUTES = {
   "/leader": { query: ["client", "index", "wait", "stretch", "continuous"] },
   "/holder": { query: ["index", "wait"] },
   "/watch": { query: ["client"] },
-  "/resign": { query: ["expiring"], body: BODY_FIELDS.resignation },
+  "/resign": { query: ["expiring", "failed"], body: BODY_FIELDS.resignation },
   "/extend": { query: ["stretch"], body: BODY_FIELDS.extension },
   "/transfer": { query: [], body: BODY_FIELDS.transfer },
   "/eligibility": { query: [], body: BODY_FIELDS.eligibility },
@@ -52,7 +52,7 @@ const INTEGERS: ReadonlySet<string> = new Set([
   "held",
   "rejected",
 ]);
-const FLAGS: ReadonlySet<string> = new Set(["stretch", "continuous", "expiring", "fifo", "more", "eligible"]);
+const FLAGS: ReadonlySet<string> = new Set(["stretch", "continuous", "expiring", "failed", "fifo", "more", "eligible"]);
 const DURATIONS: ReadonlySet<string> = new Set(["wait", "try"]);
 
 /** The inputs for the parsers in request.ts and body.ts. */

@@ -54,9 +54,9 @@ export function createRoutes(context: RouteContext): Express {
   route(app, "/resign", "POST").post(async (req, res) => {
     const { query, body } = await readParameters(req, "/resign");
     const { to, token } = parseResignation(body);
-    const isExpiring = parseFlag(query, "expiring");
+    const [isExpiring, hasFailed] = [parseFlag(query, "expiring"), parseFlag(query, "failed")];
     if (await hasDisconnected(req)) return;
-    await application.resign(to, token, isExpiring);
+    await application.resign(to, token, isExpiring, hasFailed);
     sendJson(res, 200, { released: true });
   });
   route(app, "/extend", "POST").post(async (req, res) => {

@@ -70,7 +70,7 @@ export class PodState {
     return this.#eligible && !this.#stopping;
   }
 
-  /** The last tenure in which the application crashed or timed out. A resignation is not a failure. */
+  /** The last tenure in which the application crashed, timed out or resigned because of an error. */
   get failure(): Failure | null {
     return this.#failure;
   }

@@ -242,8 +242,9 @@ export interface Application {
    * current one), `unknown_target` or `shutting_down`.
    *
    * @param isExpiring the application stopped because its deadline was not renewed in time
+   * @param hasFailed the application stopped because of an error
    */
-  resign(to: string | null, token: FencingToken | null, isExpiring?: boolean): Promise<void>;
+  resign(to: string | null, token: FencingToken | null, isExpiring?: boolean, hasFailed?: boolean): Promise<void>;
   /** Gives an application that is stopping more time. Throws `not_holder` unless this token is being drained. */
   extend(token: FencingToken, acceptsStretch: boolean): ExtensionResponse;
   /**

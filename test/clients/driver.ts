@@ -20,6 +20,7 @@ export interface DriverEvent {
   readonly keepMs?: number | null;
   readonly outcome?: string | null;
   readonly expiring?: boolean;
+  readonly failed?: boolean;
   readonly name?: string;
   readonly address?: string | null;
   readonly isSelf?: boolean;

@@ -21,6 +21,7 @@ const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> =
   kept: ({ seen }) => seen === "release",
   keepMs: ({ seen }) => seen === "release",
   expiring: ({ seen }) => seen === "release",
+  failed: ({ seen }) => seen === "release",
   name: ({ seen }) => seen === "leader",
   address: ({ seen }) => seen === "leader",
   isSelf: ({ seen }) => seen === "leader",

@@ -268,7 +268,9 @@ export class FakePolling {
     const more = this.#acceptsMore.get(client);
     const release = {
       token: lock.token,
-      ...(lock.name === null ? { expiring: query.get("expiring") === "true" } : { lock: lock.name }),
+      ...(lock.name === null
+        ? { expiring: query.get("expiring") === "true", failed: query.get("failed") === "true" }
+        : { lock: lock.name }),
       ...(more !== undefined && { more }),
       connections: this.connections,
       keepMs: keepMs ?? null,

@@ -37,6 +37,8 @@ export interface ReleaseRecord {
   readonly outcome?: string | null;
   /** For the default lock: whether the client released it because it was not renewed in time. */
   readonly expiring?: boolean;
+  /** For the default lock: whether the client released it because its function failed. */
+  readonly failed?: boolean;
 }
 
 export class FakeLock {

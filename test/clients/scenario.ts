@@ -62,6 +62,7 @@ export interface Line {
   readonly keepMs?: number | null;
   readonly outcome?: string | null;
   readonly expiring?: boolean;
+  readonly failed?: boolean;
   readonly name?: string;
   readonly isSelf?: boolean;
   readonly priority?: number;

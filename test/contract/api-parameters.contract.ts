@@ -26,6 +26,7 @@ const VALUES: Readonly<Record<string, readonly (string | number | boolean)[]>> =
   stretch: [true, false],
   continuous: [true, false],
   expiring: [true, false],
+  failed: [true, false],
   fifo: [true, false],
   prefix: ["x", "y"],
   token: [71, 72],

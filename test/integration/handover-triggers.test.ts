@@ -238,6 +238,31 @@ describe("a pod whose application has failed as the leader", () => {
     expect(await leadersAfter((candidate) => candidate.crash(), [9, 5, 0])).toEqual([1, 2, 0, 1, 2]);
   });
 
+  it("includes one whose library resigns because its function has thrown", async () => {
+    const fail = (candidate: Candidate): void => {
+      void candidate.api.resign(null, candidate.api.status().token, false, true);
+      candidate.crash();
+    };
+    expect(await leadersAfter(fail, [9, 5, 0])).toEqual([1, 2, 0, 1, 2]);
+  });
+
+  it.each([
+    [1, "failure"],
+    [0, "transfer"],
+  ])("counts %i errors as failures if the cause of the handover is %s", async (failures, cause) => {
+    const scene = await Scene.of(3, []);
+    const { token } = scene.api.status();
+    scene.isSlow = true;
+    if (cause === "transfer") TRIGGERS.transfer(scene);
+    scene.exit();
+    void scene.api.resign(null, token, false, true);
+    await scene.untilSucceeded();
+    expect([Number(scene.world.node(0).pod.failure !== null), scene.causeSeenBy(scene.other)]).toEqual([
+      failures,
+      cause,
+    ]);
+  });
+
   it.each([
     [1, [1, 2, 0, 1, 2]],
     [0, [1, 0, 1, 0, 1]],

@@ -130,7 +130,8 @@ export function createFakeApplication(): FakeApplication {
         listeners.delete(listener);
       };
     },
-    async resign(to, given, isExpiring) {
+    async resign(to, given, isExpiring, hasFailed) {
+      if (hasFailed === true) calls.push("resigns after a failure");
       if (isExpiring === true) calls.push("resigns an expiring lock");
       check();
       await resign(to, given);

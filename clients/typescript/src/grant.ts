@@ -37,6 +37,8 @@ export class Grant {
   wasUsed = false;
   /** The function was notified to stop because the grant was not renewed by its stop time. */
   hasLapsed = false;
+  /** The function failed while it held the lock. */
+  hasFailed = false;
   /** The sidecar will record the outcome of this job. */
   recordsOutcome = false;
   /** How the job has ended, if that is known. */

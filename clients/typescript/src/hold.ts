@@ -185,7 +185,7 @@ export class ActiveHold implements Hold {
     }
   }
 
-  /** Aborts `lost` because the function has decided to stop. The outcome does not count this as a lost lock. */
+  /** Aborts `lost` because a callback has failed. The outcome does not count this as a lost lock. */
   resign(): void {
     this.#hasResigned = !this.#isLost;
     this.#signalLoss();
@@ -210,6 +210,7 @@ export class ActiveHold implements Hold {
     // If the function blocked the event loop, a renewal can still prove that the lock was held throughout.
     while (this.#check()) await this.#changed.wait();
     const wasLost = this.#isLost && !this.#hasResigned;
+    grant.hasFailed = !wasLost && (result.status === "rejected" || this.#hasResigned);
     this.#signalLoss();
     while (this.#runningSteps > 0) {
       await this.#changed.wait();

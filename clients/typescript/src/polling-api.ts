@@ -110,9 +110,10 @@ export class PollingApi {
   async resign(
     name: string | undefined,
     token?: number,
-    { keepMs = 0, hasLapsed = false } = {},
+    { keepMs = 0, hasLapsed = false, hasFailed = false } = {},
   ): Promise<"released" | "not held" | "failed"> {
-    const defaultPath = hasLapsed ? "/resign?expiring=true" : "/resign";
+    const voluntaryPath = hasFailed ? "/resign?failed=true" : "/resign";
+    const defaultPath = hasLapsed ? "/resign?expiring=true" : voluntaryPath;
     const path = name === undefined ? defaultPath : `/locks/${encodeName(name)}/resign?client=${this.endpoint.client}`;
     const body = keepMs > 0 ? { token, keepMs: Math.ceil(keepMs) } : { token };
     try {

@@ -177,8 +177,8 @@ class PollingRequest implements LockRequest, GrantOwner {
     const entry = this.#entries.get(name);
     const keepMs = entry?.grant.wasUsed === true ? this.#remainingKeepMs() : 0;
     if (entry?.needsResign === true) {
-      const { token, hasLapsed } = entry.grant;
-      if ((await this.#api.resign(name, token, { keepMs, hasLapsed })) !== "not held") return;
+      const { token, hasLapsed, hasFailed } = entry.grant;
+      if ((await this.#api.resign(name, token, { keepMs, hasLapsed, hasFailed })) !== "not held") return;
     }
     if (!this.#mayBeGranted || (isQueued(this.#spec) && !(await this.#api.leaveQueue()))) return;
     await this.#api.resign(name, undefined, { keepMs });

@@ -53,8 +53,9 @@ export class HandoverDriver {
    *
    * @param token The token to give up. Null comes from an operator, who wants the lock to move to another pod.
    * @param isExpiring The application stopped because its deadline was not renewed in time.
+   * @param hasFailed The application stopped because of an error. One during a drain or an expiry does not count.
    */
-  async resign(to: string | null, token: FencingToken | null, isExpiring = false): Promise<void> {
+  async resign(to: string | null, token: FencingToken | null, isExpiring = false, hasFailed = false): Promise<void> {
     const { node, core, pod, lock } = this.#options;
     const now = node.clock.now();
     const current = lock.requireToken(now);
@@ -62,6 +63,7 @@ export class HandoverDriver {
     const error = to === null ? null : targetError(core, to, false, now);
     if (error !== null) throw error;
     lock.noteResignation(current, isExpiring, token !== null && to === null, now);
+    if (hasFailed && lock.wasResigned(current)) pod.recordFailure(current);
     const cause = pod.failure?.token === current ? "failure" : lock.wasPreempted(current) ? "expiry" : "resign";
     lock.drainer.drain?.confirm();
     lock.drainer.wake();

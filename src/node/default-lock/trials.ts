@@ -123,8 +123,8 @@ export class Trials {
       this.#tenures = [{ trial, sinceMs: nowMs, isRetry: cause() === "transfer", ending: null }, ...this.#tenures];
     }
     for (const tenure of this.#tenures) {
-      if (pod.failure?.token === tenure.trial.token) tenure.ending = "crashed";
-      else if (lock.wasResigned(tenure.trial.token)) tenure.ending ??= "resigned";
+      if (lock.wasResigned(tenure.trial.token)) tenure.ending ??= "resigned";
+      else if (pod.failure?.token === tenure.trial.token) tenure.ending ??= "crashed";
       const finding = tenure.trial.update(this.#conductIn(tenure, now), nowMs);
       if (finding !== null) this.#record(finding, tenure);
     }

@@ -141,7 +141,7 @@ type Ticket interface {
 	// Decline keeps the current partitions of a share and declines further ones.
 	Decline()
 	// Close ends the request and releases all its grants, including any that are still in transit. The
-	// outcome matters only for a job.
+	// outcome matters only for a job, and JobFailed also for the default lock.
 	Close(outcome Outcome, delivery Delivery)
 	Status() Status
 }

@@ -73,6 +73,7 @@ type poller struct {
 	abandoned   map[backend.Grant]bool
 	isDeclining bool
 	isDenied    bool
+	hasFailed   bool
 	status      backend.Status
 }
 
@@ -317,12 +318,14 @@ func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.D
 func (p *poller) resign(grant backend.Grant, keep time.Duration) error {
 	call := httpCall{method: http.MethodPost, url: p.client.address + "/resign", timeout: responseTimeout}
 	p.mu.Lock()
-	spent := p.spent[grant.Name]
+	spent, hasFailed := p.spent[grant.Name], p.hasFailed
 	p.mu.Unlock()
 	if grant.Name != "" {
 		call.url = p.client.address + "/locks/" + escapeName(grant.Name) + "/resign?client=" + p.id
 	} else if spent.token == grant.Token && spent.wasNotRenewed {
 		call.url += "?expiring=true"
+	} else if hasFailed {
+		call.url += "?failed=true"
 	}
 	call.body = struct {
 		Token  int64 `json:"token,omitempty"`
@@ -392,6 +395,7 @@ func (p *poller) Close(outcome backend.Outcome, delivery backend.Delivery) {
 	// Polling ends first, because a pending poll would acquire the lock again.
 	p.stop()
 	p.mu.Lock()
+	p.hasFailed = outcome == backend.JobFailed
 	p.connection.close()
 	p.mu.Unlock()
 	if delivery == backend.Queued {

@@ -155,6 +155,8 @@ class Election:
         succeeded = self._call(self._on_elected, AsyncHold(hold) if iscoroutinefunction(self._on_elected) else hold)
         if succeeded:
             hold.wait()
+        elif not hold.lost:
+            self._request.failed_token = hold.token
         with mutex:
             hold._signal_loss()
         succeeded &= self._call(self._on_revoked)

@@ -71,7 +71,12 @@ def run(
                     result = call_interruptibly(work, hold)
                 except Exception:
                     if not hold.wait(0):
+                        request.failed_token = hold.token
                         raise
+                except SystemExit as error:
+                    if error.code and not hold.lost:
+                        request.failed_token = hold.token
+                    raise
                 else:
                     if not hold.wait(0):
                         return result
@@ -105,7 +110,12 @@ async def run_async(
                     result = await work(AsyncHold(hold))
                 except Exception:
                     if not await suspend(hold._wait(0)):
+                        request.failed_token = hold.token
                         raise
+                except SystemExit as error:
+                    if error.code and not hold.lost:
+                        request.failed_token = hold.token
+                    raise
                 else:
                     if not await suspend(hold._wait(0)):
                         return result

@@ -318,8 +318,10 @@ class PollingChannel(Channel):
             body["keepMs"] = keep_ms
         if name is not None:
             query = f"?client={self._client_id}"
+        elif token == self.request.lapsed_token:
+            query = "?expiring=true"
         else:
-            query = "?expiring=true" if token == self.request.lapsed_token else ""
+            query = "?failed=true" if token == self.request.failed_token else ""
         try:
             self._exchange_once("POST", f"{lock_path(name)}/resign{query}", body)
         except RejectedError:

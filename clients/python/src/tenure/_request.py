@@ -138,6 +138,8 @@ class Request:
         self.spent_tokens: dict[str | None, int] = {}
         #: The token of the last hold that was lost because it was not renewed in time.
         self.lapsed_token: int | None = None
+        #: The token of the last hold under which the leader's function failed.
+        self.failed_token: int | None = None
         self.has_started = False
         self.denial: Denial | None = None
         #: Whether the sidecar will record the outcome of the job, and that outcome once the job has ended.

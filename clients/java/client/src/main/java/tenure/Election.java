@@ -63,8 +63,12 @@ public final class Election implements AutoCloseable {
 
     private boolean lead(HoldState state) {
         term = state;
-        if (invoke("onElected", () -> onElected.accept(state.hold))) state.awaitLoss();
-        else state.signalLoss();
+        if (invoke("onElected", () -> onElected.accept(state.hold))) {
+            state.awaitLoss();
+        } else {
+            if (!state.isLost()) state.lease.markFailed();
+            state.signalLoss();
+        }
         term = null;
         // The loss interrupts this thread in order to end a blocking onElected, but onRevoked must run undisturbed.
         Thread.interrupted();

@@ -114,7 +114,12 @@ final class LeaderLoop {
         try {
             work.run(state.hold);
         } catch (Exception e) {
-            if (!state.isLost()) throw e;
+            if (state.isLost()) return false;
+            if (!(e instanceof InterruptedException)) state.lease.markFailed();
+            throw e;
+        } catch (Error e) {
+            if (!state.isLost()) state.lease.markFailed();
+            throw e;
         }
         return !state.isLost();
     }

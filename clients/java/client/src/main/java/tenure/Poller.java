@@ -394,7 +394,8 @@ final class Poller implements Transport.Request {
     }
 
     private boolean sendRelease(Lease lease, long keepForMs) throws IOException {
-        String query = lease.name() != null ? clientQuery : lease.isExpiring() ? "?expiring=true" : "";
+        String reason = lease.isExpiring() ? "?expiring=true" : lease.hasFailed() ? "?failed=true" : "";
+        String query = lease.name() != null ? clientQuery : reason;
         return sendRelease(lease.name(), lease.token(), keepForMs, query);
     }
 

@@ -15,6 +15,7 @@ public final class Lease {
     /** The usable lease that the sidecar is configured with, or 0 if it is unknown. A stretched lease exceeds it. */
     private volatile long configuredLength;
     private volatile boolean isExpiring;
+    private volatile boolean hasFailed;
     private volatile boolean recordsOutcome;
     private volatile boolean hasOutlivedFirstDeadline;
     private volatile boolean isLost;
@@ -79,6 +80,15 @@ public final class Lease {
 
     public void markExpiring() {
         isExpiring = true;
+    }
+
+    /** Whether the leader's work failed while it held the lock. */
+    public boolean hasFailed() {
+        return hasFailed;
+    }
+
+    public void markFailed() {
+        hasFailed = true;
     }
 
     /** Whether the group will record the outcome of the job that received this grant. */
