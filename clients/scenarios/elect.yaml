@@ -19,6 +19,6 @@
 - { seen: revoked }
 - { quiet: 300 }
 - { program: continues }
-- { seen: release, token: 9, expiring: false }
+- { seen: release, token: 9, expiring: false, failed: false }
 - { seen: closed }
 - { until: { waiters: 0 } }

@@ -180,7 +180,10 @@ public final class Driver {
 
     private static void elect(String order) {
         TenureLock lock = new TenureLock(wordOf(order, "lock")).maxHold(durationOf(order, "maxHoldMs"));
-        election = lock.elect(hold -> say("elected", ",\"token\":" + hold.token()), () -> {
+        election = lock.elect(hold -> {
+            say("elected", ",\"token\":" + hold.token());
+            if ("true".equals(wordOf(order, "throws"))) throw new IllegalStateException("the callback fails");
+        }, () -> {
             say("revoked", "");
             if ("true".equals(wordOf(order, "blocks")) && !pause(CONTINUES::acquire)) say("wrong interrupt", "");
         });

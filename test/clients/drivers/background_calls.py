@@ -26,6 +26,12 @@ if os.environ.get("DRIVER_FAKE") == "1":
 FAKE_COMMANDS = {"denies": fake.deny, "grants": fake.grant, "revokes": fake.revoke, "drains": fake.drain}
 
 
+def report_election(command: Command, token: int) -> None:
+    emit("elected", token=token)
+    if command.get("throws"):
+        raise RuntimeError("the callback fails")
+
+
 class BodyError(Exception):
     """The error of the `fails` command."""
 
@@ -162,7 +168,7 @@ class ThreadedCalls:
                 self.continues.acquire()
 
         self.election = tenure.elect(
-            lambda hold: emit("elected", token=hold.token),
+            lambda hold: report_election(command, hold.token),
             on_revoked,
             lock=command.get("lock"),
             max_hold=seconds(command, "maxHoldMs"),
@@ -239,7 +245,7 @@ class AsyncCalls:
 
     def elect(self, command: Command) -> None:
         async def on_elected(hold: tenure.AsyncHold) -> None:
-            emit("elected", token=hold.token)
+            report_election(command, hold.token)
 
         async def on_revoked() -> None:
             emit("revoked")

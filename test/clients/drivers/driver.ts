@@ -27,6 +27,7 @@ interface Command {
   readonly atLeastMs?: number;
   readonly tellsOverrun?: boolean;
   readonly blocks?: boolean;
+  readonly throws?: boolean;
   readonly keepMs?: number;
   readonly stopMs?: number;
   readonly timeoutMs?: number;
@@ -201,8 +202,11 @@ async function callMutex({ lock = "", call = "a", timeoutMs, permits, maxHoldMs,
   report(event, { call });
 }
 
-function startElection({ lock, maxHoldMs, stopMs, blocks = false }: Command): void {
-  const onElected = ({ token }: Hold): void => report("elected", { token });
+function startElection({ lock, maxHoldMs, stopMs, blocks = false, throws = false }: Command): void {
+  const onElected = ({ token }: Hold): void => {
+    report("elected", { token });
+    if (throws) throw new Error("the callback fails");
+  };
   const onRevoked = async (): Promise<void> => {
     report("revoked");
     if (blocks) await receive(({ program }) => program === "continues");

@@ -31,6 +31,7 @@ type order struct {
 	DueAt        int64
 	PeriodMs     int64
 	Blocks       bool
+	Throws       bool
 	RetryFailed  bool
 	Priority     int
 	Name         string

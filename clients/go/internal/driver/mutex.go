@@ -75,7 +75,7 @@ func (b *background) execute(command order) bool {
 	case program == "cancels":
 		call.cancel()
 	case program == "elects":
-		b.elect(lock, command.Blocks)
+		b.elect(lock, command.Blocks, command.Throws)
 	case program == "continues":
 		b.continues <- struct{}{}
 	case program == "checks" && b.election.IsLeader():
@@ -189,10 +189,15 @@ func outcomeOf(err error) string {
 	}
 }
 
-func (b *background) elect(lock tenure.Lock, blocks bool) {
+func (b *background) elect(lock tenure.Lock, blocks, throws bool) {
 	var err error
 	b.election, err = lock.Elect(context.Background(), tenure.Callbacks{
-		OnElected: func(hold *tenure.Hold) { sayOf("elected", hold.Name(), hold.Token()) },
+		OnElected: func(hold *tenure.Hold) {
+			sayOf("elected", hold.Name(), hold.Token())
+			if throws {
+				panic("the callback fails")
+			}
+		},
 		OnRevoked: func() {
 			say(`{"seen":"revoked"}`)
 			if blocks {
