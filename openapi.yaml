@@ -167,7 +167,9 @@ paths:
           schema: { type: boolean, default: false }
         - name: failed
           in: query
-          description: The application stopped because of an error. The pod then ranks lower as a successor.
+          description: |
+            The application stopped because of an error. The pod then ranks lower as a successor, unless it was draining
+            or `expiring` is set too.
           schema: { type: boolean, default: false }
       requestBody:
         required: false

@@ -246,6 +246,14 @@ describe("a pod whose application has failed as the leader", () => {
     expect(await leadersAfter(fail, [9, 5, 0])).toEqual([1, 2, 0, 1, 2]);
   });
 
+  it("includes one that reports its error without a token", async () => {
+    const scene = await Scene.of(3, []);
+    scene.exit();
+    void scene.api.resign(null, null, false, true);
+    await scene.untilSucceeded();
+    expect(scene.causeSeenBy(scene.other)).toBe("failure");
+  });
+
   it.each([
     [1, "failure"],
     [0, "transfer"],

@@ -63,7 +63,7 @@ export class HandoverDriver {
     const error = to === null ? null : targetError(core, to, false, now);
     if (error !== null) throw error;
     lock.noteResignation(current, isExpiring, token !== null && to === null, now);
-    if (hasFailed && lock.wasResigned(current)) pod.recordFailure(current);
+    if (hasFailed && !isExpiring && !lock.draining) pod.recordFailure(current);
     const cause = pod.failure?.token === current ? "failure" : lock.wasPreempted(current) ? "expiry" : "resign";
     lock.drainer.drain?.confirm();
     lock.drainer.wake();

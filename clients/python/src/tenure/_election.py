@@ -16,6 +16,7 @@ from ._hold import AsyncHold, Hold
 from ._names import describe_lock
 from ._reactor import logger, mutex
 from ._request import Request
+from ._results import is_failure
 from ._runtime import is_preloading, monotonic, spawn
 from ._waiting import Operation, block, running_loop, suspend, until
 
@@ -155,8 +156,6 @@ class Election:
         succeeded = self._call(self._on_elected, AsyncHold(hold) if iscoroutinefunction(self._on_elected) else hold)
         if succeeded:
             hold.wait()
-        elif not hold.lost:
-            self._request.failed_token = hold.token
         with mutex:
             hold._signal_loss()
         succeeded &= self._call(self._on_revoked)
@@ -173,8 +172,10 @@ class Election:
                 if self._loop is None:
                     raise TypeError("the callback returned an awaitable, but elect() was called outside an event loop")
                 asyncio.run_coroutine_threadsafe(self._await(result), self._loop).result()
-        except BaseException:
+        except BaseException as error:
             logger.exception("an election callback failed, which ends this term of leadership")
+            if is_failure(error) and self._hold and not self._hold.lost:
+                self._request.failed_token = self._hold.token
             return False
         return True
 

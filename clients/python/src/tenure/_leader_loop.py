@@ -16,6 +16,7 @@ from ._fork import fork_handlers, notice_fork
 from ._hold import AsyncHold, Hold
 from ._reactor import mutex, reactor
 from ._request import Request, Spec, open_requests
+from ._results import is_failure
 from ._runtime import spawn
 from ._signals import SharedHandler, call_interruptibly
 from ._waiting import block, checking_signals, suspend
@@ -74,7 +75,7 @@ def run(
                         request.failed_token = hold.token
                         raise
                 except SystemExit as error:
-                    if error.code and not hold.lost:
+                    if is_failure(error) and not hold.lost:
                         request.failed_token = hold.token
                     raise
                 else:
@@ -113,7 +114,7 @@ async def run_async(
                         request.failed_token = hold.token
                         raise
                 except SystemExit as error:
-                    if error.code and not hold.lost:
+                    if is_failure(error) and not hold.lost:
                         request.failed_token = hold.token
                     raise
                 else:

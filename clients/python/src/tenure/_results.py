@@ -1,8 +1,9 @@
-"""Recognizes return values which show that the work of a job has not run to completion."""
+"""Recognizes return values and exceptions which show that work has not run to completion."""
 
 import asyncio
 import concurrent.futures
 import inspect
+import signal
 import sys
 import threading
 from contextlib import suppress
@@ -16,6 +17,13 @@ def is_lazy(result: object) -> bool:
     if inspect.isgenerator(result):
         return inspect.getgeneratorstate(result) != inspect.GEN_CLOSED and not _is_executor_map(result)
     return inspect.iscoroutine(result) or inspect.isasyncgen(result) or isinstance(result, map | filter)
+
+
+def is_failure(error: BaseException) -> bool:
+    """Whether the leader's function has failed, as opposed to being cancelled or exiting because of a signal."""
+    if isinstance(error, SystemExit):
+        return error.code not in (None, 0, 128 + signal.SIGINT, 128 + signal.SIGTERM)
+    return isinstance(error, Exception) and not isinstance(error, concurrent.futures.CancelledError)
 
 
 def outcome_of(result: object) -> Outcome:

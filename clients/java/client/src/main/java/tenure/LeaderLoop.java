@@ -115,7 +115,7 @@ final class LeaderLoop {
             work.run(state.hold);
         } catch (Exception e) {
             if (state.isLost()) return false;
-            if (!(e instanceof InterruptedException)) state.lease.markFailed();
+            if (!isInterruption(e)) state.lease.markFailed();
             throw e;
         } catch (Error e) {
             if (!state.isLost()) state.lease.markFailed();
@@ -171,6 +171,13 @@ final class LeaderLoop {
             stop();
         }
         lease.request().release(lease);
+    }
+
+    /** An interrupt is a request to stop, even if the work has wrapped it in another exception. */
+    private static boolean isInterruption(Exception e) {
+        return Thread.currentThread().isInterrupted()
+                || e instanceof InterruptedException
+                || e.getCause() instanceof InterruptedException;
     }
 
     private static void halt() {
