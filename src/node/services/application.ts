@@ -170,10 +170,10 @@ export class NodeApplication implements Application {
     };
   }
 
-  async resign(to: string | null, token: FencingToken | null, isExpiring = false, hasFailed = false): Promise<void> {
+  async resign(to: string | null, token: FencingToken | null, isExpiring = false, isFailure = false): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
-    await replica.handovers.resign(to, token, isExpiring, hasFailed);
+    await replica.handovers.resign(to, token, isExpiring, isFailure);
   }
 
   extend(token: FencingToken, acceptsStretch: boolean): ExtensionResponse {
