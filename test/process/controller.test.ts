@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import type { HistoryResponse } from "../../src/ports/application.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { ApiServer } from "../chart/support/api-server.ts";
 import { MODFILE_FLAG } from "../clients/controller-runtime.ts";
@@ -136,6 +137,19 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     expect(await manager.exited).toBe(1);
     expect(manager.output).toContain(message);
     await worker(1);
+  });
+
+  it.each([
+    { what: "a failed runnable", signal: "SIGUSR1", status: 1, cause: "failure" },
+    { what: "SIGTERM", signal: "SIGTERM", status: 0, cause: "resign" },
+  ] as const)("gives the cause $cause after $what", { timeout: TIMEOUT_MS }, async ({ signal, status, cause }) => {
+    const { worker } = await startPair({ ENDING: "1ms" });
+    const { manager } = await worker(0);
+    manager.kill(signal);
+    expect(await manager.exited).toBe(status);
+    const { sidecar } = await worker(1);
+    const { tenures } = JSON.parse((await sidecar.request("GET", "/history")).text) as HistoryResponse;
+    expect(tenures[0]?.cause).toBe(cause);
   });
 
   it("does not treat the crash of a sidecar as a handover", { timeout: TIMEOUT_MS }, async () => {

@@ -29,8 +29,8 @@ func Configure(options *manager.Options) error {
 	return configure(context.Background(), options, nil)
 }
 
-func configure(ctx context.Context, options *manager.Options, stop context.CancelCauseFunc) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+func configure(managed context.Context, options *manager.Options, stop context.CancelCauseFunc) error {
+	ctx, cancel := context.WithTimeout(managed, startTimeout)
 	defer cancel()
 	lock := new(tenure.Lock)
 	lease, err := lock.LeaseDuration(ctx)
@@ -40,7 +40,7 @@ func configure(ctx context.Context, options *manager.Options, stop context.Cance
 	// After a renewal, the manager waits for retry, tries for renew, and needs as long as retry to end.
 	retry, renew, validity := lease/12, lease/4, lease/2
 	wait := time.Duration(-1)
-	resourceLock := newLock(lock, retry+renew+retry, stop)
+	resourceLock := newLock(managed, lock, retry+renew+retry, stop)
 	options.BaseContext = withLock(options.BaseContext, resourceLock)
 	options.LeaderElection = true
 	options.LeaderElectionResourceLockInterface = resourceLock

@@ -15,9 +15,13 @@ import (
 // renewalCheckInterval is how often a leader that is short of time looks for a renewal.
 const renewalCheckInterval = 10 * time.Millisecond
 
+// failureReportTimeout bounds the wait for a release that reports a failure. A simultaneous loss prevents that release.
+const failureReportTimeout = time.Second
+
 var (
 	errNotHeld = errors.New("this process does not hold the lock for long enough")
 	errAtWork  = errors.New("the lock was lost, and reconcilers may still be running: this process must exit")
+	errCrashed = errors.New("the manager has stopped because of an error")
 )
 
 // lock is a resource lock whose record is made up: the sidecars decide who leads.
@@ -28,6 +32,9 @@ type lock struct {
 	identity string
 	// stop cancels the context of the manager's Start. It is nil unless the application has called ConfigureContext.
 	stop context.CancelCauseFunc
+	// managed is that context. A manager that ends before it does has failed, which closes crashed.
+	managed context.Context
+	crashed chan struct{}
 	// elected is the hold under which the manager began to lead. Reconcilers read it without mu, which covers can keep
 	// for a long time.
 	elected atomic.Pointer[tenure.Hold]
@@ -50,11 +57,11 @@ type lock struct {
 
 var _ resourcelock.Interface = (*lock)(nil)
 
-func newLock(of *tenure.Lock, needed time.Duration, stop context.CancelCauseFunc) *lock {
+func newLock(managed context.Context, of *tenure.Lock, needed time.Duration, stop context.CancelCauseFunc) *lock {
 	name, _ := os.Hostname()
 	working, release := context.WithCancel(context.Background())
 	return &lock{
-		tenure: of, needed: needed, identity: name, stop: stop,
+		tenure: of, needed: needed, identity: name, stop: stop, managed: managed, crashed: make(chan struct{}),
 		working: working, release: release, gone: make(chan struct{}),
 	}
 }
@@ -98,9 +105,17 @@ func (l *lock) Update(_ context.Context, record resourcelock.LeaderElectionRecor
 	if l.failed {
 		return errAtWork
 	}
+	hasCrashed := l.leads && l.stop != nil && l.managed.Err() == nil
 	l.leads = false
-	l.release()
 	l.mu.Unlock()
+	if hasCrashed {
+		close(l.crashed)
+		select {
+		case <-l.gone:
+		case <-time.After(failureReportTimeout):
+		}
+	}
+	l.release()
 	<-l.gone
 	l.mu.Lock()
 	return nil
@@ -127,7 +142,12 @@ func (l *lock) keep(ctx context.Context, hold *tenure.Hold) error {
 	l.mu.Lock()
 	l.hold = hold
 	l.mu.Unlock()
-	<-ctx.Done()
+	var err error
+	select {
+	case <-ctx.Done():
+	case <-l.crashed:
+		err = errCrashed
+	}
 	l.mu.Lock()
 	leads := l.leads
 	l.hold = nil
@@ -136,7 +156,7 @@ func (l *lock) keep(ctx context.Context, hold *tenure.Hold) error {
 		l.stopForHandover(hold)
 		<-l.working.Done()
 	}
-	return nil
+	return err
 }
 
 // Create is never asked for, because there is always a record.

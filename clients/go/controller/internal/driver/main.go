@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"example.com/tenure/clients/go/controller"
@@ -52,12 +54,29 @@ func run() error {
 	if err := mgr.Add(manager.RunnableFunc(task)); err != nil {
 		return err
 	}
+	if err := mgr.Add(manager.RunnableFunc(failOnSignal())); err != nil {
+		return err
+	}
 	for _, name := range strings.Fields(os.Getenv("CONTROLLERS")) {
 		if err := addController(mgr, name); err != nil {
 			return err
 		}
 	}
 	return mgr.Start(ctx)
+}
+
+// failOnSignal returns a task that fails on SIGUSR1.
+func failOnSignal() func(context.Context) error {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR1)
+	return func(ctx context.Context) error {
+		select {
+		case <-signals:
+			return errors.New("the task has failed")
+		case <-ctx.Done():
+			return nil
+		}
+	}
 }
 
 // baseKey marks the application's own base context, which must reach every task.
