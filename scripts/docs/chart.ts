@@ -157,7 +157,12 @@ export function renderSchema(values: string, released = ""): string {
   );
   // Helm passes `global` to every chart in a release, so the schema must accept it.
   const properties = { ...(root["properties"] as Schema), global: { type: "object" } };
-  const schema = { $schema: "http://json-schema.org/draft-07/schema#", title: "tenure", ...root, properties };
+  const header = {
+    $schema: "http://json-schema.org/draft-07/schema#",
+    $comment: "Generated from values.yaml by `npm run docs`. Do not edit.",
+    title: "tenure",
+  };
+  const schema = { ...header, ...root, properties };
   return `${JSON.stringify(schema, null, 2)}\n`;
 }
 
