@@ -2,6 +2,9 @@
  * Spawns the steps of `npm test`. The output of concurrent steps is buffered and printed when each one exits, and a
  * status line lists the steps that are still running. SIGINT, SIGTERM and SIGHUP stop all steps, and no step starts
  * afterwards.
+ *
+ * Process runners such as `concurrently` take a fixed list of commands, but here the next step depends on results.
+ * Output goes to a file, because a daemon that a step leaves behind would keep a pipe open.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
