@@ -120,10 +120,14 @@ describe.each(KINDS)("a pending request for $kind that is refused later", ({ nam
     locks.trackWait = (lockRequest, notify) => {
       locks.failWith(new TenureError("too_many_locks", "the table is full"));
       if (trigger === "a notification") setImmediate(() => locks.assignTo(name, "app-2"));
-      if (trigger === "shutdown") setImmediate(() => void api.close());
       return subscribe(lockRequest, notify);
     };
-    const response = await send(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
+    const pending = send(request(`client=a&index=1&wait=${trigger === "its timeout" ? "10ms" : "5m"}`));
+    if (trigger === "shutdown") {
+      await expect.poll(() => locks.calls).toHaveLength(1);
+      await api.close();
+    }
+    const response = await pending;
     expect([response.status, json(response)]).toMatchObject([503, { error: { code: "too_many_locks" } }]);
     expect(faults).toEqual([]);
   });
@@ -176,7 +180,7 @@ describe("a client that stops waiting", () => {
   it("because the limit of waiters is reached is suspended", async () => {
     const { request: send, locks } = await startApiFixture({ maxLockWaiters: 0 });
     locks.assignTo("report", "app-2");
-    const response = await send(put("/locks/report/leader?client=a&index=2&wait=5m"));
+    const response = await send(put("/locks/report/leader?client=a&index=2&wait=10ms"));
     expect(json(response)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(locks.calls).toContain("a is suspended for report");
   });
@@ -188,7 +192,7 @@ describe("pending requests for named locks", () => {
     locks.assignTo("report", "app-2");
     const pending = send(put("/locks/report/leader?client=a&index=2&wait=5m"));
     await expect.poll(() => locks.calls).toHaveLength(1);
-    const refused = await send(put("/locks/report/leader?client=b&index=2&wait=5m"));
+    const refused = await send(put("/locks/report/leader?client=b&index=2&wait=10ms"));
     expect(json(refused)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(json(await send("/leader?index=999999&wait=10ms"))).toMatchObject({ isLeader: false });
     locks.assignTo("report", null);

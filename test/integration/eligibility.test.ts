@@ -15,6 +15,7 @@ describe("a pod that is shutting down", () => {
     await pods.holdAll(pod, ["mails"]);
     void world.leave(pod, D);
     for (const eligible of [true, false, true]) void application.setEligible(eligible);
+    pods.request(pod, "other", "holder");
     await world.run(D / 10);
     for (const name of ["mails", "other"]) {
       expect(pods.request(pod, name, "holder")).toMatchObject({ isLeader: false, reason: "draining" });

@@ -128,6 +128,19 @@ describe("the outcome of a run", () => {
     expect(pods.records(leader)).toMatchObject([{ states: "is" }]);
   });
 
+  it("is interrupted if its pod returns without its log after the next occurrence has started", async () => {
+    const pods = await JobPods.start(3);
+    const [leader = 0, runner = 1] = pods.byRole;
+    await pods.run(runner, { dueAt: pods.now(), workMs: HOUR_MS });
+    await pods.world.run(2 * D);
+    await pods.world.kill(runner, "lost");
+    await runNext(pods, leader, () => ({ dueAt: pods.now() }));
+    expect(pods.records(leader)).toMatchObject([{ states: "rs" }]);
+    await pods.world.start(runner);
+    await pods.world.run(8 * D);
+    expect(pods.records(leader)).toMatchObject([{ states: "is" }]);
+  });
+
   it("is recorded although the only pod shuts down while it waits for another batch", async () => {
     const pods = await JobPods.start(1);
     await pods.run(0, { dueAt: pods.now(), workMs: D, outcome: "succeeded" });

@@ -47,6 +47,18 @@ describe("the last member", () => {
     expect(world.events.filter(({ event }) => event.kind === "rejoined")).toEqual([]);
   });
 
+  it("releases the group only after its application has stopped, even if the deadline has passed (G7)", async () => {
+    const world = await NodeWorld.formed(1);
+    const application = new NodeApplication(world.node(0));
+    const { token } = application.leader();
+    const isReleased = (): boolean => world.groupLease.object?.record?.isReleased === true;
+    void world.leave(0, 5 * D);
+    await world.run(2 * D);
+    expect(isReleased()).toBe(false);
+    void application.resign(null, token);
+    await world.until("the group is released", isReleased, D);
+  });
+
   it("releases the group only after the last issued deadline, even if it has already lost the lock", async () => {
     const world = await NodeWorld.formed(1);
     const { remainingMs } = new NodeApplication(world.node(0)).leader();

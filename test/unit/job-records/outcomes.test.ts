@@ -106,6 +106,18 @@ it("a merge keeps no run whose delayed failure would let a successful retry star
   expect(isDuplicate(merged, { ...retry, run: 3 })).toBe(true);
 });
 
+it.each([
+  ["is running", []],
+  ["was interrupted", [finish(2, "interrupted")]],
+])("a merge keeps no failure whose retry %s in the other group (J10)", (_, end) => {
+  const failure = [claim(1, { dueAt: T }), finish(1, "failed")];
+  const retry = claim(2, { dueAt: T, retryFailed: true });
+  const [failed, retried] = [recordOf(...failure), recordOf(...failure, retry, ...end)];
+  for (const merged of [mergeRecords(failed, retried), mergeRecords(retried, failed)]) {
+    expect(isDuplicate(merged, { ...retry, run: 3 })).toBe(true);
+  }
+});
+
 it("a merge prefers a successful retry to a first run that was inferred to be interrupted (J5)", () => {
   const [first, retry] = [claim(1, { dueAt: T }), claim(2, { dueAt: T, retryFailed: true })];
   const record = recordOf(first, finish(1, "failed"), retry, finish(2, "succeeded"));

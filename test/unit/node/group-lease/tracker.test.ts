@@ -85,6 +85,13 @@ describe("GroupLeaseTracker: bootstrap wait", () => {
     expect(tracker.observed?.unchangedSince).toBe(4_200);
   });
 
+  it("continues after a slow response, which is not a gap", () => {
+    const tracker = new GroupLeaseTracker(0.1);
+    tracker.onRead(object("1"), at(0), at(100), GAP);
+    tracker.onRead(object("1"), at(1_000), at(1_000 + 2 * GAP), GAP);
+    expect(tracker.observed?.unchangedSince).toBe(100);
+  });
+
   it("does not reset the first observation, which schedules renewals, when it restarts", () => {
     const tracker = new GroupLeaseTracker(0.1);
     tracker.onRead(object("1"), at(0), at(100), GAP);
