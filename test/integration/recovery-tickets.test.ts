@@ -162,6 +162,22 @@ describe("a partitioned voter", () => {
     expect(world.holders()).toEqual([voter]);
   });
 
+  it("sends no lock report to its old leader while it enters the new group (N11)", async () => {
+    const { world, voter } = await bootstrapWithLateResponse();
+    const node = world.node(voter);
+    const send = vi.spyOn(node.options.transport, "send");
+    const sentKinds = (): readonly string[] => send.mock.calls.map(([, { kind }]) => kind);
+    world.heal();
+    lockClient(world, voter, "earlier")();
+    await world.until("the voter reports to its old leader", () => sentKinds().includes("lockReport"));
+    world.syncMs = (pod) => (pod === voter ? 300 : 0);
+    await world.until("the voter has left the old group", () => node.replica === null);
+    send.mockClear();
+    lockClient(world, voter, "later")();
+    await world.until("the voter has entered the new group", () => node.replica !== null);
+    expect(sentKinds()).toEqual([]);
+  });
+
   it("abandons the new group if it has discarded its ticket in the meantime (R3)", async () => {
     const { world, voter } = await bootstrapWithLateResponse();
     const { replica } = world.node(voter);

@@ -86,6 +86,23 @@ describe("a leader that hands over (L7)", () => {
     expect(node.view.role).toBe("follower");
   });
 
+  it("remains the Raft leader for one lease without a successor, so that it can remove a leaving member (G7)", () => {
+    const node = new CoreFixture().hold();
+    const reply = (): void => {
+      node.ack(1, { eligible: false });
+      node.ack(2, { eligible: false, leaving: true });
+    };
+    reply();
+    node.resign();
+    for (let passedMs = H; passedMs < D; passedMs += H) {
+      node.after(H).tick();
+      expect(node.view.role, `after ${passedMs} ms`).toBe("leader");
+      reply();
+    }
+    node.after(H).tick();
+    expect(node.view.role).toBe("follower");
+  });
+
   it("waits for the first replies if it has only just taken over itself", () => {
     const node = new CoreFixture().hold();
     node.resign(1);

@@ -259,6 +259,15 @@ describe("JoinRequests.reconcile", () => {
     expect(fixture.reconcile(fixture.node.nowMs + 4 * H)).toEqual({ kind: "demote", id: memberAt(1).id });
   });
 
+  it("demotes a silent voter as soon as it is due, even right after an evaluation that changed nothing", () => {
+    const fixture = leading({ base: baseOf(configurationOf([0, 1])) });
+    advance(fixture, 5 * H);
+    fixture.node.writeLease();
+    const dueAtMs = fixture.node.nowMs + 3 * H + 1;
+    expect(fixture.reconcile(dueAtMs - 1)).toBeNull();
+    expect(fixture.reconcile(dueAtMs)).toEqual({ kind: "demote", id: memberAt(1).id });
+  });
+
   it("keeps four voters for a minute after their number last changed", () => {
     const fixture = leading({ base: baseOf(configurationOf([0, 1, 2, 3, 4])) });
     advance(fixture, 2 * MEMBER_EVICTION_TIMEOUT_MS);

@@ -315,6 +315,11 @@ describe("nextChange on a leader that may not hold the lock", () => {
     ],
     ["promotes a learner as its successor", { voters: "a", learners: "b", eligible: false }, "promote b"],
     [
+      "promotes a legacy learner to succeed it",
+      { voters: "a", learners: "b", eligible: false, leaving: true, peers: { b: legacy } },
+      "promote b",
+    ],
+    [
       "does not promote an ineligible learner as its successor",
       { voters: "a", learners: "b", eligible: false, peers: { b: { ...ineligible, ...legacy } } },
     ],
@@ -344,6 +349,11 @@ describe("nextChange on a leader that may not hold the lock", () => {
     [
       "promotes a successor after resigning if no other voter is eligible",
       { voters: "a b c", learners: "d", revoked: true, peers: { b: ineligible, c: ineligible } },
+      "promote d",
+    ],
+    [
+      "promotes an idle learner after resigning",
+      { voters: "a b c", learners: "d", revoked: true, peers: { b: ineligible, c: ineligible, d: idle } },
       "promote d",
     ],
   ]);
