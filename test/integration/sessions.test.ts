@@ -212,6 +212,19 @@ describe("after a reconnect", () => {
     expect([again.all("granted"), again.all("lost"), b.all("granted")]).toMatchObject([[{ token }], [], []]);
   });
 
+  it("a resumed hold survives a pause that is longer than its deadline", async () => {
+    const { a, b, world, token, connect, now } = await contended();
+    a.close();
+    const again = connect("a");
+    again.send({ ...acquire(1), token });
+    await again.until("granted", 1);
+    again.isFrozen = true;
+    await world.run(TIMEOUT_MS / 2);
+    expect(again.deadlineMs).toBeLessThan(now());
+    again.send({ op: "renew" });
+    expect([again.deadlineMs > now(), again.all("lost"), b.all("granted")]).toEqual([true, [], []]);
+  });
+
   it("a request without the token gets a new one, after the old deadline", async () => {
     const { a, connect, now } = await group();
     a.send(acquire(1));

@@ -1,6 +1,7 @@
 /** The member's side of the named-lock rules (docs/internals/named-locks.md). */
 import { describe, expect, it } from "vitest";
 import { fencingToken, holderMs, term } from "../../../src/base/types.ts";
+import { RenewalGroup } from "../../../src/lock-protocol/member/renewal-group.ts";
 import type { LockReport, LockMessage } from "../../../src/lock-protocol/message.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { USABLE_TTL, BOOT_ID, LockFixture, lockOf, TTL, updateOf } from "./support/fixture.ts";
@@ -85,6 +86,17 @@ describe("a hold", () => {
     fixture.step(1_000);
     fixture.receive(1_001, memberAt(2), updateOf(1_000, GRANT, { term: term(4) }));
     expect(fixture.holds(1_000 + USABLE_TTL - 1)).toBe(true);
+  });
+
+  it("limits the deadline of its client's other holds until a new leader has confirmed it (N6)", () => {
+    const fixture = holding();
+    fixture.setView({ leader: memberAt(2), term: term(4), round: 1 });
+    fixture.step(1_000, { kind: "request", interest: { ...lockOf("a"), name: "y" } });
+    fixture.receive(1_001, memberAt(2), updateOf(1_000, { ...GRANT, name: "y" }, { term: term(4) }));
+    const [group, now] = [new RenewalGroup(), fixture.now(1_002)];
+    const deadlines = ["x", "y"].map((name) => fixture.locks.joinRenewal(group, { name, token: TOKEN }, "a", now));
+    expect(deadlines).toEqual([USABLE_TTL, 1_000 + USABLE_TTL]);
+    expect(fixture.locks.renew(group, now)).toBe(USABLE_TTL);
   });
 
   it("is not renewed by a later leadership of the same node and term (N6)", () => {

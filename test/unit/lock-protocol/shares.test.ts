@@ -11,6 +11,7 @@ import type {
 } from "../../../src/lock-protocol/message.ts";
 import type { LeadingView } from "../../../src/raft/leadership-view.ts";
 import { memberAt } from "../../support/cluster.ts";
+import { FOREVER } from "../../support/timing.ts";
 import { reportOf, LockFixture, TTL } from "./support/fixture.ts";
 
 const PODS = [1, 2, 3].map((position) => memberAt(position));
@@ -72,6 +73,13 @@ class ShareFixture {
 
   requestShare(from: Member, changes: Partial<ShareReportRow> = {}): void {
     this.sendReport(from, [], [changes]);
+  }
+
+  /** Runs the action while the group lease has expired, so that the leader applies reports but grants nothing. */
+  duringOutage(action: () => void): void {
+    this.#fixture.setView({ leads: { groupLeaseEnd: holderMs(this.nowMs) } });
+    action();
+    this.#fixture.setView({ leads: { groupLeaseEnd: FOREVER } });
   }
 
   count(pod: Member): number {
@@ -350,6 +358,21 @@ describe("the tokens under a new partition count exceed all earlier ones (N14)",
     fixture.sendReport(THREE, [{ name: "other/0", waitedMs: 0, isSubscribed: true }]);
     expect(fixture.tokens(THREE)).toEqual([Math.min(...old)]);
   });
+});
+
+it("a set that is evicted and requested again while the leader cannot grant has one partition count", () => {
+  const fixture = new ShareFixture();
+  fixture.useShare(ONE, 8, 0);
+  fixture.duringOutage(() => {
+    fixture.requestShare(ONE);
+    fixture.requestShare(ONE, { waitedMs: null });
+    fixture.run(2 * TTL);
+    fixture.requestShare(TWO);
+  });
+  fixture.run(2 * REBALANCE_DELAY_MS);
+  fixture.requestShare(THREE, { size: 4 });
+  fixture.run(2 * REBALANCE_DELAY_MS);
+  expect(fixture.counts).toEqual([0, 8, 0]);
 });
 
 it("a set that does not fit into the table is refused as a whole", () => {
