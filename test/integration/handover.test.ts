@@ -58,6 +58,19 @@ function blockWrites(
   return { resume, isBlocked: () => isBlocked };
 }
 
+describe("an issued deadline", () => {
+  it("has passed by the time that another pod takes over from an isolated holder", async () => {
+    const fixture = await withHolder();
+    const { world, holder, application } = fixture;
+    const { deadlineMonotonicNs } = application.leader();
+    const { clock } = world.node(holder).options;
+    world.isolate(holder);
+    await successorAfterMs(fixture);
+    const deadlineNs = BigInt(present(deadlineMonotonicNs, "the holder was issued a deadline"));
+    expect(deadlineNs).toBeLessThanOrEqual(clock.toMonotonicNs(clock.monotonic()));
+  });
+});
+
 describe("SIGTERM with a drain timeout of 0", () => {
   it("is not a confirmation, so the successor waits for the last issued deadline", async () => {
     const fixture = await withHolder();

@@ -52,3 +52,32 @@ it("does not assume the membership on another pod's disk, even after a second re
     expect(world.node(ordinal).groupId).toBeNull();
   }
 });
+
+it("resumes as the same member, with every entry that it has acknowledged", async () => {
+  const world = await NodeWorld.formed(3);
+  const ordinal = world.follower();
+  const state = () => ({
+    self: world.self(ordinal),
+    lastIndex: world.core(ordinal)?.view(world.clock.now()).lastIndex,
+  });
+  world.node(world.leader()).replica?.offer({ kind: "reserve", entries: 3 });
+  await world.run(D);
+  world.isolate(ordinal);
+  const before = state();
+  await world.kill(ordinal);
+  await world.start(ordinal);
+  expect(state()).toEqual(before);
+});
+
+it("exits and leaves the disk untouched if it is corrupt", async () => {
+  const world = await NodeWorld.formed(1);
+  const machine = world.machine(0);
+  const member = world.self(0);
+  await world.kill(0);
+  machine.disk.damaged = true;
+  await world.start(0);
+  expect(machine.running).toBe(false);
+  machine.disk.damaged = false;
+  await world.start(0);
+  expect(world.self(0)).toEqual(member);
+});

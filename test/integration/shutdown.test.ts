@@ -106,6 +106,16 @@ describe("simultaneous SIGTERM", () => {
     await world.until("the pod holds the lock", () => world.holders()[0] === survivor, 5 * D);
   });
 
+  it("to both pods notifies the follower of its removal before the leader exits, even with a slow disk", async () => {
+    const world = await NodeWorld.formed(2);
+    await world.run(D);
+    const [leader, follower] = [world.leader(), world.follower()];
+    world.syncMs = (ordinal) => (ordinal === leader ? 300 : 0);
+    const running = terminate(world, [follower, leader]);
+    await world.until("the leader has exited", () => !running.has(leader), 5 * D);
+    expect([...running]).toEqual([]);
+  });
+
   it("to all pods completes within 1.5 leases if no application is active", async () => {
     const world = await NodeWorld.formed(5);
     const running = terminate(world, world.ordinals());
