@@ -14,8 +14,8 @@ import { apply, type Mutant, type Patch } from "./mutant.ts";
 export const ROOT = join(import.meta.dirname, "..", "..");
 
 const COPIED = ["src", "test", "docs", "charts", "package.json", "tsconfig.json", "vitest.config.ts"] as const;
-/** The directed tests for each source directory. They are deterministic, so a failure is caused by the mutant. */
 const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
+/** The likely killers for each source directory. They are deterministic, so a failure is caused by the mutant. */
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/lease/": CORE_TESTS,
   "src/job-records/": ["test/unit/job-records", "test/integration/jobs", "test/integration/job-outcomes"],
@@ -42,15 +42,17 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/storage/": ["test/unit/storage"],
   "src/transport/": ["test/unit/transport/retained-locks"],
   "src/lock-protocol/": ["test/unit/lock-protocol", "test/integration/lock-", "test/integration/stretching-lease"],
-  "src/node/": ["test/unit/node", "test/integration", "test/simulation/slow-episodes", "test/simulation/rollouts"],
-  "src/cli/": ["test/integration/total-loss"],
+  "src/node/": ["test/unit/node", "test/simulation/slow-episodes", "test/simulation/rollouts"],
+  "src/cli/": ["test/unit/cli", "test/integration/total-loss"],
   "src/api/": ["test/contract/api-locks"],
   "src/group-lease-store/": ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"],
 };
+/** A mutant survives only if these tests pass too. */
+const FALLBACK_TESTS = ["test/unit/node", "test/unit/transport/backpressure", "test/integration"] as const;
 /** The CPU time limit of one seed, several times that of the slowest. */
 const SEED_CPU_SECONDS = 120;
 /** The CPU time limit of Vitest and its workers, several times their normal usage. */
-const DIRECTED_CPU_SECONDS = 240;
+const DIRECTED_CPU_SECONDS = 1_200;
 /** How many trailing characters of standard error a harness error quotes. */
 const STDERR_KEPT = 2_000;
 
@@ -141,7 +143,8 @@ export function failsWith(patches: readonly Patch[], killer: Killer): Promise<bo
 
 /**
  * Returns a test or seed that fails with the mutant and passes without it, or null if the mutant survives. The cheapest
- * candidates come first: the directed unit tests, then `seconds` of simulation, then the integration tests.
+ * candidates come first: the directed unit tests, then `seconds` of simulation, then the directed integration tests,
+ * then all others.
  */
 export async function findKiller({ patches }: Mutant, seconds: number): Promise<Killer | null> {
   const { quick = [], slow = [] } = Object.groupBy(new Set(patches.flatMap(testsOf)), (path) =>
@@ -149,7 +152,8 @@ export async function findKiller({ patches }: Mutant, seconds: number): Promise<
   );
   const killer = await inCopy(patches, async (root) => {
     const first = (await testIn(root, quick)) ?? (await searchIn(root, seconds, 1));
-    return first !== null && "seed" in first ? { seed: first.seed } : (first ?? testIn(root, slow));
+    if (first !== null) return "seed" in first ? { seed: first.seed } : first;
+    return (await testIn(root, slow)) ?? testIn(root, FALLBACK_TESTS);
   });
   if (killer !== null && (await failsWith([], killer))) {
     throw new HarnessError(`this also fails on the unchanged source: ${describeKiller(killer)}`);

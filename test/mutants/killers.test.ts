@@ -7,7 +7,7 @@ import { readKillers } from "./killers.ts";
 import { allMutants } from "./mutant.ts";
 
 const SAMPLE_SIZE = 12;
-const REMEDY = "run `npm run verify -- mutants --only NAME` to record another killer";
+const REMEDY = "run `npm run verify -- mutants --only NAME` to record a killer";
 
 const killers = readKillers();
 // Seeds are left out, because an unrelated change to the protocol can make one pass.
@@ -19,6 +19,14 @@ const stride = Math.ceil(killedByTests.length / SAMPLE_SIZE);
 const sample = killedByTests.filter((_, index) => index % stride === 0);
 
 describe("the recorded killers", () => {
+  it("cover every mutant", () => {
+    const uncovered = allMutants().filter(({ name }) => !killers.has(name));
+    expect(
+      uncovered.map(({ name }) => name),
+      REMEDY,
+    ).toEqual([]);
+  });
+
   it("are in files that exist", () => {
     const missing = killedByTests.filter(({ killer }) => !existsSync(join(ROOT, killer.file)));
     expect(
