@@ -6,6 +6,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
+from unittest import mock
 
 import sqlalchemy
 import tenure
@@ -225,6 +226,24 @@ class Cases:
         self.assertNotIsInstance(raised.exception, tenure.TenureError)
         self.assertGreater(waited, 0.9)
         self.assertEqual(balance(), 0)
+
+
+if HAS_SESSIONS and not IS_MYSQL:
+
+    class StepTimeout(unittest.TestCase):
+        def test_interrupts_a_statement(self):
+            """psycopg handles signals only after it has waited for 0.1 s without one."""
+            self.enterContext(mock.patch.multiple("tenure.testing", _LEASE=2.0, _RENEW_INTERVAL=0.1))
+            self.enterContext(FakeSidecar())
+            connection = self.enterContext(closing(KINDS["psycopg"]().connection))
+            self.addCleanup(connection.cancel)
+
+            def work(hold):
+                with self.assertRaises(TimeoutError), hold.step():
+                    connection.execute("SELECT pg_sleep(30)")
+                self.assertEqual(ADMIN.query("SELECT COUNT(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), 1)
+
+            tenure.run(work)
 
 
 for kind in KINDS:

@@ -27,8 +27,10 @@ from ._waiting import Notifier, Operation, Wait, block, can_block, running_task,
 if TYPE_CHECKING:
     from ._request import Request
 
-#: How often the interruption of a step is repeated while the main thread is inside this package, in seconds.
-_INTERRUPT_INTERVAL = 0.01
+#: How often the interruption of a step is repeated until it succeeds, in seconds. The interval grows, because psycopg
+#: restarts its wait of 0.1 s after each signal, and runs the handler only once such a wait has ended.
+_MIN_INTERRUPT_INTERVAL = 0.01
+_MAX_INTERRUPT_INTERVAL = 0.5
 #: How often a hold checks whether a starved thread has read its response, in seconds.
 _STARVED_INTERVAL = 0.02
 #: How long work has to return before an overrun is reported, if a pause has used up its stop time, in seconds.
@@ -235,8 +237,9 @@ class Hold:
     def _schedule_check(self) -> None:
         """A renewal does not postpone the timer: the timer fires early and then schedules itself again."""
         when = inf if self._is_expired else max(self._stop_at or self._deadline, self._grace_until)
-        interrupt_at = max(self._interrupt_at(), monotonic() + _INTERRUPT_INTERVAL)
-        when = min(when, interrupt_at, self._abandon_at)
+        now, interrupt_at = monotonic(), self._interrupt_at()
+        interval = min(max(now - interrupt_at, _MIN_INTERRUPT_INTERVAL), _MAX_INTERRUPT_INTERVAL)
+        when = min(when, max(interrupt_at, now + interval), self._abandon_at)
         if when < self._timer.when:
             self._timer.cancel()
             self._timer = reactor.call_at(when, self._check)
