@@ -35,8 +35,8 @@ export function expectsConnection(member: ClusterMember, members: readonly Clust
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [
     checkPeers,
-    checkProgram,
     checkRevisions,
+    checkProgram,
     checkWorkloads,
     checkConnectivity,
     checkVacancy,

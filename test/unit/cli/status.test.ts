@@ -123,6 +123,20 @@ app-2  follower        voter   connected  0.1.0       41
     const shown = (changes: Partial<RevisionStatus>, trial: TrialStatus | null = null): string =>
       text({ cluster: { revisions: [{ ...failed, ...changes }], trial } }).slice(text({}).length);
 
+    it("reports the failed revision before the crashes that its trials have caused", () => {
+      const program = {
+        pod: "app-1",
+        token: TOKEN,
+        state: "ready",
+        forMs: 1_000,
+        exit: null,
+        recentFailures: 3,
+      } as const;
+      expect(text({ cluster: { revisions: [failed], program } })).toMatch(
+        /trouble +revision app-7c9d.*trouble +the program has failed 3 times/su,
+      );
+    });
+
     it("names the failed revision, the reason and the remedies", () => {
       expect(shown({})).toBe(`
 trouble   revision app-7c9d of app failed as the leader in app-2: the program
