@@ -32,6 +32,10 @@ def wait_until(condition: Callable[[], object]) -> None:
         time.sleep(0.005)
 
 
+def reports_failure(hold: tenure.Hold) -> bool:
+    return hold._request.failed_token == hold.token
+
+
 class ThreadTest(unittest.TestCase):
     def setUp(self) -> None:
         self.sidecar = self.enterContext(FakeSidecar())
@@ -199,6 +203,22 @@ class ThreadTest(unittest.TestCase):
             self.assertEqual([events.get(timeout=TIMEOUT) for _ in range(3)], [1, "revoked", 2])
             self.assertTrue(election.is_leader)
         self.assertEqual((events.get_nowait(), election.is_leader, self.sidecar.held), ("revoked", False, {}))
+
+    def test_an_exit_is_a_failure_unless_it_is_clean_or_follows_a_signal(self) -> None:
+        holds: list[tenure.Hold] = []
+        for status, is_failure in {None: False, 0: False, 130: False, 143: False, 1: True, "message": True}.items():
+
+            def work(hold: tenure.Hold, status: str | int | None = status) -> None:
+                holds.append(hold)
+                sys.exit(status)
+
+            async def async_work(hold: tenure.AsyncHold) -> None:
+                work(hold._hold)
+
+            with self.subTest(status=status):
+                self.assertRaises(SystemExit, tenure.run, work)
+                self.assertRaises(SystemExit, asyncio.run, tenure.run_async(async_work))
+                self.assertEqual([reports_failure(hold) for hold in holds[-2:]], [is_failure, is_failure])
 
     def test_a_callback_can_close_its_election(self) -> None:
         self.sidecar.deny()
@@ -380,6 +400,26 @@ class AsyncioTest(unittest.IsolatedAsyncioTestCase):
             with self.assertRaises(asyncio.CancelledError):
                 await task
             self.assertEqual((held, self.sidecar.held), (1, {}))
+
+    async def test_a_cancelled_callback_is_not_a_failure(self) -> None:
+        async def is_reported(error: type[BaseException]) -> bool:
+            holds: list[tenure.Hold] = []
+            revoked = asyncio.Event()
+
+            async def on_elected(hold: tenure.AsyncHold) -> None:
+                holds.append(hold._hold)
+                raise error
+
+            async def on_revoked() -> None:
+                revoked.set()
+
+            with self.assertLogs("tenure"):
+                async with tenure.elect(on_elected, on_revoked):
+                    await asyncio.wait_for(revoked.wait(), TIMEOUT)
+            return reports_failure(holds[0])
+
+        self.assertFalse(await is_reported(asyncio.CancelledError))
+        self.assertTrue(await is_reported(KeyError))
 
     async def test_coroutine_callbacks_run_in_the_event_loop(self) -> None:
         events: asyncio.Queue[object] = asyncio.Queue()

@@ -3,10 +3,13 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -14,8 +17,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import tenure.Hold;
 import tenure.LockLostException;
+import tenure.Step;
 import tenure.Tenure;
 import tenure.TenureLock;
+import tenure.Work;
+import tenure.internal.Lease;
 import tenure.testing.FakeSidecar;
 
 /** Tests how holds and steps share the interrupt status of their thread with each other and with the application. */
@@ -103,5 +109,48 @@ final class InterruptTest {
         }
         assertFalse(Thread.interrupted());
         notified.await();
+    }
+
+    @Test
+    void aWrappedInterruptIsNotAFailure() throws Exception {
+        assertFalse(reportsFailure(IllegalStateException.class, hold -> {
+            throw new IllegalStateException(new InterruptedException());
+        }));
+    }
+
+    @Test
+    void anExceptionInAnInterruptedThreadIsNotAFailure() throws Exception {
+        assertFalse(reportsFailure(IllegalStateException.class, hold -> {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException();
+        }));
+        assertTrue(Thread.interrupted());
+    }
+
+    @Test
+    void aStepThatTimesOutIsAFailure() throws Exception {
+        // The fake's leases do not expire, so the test takes the place of the step's timer.
+        Method timeIsUp = Step.class.getDeclaredMethod("timeIsUp");
+        timeIsUp.setAccessible(true);
+        assertTrue(reportsFailure(TimeoutException.class, hold -> hold.step(step -> {
+            timeIsUp.invoke(step);
+            Thread.sleep(20_000);
+        })));
+    }
+
+    /** Runs work that throws as the leader, and returns whether its lease was released as failed. */
+    private static boolean reportsFailure(Class<? extends Exception> thrown, Work<Exception> work) throws Exception {
+        List<Hold> holds = new ArrayList<>();
+        assertThrows(thrown, () -> Tenure.run(hold -> {
+            holds.add(hold);
+            work.run(hold);
+        }));
+        return ((Lease) read(read(holds.get(0), "state"), "lease")).hasFailed();
+    }
+
+    private static Object read(Object owner, String name) throws ReflectiveOperationException {
+        Field field = owner.getClass().getDeclaredField(name);
+        field.setAccessible(true);
+        return field.get(owner);
     }
 }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import tenure.internal.Clock;
 import tenure.internal.Lease;
@@ -173,11 +174,14 @@ final class LeaderLoop {
         lease.request().release(lease);
     }
 
-    /** An interrupt is a request to stop, even if the work has wrapped it in another exception. */
+    /**
+     * An interrupt is a request to stop, even if the work has wrapped it in another exception. The interrupt that ends
+     * a step at its timeout is not.
+     */
     private static boolean isInterruption(Exception e) {
         return Thread.currentThread().isInterrupted()
                 || e instanceof InterruptedException
-                || e.getCause() instanceof InterruptedException;
+                || (e.getCause() instanceof InterruptedException && !(e instanceof TimeoutException));
     }
 
     private static void halt() {
