@@ -30,18 +30,21 @@ export class Requests {
 
   /**
    * `POST /resign`: the application has stopped. Occasionally it sends a stale request for an earlier tenure instead.
+   * During the fault phase, it may report a failure, even in a drain.
    */
   resign(to: string | null): void {
     const { application } = this.#machine;
     if (application.ended) return;
     this.#send(({ application: api }) => {
-      const { prng } = this.#env;
+      const { prng, swarm, counters, isFaultPhase } = this.#env;
       const { token, previousToken } = application;
       const isLate = previousToken !== null && prng.happens(0.1);
       if (application.name !== null && token === null) return Promise.resolve();
       if (!isLate) application.stop();
       const isNamed = application.name !== null || prng.happens(0.5);
-      return api.resign(to, isLate ? previousToken : isNamed ? token : null);
+      const hasFailed = isFaultPhase && prng.happens(swarm.failedResignation);
+      if (hasFailed) counters.failureReported += 1;
+      return api.resign(to, isLate ? previousToken : isNamed ? token : null, false, hasFailed);
     });
   }
 
@@ -50,6 +53,13 @@ export class Requests {
     process.stop();
     process.workToken = null;
     this.#send(({ application: api }) => api.resign(null, token, true));
+  }
+
+  /** `POST /resign?failed=true`, as a client library sends it when the leader's function throws. */
+  resignFailed(process: Application, token: FencingToken): void {
+    process.stop();
+    process.workToken = null;
+    this.#send(({ application: api }) => api.resign(null, token, false, true));
   }
 
   /** `POST /transfer`: an operator moves the lock, and the application drains. */

@@ -42,10 +42,14 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
   return suitsDefaults && prng.happens(0.6) ? withSlowEpisodes(swarm, 3) : withTakeovers(swarm, prng);
 }
 
-/** Most seeds have the default application timeout of ten leases, and the pod names of a Deployment. */
+/**
+ * Most seeds have the default application timeout of ten leases, and the pod names of a Deployment. In some, the
+ * applications report failures.
+ */
 export function withDeployment(swarm: Swarm, prng: Prng): Swarm {
   const applicationTimeoutMs = prng.happens(0.8) ? 10 * swarm.paceMs : 0;
-  return { ...swarm, applicationTimeoutMs, replicaSets: prng.pick([0, 1, 2, 2]) };
+  const replicaSets = prng.pick([0, 1, 2, 2]);
+  return { ...swarm, applicationTimeoutMs, replicaSets, failedResignation: prng.pick([0, 0, 0, 0, 0.3, 1]) };
 }
 
 /** Only a process with a client ID counts as requesting leadership at once. */

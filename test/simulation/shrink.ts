@@ -55,6 +55,7 @@ const STEPS: readonly ShrinkStep[] = [
       "tombstoneHeartbeats",
       "operatorEveryMs",
       "slowEpisodes",
+      "failedResignation",
     ] as const
   ).map(
     (key): ShrinkStep =>

@@ -3,6 +3,7 @@ import { withSimulatedTimers } from "./api-timers.ts";
 import { type LivenessResult, checkLiveness, checkRecovery } from "./liveness.ts";
 import { injectResidualFaults } from "./residual-faults.ts";
 import { Prng } from "./prng.ts";
+import { checkFailedLeaders } from "./failed-leaders.ts";
 import { FaultInjector } from "./faults.ts";
 import { JobSchedule } from "./job-schedule.ts";
 import { LockClients } from "./lock-clients.ts";
@@ -88,6 +89,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
   awaitOperatorCommands(world);
   checkProgramReports(world);
   checkRoles(world);
+  checkFailedLeaders(world);
   checkTakeovers(world);
   checkSlowEpisodes(world);
   // A client whose deadline passed during a stall may have abandoned locks that its sidecar still renews.

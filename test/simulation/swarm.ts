@@ -150,6 +150,8 @@ export const COVERAGE_COUNTERS = [
   "transferredRemotely",
   "priorityTakeover",
   "apiLossHandover",
+  "failureReported",
+  "failedLeaderSucceeded",
   "burstInLeader",
   "burstInFollower",
   "requestInHotPod",
@@ -286,6 +288,8 @@ export interface Swarm {
   readonly takeoverDelayMs: number;
   /** 0 disables it, and the applications then do not resign when their deadline is about to expire. */
   readonly applicationTimeoutMs: number;
+  /** The probability that a resignation of the fault phase reports a failure. 0: applications never report one. */
+  readonly failedResignation: number;
   /** The number of ReplicaSets over which the pods' names are spread; 0: the names of a StatefulSet. */
   readonly replicaSets: number;
   readonly handoverOnApiLoss: boolean;
@@ -370,6 +374,7 @@ export const NO_SCENARIO = {
   operatorEveryMs: 0,
   takeoverDelayMs: 0,
   applicationTimeoutMs: 0,
+  failedResignation: 0,
   replicaSets: 0,
   handoverOnApiLoss: false,
   minPledgeMs: 0,

@@ -5,10 +5,10 @@ import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
 
 /**
- * One timer each for the core, bootstrap, a drain, a handover, the end of an election, named-lock deadlines, idle
- * waiters, held messages and the scheduler's session, plus timers that are being replaced.
+ * One timer each for the core, the group lease, a drain, a handover, the lock's status, named-lock deadlines, idle
+ * waiters, held messages and a shutdown, two for sessions, three for debouncers, and some that are being replaced.
  */
-const MAX_TIMERS = 12;
+const MAX_TIMERS = 16;
 
 /** Allowance for uncommitted entries, which cannot be compacted. */
 const UNCOMMITTED = 64;
