@@ -11,6 +11,7 @@ import time
 import unittest
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from queue import Queue
 from unittest.mock import Mock, patch
@@ -219,6 +220,17 @@ class ThreadTest(unittest.TestCase):
                 self.assertRaises(SystemExit, tenure.run, work)
                 self.assertRaises(SystemExit, asyncio.run, tenure.run_async(async_work))
                 self.assertEqual([reports_failure(hold) for hold in holds[-2:]], [is_failure, is_failure])
+
+    def test_a_step_is_signalled_often_while_it_cannot_be_interrupted(self) -> None:
+        def work(hold: tenure.Hold) -> None:
+            step = hold.step()
+            step.end = time.monotonic()
+            with suppress(TimeoutError), step:
+                hold.wait(2.5)
+
+        with patch("signal.pthread_kill", wraps=signal.pthread_kill) as pthread_kill:
+            tenure.run(work)
+        self.assertGreater(pthread_kill.call_count, 20)
 
     def test_a_callback_can_close_its_election(self) -> None:
         self.sidecar.deny()

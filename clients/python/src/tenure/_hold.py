@@ -27,10 +27,11 @@ from ._waiting import Notifier, Operation, Wait, block, can_block, running_task,
 if TYPE_CHECKING:
     from ._request import Request
 
-#: How often the interruption of a step is repeated until it succeeds, in seconds. The interval grows, because psycopg
-#: restarts its wait of 0.1 s after each signal, and runs the handler only once such a wait has ended.
-_MIN_INTERRUPT_INTERVAL = 0.01
-_MAX_INTERRUPT_INTERVAL = 0.5
+#: How often the interruption of a step is repeated while the main thread is inside this package, in seconds.
+_INTERRUPT_INTERVAL = 0.01
+#: How long a signal may remain unhandled before it is repeated, in seconds. psycopg restarts its wait of 0.1 s after
+#: each signal, and runs the handler only once such a wait has ended.
+_SIGNAL_TIMEOUT = 0.15
 #: How often a hold checks whether a starved thread has read its response, in seconds.
 _STARVED_INTERVAL = 0.02
 #: How long work has to return before an overrun is reported, if a pause has used up its stop time, in seconds.
@@ -77,6 +78,8 @@ class Hold:
         #: The main thread, if SIGALRM can interrupt its steps.
         self._interruptible_thread = 0
         self._has_alarm_handler = False
+        #: The signal handler resets this to 0.
+        self._signal_pending_until = 0.0
         self._latest_step: Step | None = None
         #: The thread and the task that acquired the lock.
         self._thread = 0
@@ -216,7 +219,8 @@ class Hold:
                     self._expire()
                     if on_overrun := self._request.spec.on_overrun:
                         spawn("tenure-overrun", partial(self._report_overrun, on_overrun))
-        if now >= self._interrupt_at():
+        if now >= max(self._interrupt_at(), self._signal_pending_until):
+            self._signal_pending_until = now + _SIGNAL_TIMEOUT
             signal.pthread_kill(self._interruptible_thread, signal.SIGALRM)
         self._schedule_check()
 
@@ -237,9 +241,8 @@ class Hold:
     def _schedule_check(self) -> None:
         """A renewal does not postpone the timer: the timer fires early and then schedules itself again."""
         when = inf if self._is_expired else max(self._stop_at or self._deadline, self._grace_until)
-        now, interrupt_at = monotonic(), self._interrupt_at()
-        interval = min(max(now - interrupt_at, _MIN_INTERRUPT_INTERVAL), _MAX_INTERRUPT_INTERVAL)
-        when = min(when, max(interrupt_at, now + interval), self._abandon_at)
+        interrupt_at = max(self._interrupt_at(), monotonic() + _INTERRUPT_INTERVAL)
+        when = min(when, interrupt_at, self._abandon_at)
         if when < self._timer.when:
             self._timer.cancel()
             self._timer = reactor.call_at(when, self._check)
