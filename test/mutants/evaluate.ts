@@ -184,7 +184,7 @@ export function testsOf({ file }: Pick<Patch, "file">): readonly string[] {
   throw new HarnessError(`no directed tests are known for ${file}; add its directory to DIRECTED_TESTS`);
 }
 
-/** Returns the first test that fails, or null if none does within the CPU time limit. */
+/** Returns the first test that fails, or null if all pass. */
 async function testIn(root: string, filters: readonly string[]): Promise<TestKiller | null> {
   if (filters.length === 0) return null;
   const args = [
@@ -195,10 +195,10 @@ async function testIn(root: string, filters: readonly string[]): Promise<TestKil
     "--bail=1",
     "--maxWorkers=1",
   ];
-  const { output, stderr, succeeded, timedOut } = await run(root, [...args, ...filters], DIRECTED_CPU_SECONDS);
+  const { output, stderr, succeeded } = await run(root, [...args, ...filters], DIRECTED_CPU_SECONDS);
   const line = /^\{"file":.*$/mu.exec(output)?.[0];
   // The line comes from first-failure.ts.
   if (line !== undefined) return JSON.parse(line) as TestKiller;
-  if (succeeded || timedOut) return null;
+  if (succeeded) return null;
   throw new HarnessError(`the directed tests timed out, or failed outside of any test\n${stderr}`);
 }
