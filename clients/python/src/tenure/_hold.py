@@ -51,6 +51,8 @@ class Hold:
     name: str | None = None
     #: In a share: whether this partition should move to another process. Return when it is convenient.
     wanted: bool = False
+    #: Shared by all holds, because they signal the same thread. The signal handler resets it to 0.
+    _signal_pending_until = 0.0
 
     def __init__(self, request: Request, name: str | None, token: int, deadline: float) -> None:
         self.token = token
@@ -78,8 +80,6 @@ class Hold:
         #: The main thread, if SIGALRM can interrupt its steps.
         self._interruptible_thread = 0
         self._has_alarm_handler = False
-        #: The signal handler resets this to 0.
-        self._signal_pending_until = 0.0
         self._latest_step: Step | None = None
         #: The thread and the task that acquired the lock.
         self._thread = 0
@@ -219,8 +219,8 @@ class Hold:
                     self._expire()
                     if on_overrun := self._request.spec.on_overrun:
                         spawn("tenure-overrun", partial(self._report_overrun, on_overrun))
-        if now >= max(self._interrupt_at(), self._signal_pending_until):
-            self._signal_pending_until = now + _SIGNAL_TIMEOUT
+        if now >= max(self._interrupt_at(), Hold._signal_pending_until):
+            Hold._signal_pending_until = now + _SIGNAL_TIMEOUT
             signal.pthread_kill(self._interruptible_thread, signal.SIGALRM)
         self._schedule_check()
 

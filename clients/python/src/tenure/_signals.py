@@ -75,8 +75,7 @@ def call_interruptibly(function: Callable[..., T], hold: Hold, /, *args: object,
 
 
 def _interrupt_step(_number: int, frame: FrameType | None) -> None:
-    for hold in _interruptible:
-        hold._signal_pending_until = 0.0
+    Hold._signal_pending_until = 0.0
     # Only application code is interrupted. Code of this package may hold the mutex, so the signal is sent again later.
     innermost = frame
     while frame and frame.f_globals.get("__package__") != __package__:
