@@ -4,6 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import { PROTECTION_GRACE_MS } from "../../src/node/rollout/revisions.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { START_TIMEOUT_MS, type Template, TRIAL_MS } from "../simulation/rollouts/pod.ts";
+import { withLease } from "./support/lock-clients.ts";
 
 const V1: Template = { revision: "v1", behavior: "works" };
 const V2: Template = { revision: "v2", behavior: "works" };
@@ -285,6 +286,15 @@ describe("a trial", () => {
     interrupt(cluster);
     await cluster.untilComplete();
     expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 2]);
+  });
+
+  it.each([
+    ["follows a long drain", { ignoresDrain: true, options: { drainTimeoutMs: 30_000 } }],
+    ["is shorter than a heartbeat", { options: { timing: withLease(10_000).timing } }],
+  ])("is not repeated after a crash, if it %s", async (_, changes) => {
+    const cluster = await failedRollout(2, { ...CRASHING, ...changes }, { ...V1, ...changes });
+    await cluster.run(15_000);
+    expectStalled(cluster);
   });
 
   it("is started three times at most", async () => {

@@ -59,7 +59,7 @@ export class HandoverTriggers {
     this.#sampleTakeovers(now);
     const submitted = this.#submitted;
     if (submitted !== null) {
-      if (submitted.cause === "trial" && lock.draining) trials.onDraining();
+      if (submitted.cause === "trial" && lock.draining) trials.onDraining(now.monotonicMs);
       const wanted = submitted.cause === "idle" ? this.#idleIntent(now) : (trials.intent ?? this.#takeover);
       if (wanted?.target !== submitted.target) handovers.withdraw(submitted);
       return;

@@ -26,8 +26,8 @@ import type { VerdictExchange } from "../rollout/exchange.ts";
 import type { DefaultLock } from "./default-lock.ts";
 
 const DEFAULT_TRIAL_DURATION_MS = 10_000;
-/** The pause before a trial is repeated, in which a late verdict on the previous one arrives. */
-const REPEAT_DELAY_MS = 2 * STOP_SIGNAL_WAIT_MS;
+/** The pause after a trial, in which its verdict reaches the next leader. */
+const PAUSE_MS = 2 * STOP_SIGNAL_WAIT_MS;
 
 export interface TrialsOptions {
   readonly node: Pick<NodeOptions, "drainTimeoutMs" | "timing" | "trialDurationMs">;
@@ -36,7 +36,7 @@ export interface TrialsOptions {
   readonly core: Core;
   readonly lock: DefaultLock;
   readonly exchange: VerdictExchange;
-  /** Why the current tenure began. */
+  /** Why the current tenure began, in whichever pod. */
   readonly cause: () => ChangeCause | null;
   readonly offer: (input: Input) => boolean;
 }
@@ -63,6 +63,8 @@ export class Trials {
   #offered = "";
   #nextSampleAtMs = -Infinity;
   #nextAttemptAtMs = -Infinity;
+  /** Begins with the first tick, because a trial may have ended just before it. */
+  #trialSeenAtMs: number | null = null;
 
   constructor(options: TrialsOptions) {
     this.#options = options;
@@ -80,10 +82,14 @@ export class Trials {
   }
 
   tick(now: Now): void {
-    const { node, name, pod, core, lock, exchange } = this.#options;
+    const { node, name, pod, core, lock, exchange, cause } = this.#options;
     const { revisions } = pod;
+    this.#trialSeenAtMs ??= now.monotonicMs;
     if (revisions.records.length === 0) return;
     const { token } = lock.status(now);
+    // A trial can end before any list of verdicts has been exchanged, but its cause comes with the first heartbeat.
+    const isTrial = cause() === "trial" || (revisions.view?.trial ?? null) !== null;
+    if (token === null && isTrial) this.#trialSeenAtMs = now.monotonicMs;
     if (token === this.#token && now.monotonicMs < this.#nextSampleAtMs) return;
     // A sample visits every member, and each member replies only once per heartbeat.
     this.#nextSampleAtMs = now.monotonicMs + node.timing.heartbeatIntervalMs / 2;
@@ -101,7 +107,8 @@ export class Trials {
   }
 
   /** Counts the trial once it has interrupted the application. */
-  onDraining(): void {
+  onDraining(nowMs: number): void {
+    this.#trialSeenAtMs = nowMs;
     const { revisions } = this.#options.pod;
     const record = findRecord(revisions.records, this.#uncounted);
     this.#uncounted = null;
@@ -207,11 +214,11 @@ export class Trials {
       const target = replacementOf(this.#candidates, this.#standingOf(revisions.revision))?.member.name;
       return target === undefined ? null : { cause: "trial_failed", target, drainTimeoutMs };
     }
+    if (nowMs - (this.#trialSeenAtMs ?? nowMs) < PAUSE_MS) return null;
     for (const { member, revision, standing, hasClientId } of this.#candidates) {
       const record = findRecord(revisions.records, revision);
       if (standing === 0 || record?.verdict !== "untried") continue;
       if (!hasClientId && this.#replacesClients(record)) continue;
-      if (record.trials > 0 && nowMs - revisions.trialSeenAtMs < REPEAT_DELAY_MS) continue;
       if (record.trials < MAX_TRIALS) {
         this.#uncounted = record.revision;
         return { cause: "trial", target: member.name, drainTimeoutMs };

@@ -39,17 +39,15 @@ export class Revisions {
   #records: VerdictList = [];
   #view: RolloutView | null = null;
   #protectedAtMs = -Infinity;
-  #trialSeenAtMs: number;
   /** The JSON that was last saved, or is being saved. */
   #saved = "";
   #saving: Promise<void> = Promise.resolve();
 
   constructor(options: RevisionsOptions) {
-    const { podRevision, name, verifyRollouts = false, locksOnly = false, clock } = options;
+    const { podRevision, name, verifyRollouts = false, locksOnly = false } = options;
     this.#options = options;
     this.revision = podRevision ?? revisionInName(name);
     this.isVerified = verifyRollouts && !locksOnly && this.revision !== null;
-    this.#trialSeenAtMs = clock.monotonic();
     if (this.isVerified) this.#records = this.#withOwn([]);
   }
 
@@ -65,11 +63,6 @@ export class Revisions {
   /** The record of this pod's revision, if that has to be proven. */
   get own(): RevisionRecord | undefined {
     return this.isVerified ? findRecord(this.#records, this.revision) : undefined;
-  }
-
-  /** When a trial last started or ran, as far as this pod knows. */
-  get trialSeenAtMs(): number {
-    return this.#trialSeenAtMs;
   }
 
   get statuses(): readonly RevisionStatus[] {
@@ -129,10 +122,6 @@ export class Revisions {
     const nowMs = this.#options.clock.monotonic();
     const own = findRecord(this.#records, this.revision);
     const merged = mergeLists(this.#records, records);
-    const hasNewTrial = merged.some(
-      ({ revision, trials }) => trials > (findRecord(this.#records, revision)?.trials ?? 0),
-    );
-    if (hasNewTrial || (view?.trial ?? this.#view?.trial ?? null) !== null) this.#trialSeenAtMs = nowMs;
     this.#view = view ?? this.#view;
     this.#records = own === undefined ? merged : this.#withOwn(merged);
     const record = this.own;

@@ -23,6 +23,8 @@ export interface Template {
   readonly kind?: "tenure-run" | "library" | "poller";
   /** How much longer than a second a poller takes to start again. */
   readonly startUpMs?: number;
+  /** Whether the application keeps working until the drain has timed out. */
+  readonly ignoresDrain?: boolean;
   readonly options?: PodOptions;
 }
 
@@ -119,7 +121,8 @@ export class RolloutPod {
     if (api === null || this.behavior === "neverRequests" || nowMs < this.#downUntilMs) return;
     const client = this.template.kind === "poller" ? null : `process-${this.#processes}`;
     this.#connection ??= { api, close: client === null ? () => undefined : api.trackConnection(client) };
-    const { token } = api.leader(client);
+    const { token, reason } = api.leader(client);
+    if (reason === "draining" && this.template.ignoresDrain === true) return;
     if (token !== this.#run?.token) this.#resign({ status: 0, cause: "stop" });
     if (token === null) return;
     if (this.#run === null) this.starts += 1;

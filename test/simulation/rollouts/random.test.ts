@@ -36,7 +36,7 @@ it.each(SEEDS)("verified rollouts neither deadlock nor repeat trials forever, wi
   const release = (behavior: Template["behavior"]): Template => {
     releases += 1;
     const kind = behavior === "hangs" ? "tenure-run" : prng.pick(["tenure-run", "library"] as const);
-    return { revision: `${behavior}-${releases}`, behavior, kind };
+    return { revision: `${behavior}-${releases}`, behavior, kind, ignoresDrain: seed % 4 === 0 };
   };
   const first = { ...release("works"), options: { verifyRollouts: prng.happens(0.8) } };
   const cluster = await RolloutCluster.of(1 + prng.below(3), first, prng.pick(["Deployment", "StatefulSet"] as const));
