@@ -290,7 +290,7 @@ describe("a trial", () => {
 
   it.each([
     ["follows a long drain", { ignoresDrain: true, options: { drainTimeoutMs: 30_000 } }],
-    ["is shorter than a heartbeat", { options: { timing: withLease(10_000).timing } }],
+    ["is shorter than a heartbeat", { options: { timing: present(withLease(10_000).timing, "the timing is set") } }],
   ])("is not repeated after a crash, if it %s", async (_, changes) => {
     const cluster = await failedRollout(2, { ...CRASHING, ...changes }, { ...V1, ...changes });
     await cluster.run(15_000);
