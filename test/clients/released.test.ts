@@ -51,9 +51,11 @@ describe.each([
   { clients: "current", sidecar: "0.5.0" },
   { clients: "current", sidecar: "0.6.0" },
   { clients: "current", sidecar: "0.7.0" },
+  { clients: "current", sidecar: "0.8.0" },
   { clients: "0.5.0", sidecar: "current" },
   { clients: "0.6.0", sidecar: "current" },
   { clients: "0.7.0", sidecar: "current" },
+  { clients: "0.8.0", sidecar: "current" },
 ] as const)("$clients clients with $sidecar sidecars", ({ clients, sidecar }) => {
   const hasMutex = clients !== WITHOUT_SESSIONS;
   /** The command line of the driver for each language whose tools are installed. */

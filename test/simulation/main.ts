@@ -27,8 +27,8 @@ seed and prints its details, or consecutive seeds until a limit is reached and p
 
 Profiles: ${Object.keys(PROFILES).join(", ")}.
 
-The profile "upgrade" rolls a group from a released version to the current source and back. Odd seeds start on 0.5.0,
-and even seeds on 0.6.0.
+The profile "upgrade" rolls a group from a released version to the current source and back. Consecutive seeds
+start on each release from 0.5.0 on in turn.
 `,
   options: {
     seed: { type: "string", takes: "S", about: "run only this seed" },

@@ -8,7 +8,16 @@ import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 
 /** The first two use disk format 1 with peer protocol 2, and disk format 3 with peer protocol 4. */
-export type Released = "0.1.0-cf04f66" | "0.1.0-dfe0d0e" | "0.2.0" | "0.3.0" | "0.4.0" | "0.5.0" | "0.6.0" | "0.7.0";
+export type Released =
+  | "0.1.0-cf04f66"
+  | "0.1.0-dfe0d0e"
+  | "0.2.0"
+  | "0.3.0"
+  | "0.4.0"
+  | "0.5.0"
+  | "0.6.0"
+  | "0.7.0"
+  | "0.8.0";
 
 export const releasedPath = (version: Released, part: string): string =>
   join(import.meta.dirname, "../compat/released", version, part);

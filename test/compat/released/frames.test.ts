@@ -102,6 +102,7 @@ describe.each([
   { version: "0.5.0", revision: 3, what: "named locks and shares" },
   { version: "0.6.0", revision: 4, what: "named locks and shares" },
   { version: "0.7.0", revision: 5, what: "named locks, shares and permits" },
+  { version: "0.8.0", revision: 6, what: "named locks, shares and permits" },
 ] as const)("$version", ({ version, revision, what }) => {
   const theirs = framesOf(version);
 
@@ -135,6 +136,7 @@ describe("0.5.0", () => {
 it.each([
   ["0.6.0", 4],
   ["0.7.0", 5],
+  ["0.8.0", 6],
 ] as const)("%s is sent every field that it knows, and no other", (version, revision) => {
   const sent = goldenFrames().map((frame) => sentTo(revision, messageOf(frame)));
   expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf(version).map(({ value }) => value))));
