@@ -28,7 +28,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: store
-          image: tenure:0.8.0
+          image: tenure:0.9.0
           command: [node, /opt/store/http-store.ts]
           env:
             - { name: HOST, value: "0.0.0.0" }

@@ -4,7 +4,7 @@
 verifyRollouts: true
 workload:
   singleton: true
-  image: tenure:0.8.0 # used only for its Node.js runtime
+  image: tenure:0.9.0 # used only for its Node.js runtime
   command: [node, /opt/code/writer.ts]
   env:
     - { name: STORE_URL, value: "http://store:8080/" }
