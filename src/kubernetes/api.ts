@@ -3,18 +3,14 @@
  * `unknown`, and the caller validates them. Every failure is a `TenureError` whose code starts with `kubernetes_`.
  */
 import { existsSync } from "node:fs";
-import { Agent, request, type RequestOptions } from "node:https";
+import { request, type RequestOptions } from "node:https";
 import * as v from "valibot";
 import { assert } from "../base/assert.ts";
 import { messageOf, TenureError, type ErrorCode } from "../base/errors.ts";
-import {
-  KUBERNETES_IDLE_MS,
-  KUBERNETES_TIMEOUT_MS,
-  MAX_KUBERNETES_RESPONSE_BYTES,
-  MAX_LOG_TEXT_LENGTH,
-} from "../base/limits.ts";
+import { KUBERNETES_TIMEOUT_MS, MAX_KUBERNETES_RESPONSE_BYTES, MAX_LOG_TEXT_LENGTH } from "../base/limits.ts";
 import { VERSION } from "../base/version.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
+import { ConnectionPool } from "./connection-pool.ts";
 import { sendHedged, type Send } from "./hedged-request.ts";
 
 /** Paths are relative to the server's root, for example `/api/v1/namespaces/default/secrets/app`. */
@@ -50,7 +46,7 @@ export async function connectToKubernetes({
 }: KubernetesOptions = {}): Promise<KubernetesApi> {
   requireServiceAccount(`${root}${SERVICE_ACCOUNT_DIRECTORY}`);
   const { KubeConfig } = await import("@kubernetes/client-node/dist/config.js");
-  const agent = new Agent({ keepAlive: true, timeout: KUBERNETES_IDLE_MS });
+  const pool = new ConnectionPool();
   // Reload for each request: a KubeConfig caches the token for a minute and the CA forever, and both can be rotated.
   const readConfig = (): InstanceType<typeof KubeConfig> => {
     const config = new KubeConfig();
@@ -70,11 +66,7 @@ export async function connectToKubernetes({
       };
       await config.applyToHTTPSOptions(options);
       const url = new URL(path, config.getCurrentCluster()?.server);
-      const send: Send = (signal, isHedge) => {
-        const outgoing = request(url, { ...options, method, agent: isHedge ? false : agent, signal });
-        return exchange(outgoing, body, MAX_KUBERNETES_RESPONSE_BYTES);
-      };
-      response = await sendHedged(send, timeoutMs);
+      response = await sendHedged(createSender(pool, url, { ...options, method }, body), timeoutMs);
     } catch (error) {
       throw new TenureError("kubernetes_unreachable", `${operation}: ${messageOf(error)}`, { cause: error });
     }
@@ -92,6 +84,23 @@ export async function connectToKubernetes({
   };
 }
 
+/** Every attempt that does not return an object resets the pool, so that no failure ties the client to one server. */
+function createSender(pool: ConnectionPool, url: URL, options: RequestOptions, body: object | undefined): Send {
+  const send: Send = async (signal, isHedge) => {
+    const outgoing = request(url, { ...options, agent: isHedge ? false : pool.agent, signal });
+    const response = await exchange(outgoing, body, MAX_KUBERNETES_RESPONSE_BYTES).catch((error: unknown) => {
+      pool.reset();
+      throw error;
+    });
+    if (isSuccess(response.status, parseJson(response.text))) return response;
+    pool.reset();
+    // Some callers do not retry a denial, but a server that is being replaced denies valid requests too.
+    const isDenied = response.status === 401 || response.status === 403;
+    return isDenied && outgoing.reusedSocket ? send(signal, isHedge) : response;
+  };
+  return send;
+}
+
 function requireServiceAccount(directory: string): void {
   const missing = SERVICE_ACCOUNT_FILES.filter((name) => !existsSync(`${directory}/${name}`));
   if (missing.length === 0) return;
@@ -105,17 +114,29 @@ function requireServiceAccount(directory: string): void {
 }
 
 const StatusSchema = v.object({ kind: v.literal("Status"), message: v.string() });
+const ObjectSchema = v.object({ metadata: v.object({ name: v.string() }) });
+/** The server's own message is only "Unauthorized". */
+const CAUSES_OF_401 =
+  " (the API server is shutting down, the token has expired, or the pod or its service account was deleted)";
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+function isSuccess(status: number, value: unknown): boolean {
+  return status >= 200 && status < 300 && v.is(ObjectSchema, value);
+}
 
 function parseResponse(operation: string, { status, text }: HttpResponse): unknown {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    value = null;
-  }
-  if (status >= 200 && status < 300 && value !== null) return value;
+  const value = parseJson(text);
+  if (isSuccess(status, value)) return value;
   if (v.is(StatusSchema, value)) {
-    throw new TenureError(codeOf(status), `${operation}: ${status}, ${value.message.slice(0, MAX_LOG_TEXT_LENGTH)}`);
+    const message = value.message.slice(0, MAX_LOG_TEXT_LENGTH) + (status === 401 ? CAUSES_OF_401 : "");
+    throw new TenureError(codeOf(status), `${operation}: ${status}, ${message}`);
   }
   // An overloaded or terminating API server sends a plain-text 429 before it processes the request.
   if (status === 429) {

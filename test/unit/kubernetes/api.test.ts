@@ -1,8 +1,9 @@
 /** Tests requests to the Kubernetes API server, and the errors that callers receive. */
 import { once } from "node:events";
 import { rm, writeFile } from "node:fs/promises";
+import type { ServerResponse } from "node:http";
 import { createServer } from "node:https";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { connectToKubernetes, type KubernetesApi } from "../../../src/kubernetes/api.ts";
@@ -13,6 +14,9 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../../support
 const SERVICE_ACCOUNT = "var/run/secrets/kubernetes.io/serviceaccount";
 const SECRETS = "/api/v1/namespaces/test/secrets";
 const SECRET = { apiVersion: "v1", kind: "Secret", metadata: { name: "app", labels: { a: "1" } }, data: {} };
+const STATUS = '{"kind":"Status","metadata":{},"message":"refused"}';
+/** An instant refusal on loopback can close the connection by itself, which would hide its reuse. */
+const LATENCY_MS = 20;
 
 describe("KubernetesApi", () => {
   let directory: TemporaryDirectory;
@@ -48,10 +52,10 @@ describe("KubernetesApi", () => {
 
   it("identifies itself in the User-Agent header", async () => {
     server.intercept = ({ headers }, response) => {
-      response.end(JSON.stringify([headers["user-agent"]]));
+      response.end(JSON.stringify({ metadata: { name: headers["user-agent"] } }));
       return true;
     };
-    expect(await api.get(SECRETS)).toEqual(["tenure/0.0.0-dev"]);
+    expect(await api.get(SECRETS)).toEqual({ metadata: { name: "tenure/0.0.0-dev" } });
   });
 
   it("distinguishes not found, conflict and forbidden", async () => {
@@ -73,7 +77,9 @@ describe("KubernetesApi", () => {
   it("uses a rotated token immediately", async () => {
     await api.create(SECRETS, SECRET);
     await server.renewToken({ file: false });
-    await expect(api.get(`${SECRETS}/app`)).rejects.toMatchObject({ code: "kubernetes_forbidden" });
+    const failure = api.get(`${SECRETS}/app`);
+    await expect(failure).rejects.toMatchObject({ code: "kubernetes_forbidden" });
+    await expect(failure).rejects.toThrow(/: 401, Unauthorized .*shutting down.*expired.*deleted/u);
     await server.renewToken();
     await expect(api.get(`${SECRETS}/app`)).resolves.toMatchObject(SECRET);
   });
@@ -91,14 +97,17 @@ describe("KubernetesApi", () => {
     const [cluster, sibling] = [await makeCa("cluster", {}, root), await makeCa("sibling", {}, root)];
     const { certPem, keyPem: key } = await issue(cluster, { dnsNames: ["localhost"] });
     const cert = [certPem, cluster.certPem, root.certPem].join("\n");
-    const other = createServer({ cert, key }, (_, response) => response.end("{}")).listen(0, "localhost");
+    const other = createServer({ cert, key }, (_, response) => response.end(JSON.stringify(SECRET))).listen(
+      0,
+      "localhost",
+    );
     onTestFinished(() => other.close().closeAllConnections());
     await once(other, "listening");
     vi.stubEnv("KUBERNETES_SERVICE_PORT", String((other.address() as AddressInfo).port));
     const caFile = join(directory.path, SERVICE_ACCOUNT, "ca.crt");
 
     await writeFile(caFile, cluster.certPem);
-    await expect(api.get(SECRETS)).resolves.toEqual({});
+    await expect(api.get(SECRETS)).resolves.toEqual(SECRET);
     await writeFile(caFile, sibling.certPem);
     await expect(api.get(SECRETS)).rejects.toThrow(/certificate/u);
   });
@@ -130,6 +139,63 @@ describe("KubernetesApi", () => {
       return true;
     };
     await expect(api.get(SECRETS)).rejects.toMatchObject({ code: "kubernetes_unreachable" });
+  });
+
+  describe("when the server behind the open connections fails, and new connections reach a healthy one", () => {
+    const read = (): Promise<unknown> => api.get(`${SECRETS}/app`);
+
+    /** Opens three connections, and from then on passes their responses to `respond`. */
+    async function failOpenConnections(respond: (response: ServerResponse) => unknown): Promise<Set<Socket>> {
+      await api.create(SECRETS, SECRET);
+      const sockets = new Set<Socket>();
+      server.queueMs = LATENCY_MS;
+      server.intercept = ({ socket }) => {
+        sockets.add(socket);
+        return false;
+      };
+      await Promise.all([read(), read(), read()]);
+      expect(sockets.size).toBe(3);
+      server.intercept = ({ socket }, response) => {
+        if (sockets.has(socket)) setTimeout(() => respond(response), LATENCY_MS);
+        return sockets.has(socket);
+      };
+      return sockets;
+    }
+
+    it.each<[string, (response: ServerResponse) => unknown]>([
+      ["404", (response) => response.writeHead(404).end(STATUS)],
+      ["429", (response) => response.writeHead(429).end("Too many requests")],
+      ["500", (response) => response.writeHead(500).end(STATUS)],
+      ["a body that is not JSON", (response) => response.end("<html>")],
+      ["JSON that is not a Kubernetes object", (response) => response.end("{}")],
+      ["a reset", (response) => response.destroy()],
+      ["a timeout", () => {}],
+    ])("closes all of them after %s, and keeps the next one", async (name, respond) => {
+      if (name === "a timeout") api = await connect(1_000);
+      const sockets = await failOpenConnections(respond);
+      await expect(read()).rejects.toThrow(`GET ${SECRETS}/app: `);
+      await expect(read()).resolves.toMatchObject(SECRET);
+      await expect(read()).resolves.toMatchObject(SECRET);
+      expect(server.connections()).toBe(4);
+      await expect.poll(() => [...sockets].filter(({ destroyed }) => !destroyed)).toHaveLength(0);
+    });
+
+    it.each([401, 403, 429])("repeats a request on a new connection after %i", async (status) => {
+      await failOpenConnections((response) => response.writeHead(status, { "retry-after": "0.05" }).end(STATUS));
+      await expect(read()).resolves.toMatchObject(SECRET);
+      expect(server.connections()).toBe(4);
+    });
+
+    it("lets a request in flight finish, but does not reuse its connection", async () => {
+      const responses: ServerResponse[] = [];
+      await failOpenConnections((response) => responses.push(response) > 1 && response.writeHead(500).end(STATUS));
+      const inFlight = read();
+      await expect.poll(() => responses).toHaveLength(1);
+      await expect(read()).rejects.toThrow("500");
+      responses[0]?.end(JSON.stringify(SECRET));
+      await expect(inFlight).resolves.toEqual(SECRET);
+      await expect(read()).resolves.toMatchObject(SECRET);
+    });
   });
 
   it("hedges an unanswered request on a new connection", async () => {
