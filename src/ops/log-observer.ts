@@ -8,11 +8,8 @@
  * `debug` for ERROR_SUPPRESSION_MS. Network errors with a peer occur whenever a pod starts or stops, so they are logged
  * at `info` until they have persisted.
  */
-import { once } from "node:events";
-import { setTimeout } from "node:timers/promises";
 import pino from "pino";
 import {
-  MAX_LOG_BUFFER_BYTES,
   MAX_LOG_TEXT_LENGTH,
   MAX_SUPPRESSED_ERRORS,
   ERROR_SUPPRESSION_MS,
@@ -20,6 +17,7 @@ import {
 } from "../base/limits.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
 import { type Level, logLineFor } from "./log-lines.ts";
+import { StandardOutput } from "./standard-output.ts";
 
 interface ErrorRateLimiter {
   /** Returns null if this error is to be suppressed, or else how many like it were suppressed since the last one. */
@@ -86,16 +84,9 @@ export interface LogObserver extends Observer {
   flush(): void;
 }
 
-/** At exit, a write to a full pipe is retried this many times, 100 ms apart. */
-const FLUSH_RETRIES = 10;
-/** How long a graceful shutdown waits for pending writes. */
-const END_TIMEOUT_MS = 1_000;
-/** How long a synchronous flush waits for an in-flight write, to keep the lines in order. */
-const IN_FLIGHT_WAIT_MS = 20;
-
 export function createLogObserver(options: LogObserverOptions): LogObserver {
   const { level, nowMs = () => performance.now(), aliases = {} } = options;
-  const output = options.destination === undefined ? standardOutput() : null;
+  const output = options.destination === undefined ? new StandardOutput() : null;
   const destination = options.destination ?? output;
   const logger = pino(
     {
@@ -105,7 +96,6 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    // Hide `flushSync` from pino, whose `fatal` would call it and overtake the writes that are in flight.
     {
       write: (line: string): void => {
         destination?.write(line);
@@ -143,51 +133,6 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
     },
     flush: () => output?.flush(),
   };
-}
-
-interface StandardOutput {
-  write(line: string): void;
-  end(): Promise<void>;
-  flush(): void;
-}
-
-function standardOutput(): StandardOutput {
-  let retries: number | null = null;
-  const destination = pino.destination({
-    dest: 1,
-    sync: false,
-    maxLength: MAX_LOG_BUFFER_BYTES,
-    // Retry indefinitely in the background, but only briefly once the exit is waiting for the write.
-    retryEAGAIN: () => retries === null || (retries += 1) <= FLUSH_RETRIES,
-  });
-  // If the pipe is closed or the disk is full, the node keeps running without a log.
-  destination.on("error", () => {});
-  const flush = (): void => {
-    retries = 0;
-    try {
-      destination.flushSync();
-    } catch {
-      // Either everything is written or the reader is gone. There is nowhere else to report an error.
-    }
-  };
-  return {
-    write: (line) => void destination.write(line),
-    async end() {
-      const isClosed = once(destination, "close").catch(() => {});
-      destination.end();
-      await Promise.race([isClosed, setTimeout(END_TIMEOUT_MS, undefined, { ref: false })]);
-      flush();
-    },
-    flush() {
-      waitForInFlightWrite();
-      flush();
-    },
-  };
-}
-
-/** Sleeps for a fixed time, because a blocked main thread cannot observe when a thread pool write completes. */
-function waitForInFlightWrite(): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)), 0, 0, IN_FLIGHT_WAIT_MS);
 }
 
 /** Bounds the length of a line despite external input, such as addresses and messages from peers. */

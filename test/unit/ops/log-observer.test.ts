@@ -266,6 +266,24 @@ describe("standard output", () => {
     expect(lines.at(-1)).toMatchObject({ event: "fatal", message: "the reason" });
   });
 
+  // The last ending is that of a second SIGTERM.
+  describe.each(["await log.end();", "log.flush();", ""])("does not prevent the exit after %j", (end) => {
+    const burst = 'for (let n = 0; n < 1000; n += 1) line("x".repeat(1000));';
+
+    it("if the reader has stalled", async () => {
+      const { child } = run(
+        `${burst} await new Promise((resolve) => setTimeout(resolve, 200)); ${end} process.exit(3);`,
+      );
+      expect(await once(child, "exit")).toEqual([3, null]);
+    });
+
+    it("if the reader is gone", async () => {
+      const { child, stdout } = run(`${burst} ${end} process.exit(3);`);
+      stdout.destroy();
+      expect(await once(child, "exit")).toEqual([3, null]);
+    });
+  });
+
   it("drops lines instead of blocking or growing when the reader stalls", async () => {
     const running = run(`
       const { setFlagsFromString } = await import("node:v8");
