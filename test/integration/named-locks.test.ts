@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/node/services/named-locks.ts";
 import type { LockResponse } from "../../src/ports/named-locks.ts";
@@ -59,6 +60,19 @@ describe("a named lock", () => {
     await world.until("the next waiter holds the lock", () => request(1, "b").isLeader, D);
     expect(request(1, "b").token).toBeGreaterThan(first.token ?? 0);
     await world.until("the other pod sees the new holder", () => request(2, "b").name === "app-1", D);
+  });
+
+  it("is released without a client ID only by its token, and then keeps its keep time", async () => {
+    const { world, pod, request, acquire } = await start(3);
+    await acquire(0, "a");
+    const token = present(request(0, "a").token, "the holder has a token");
+    expect(() => pod(0).resign(NAME, null, null, 0)).toThrow("does not hold");
+    expect(() => pod(0).resign(NAME, "b", token, 0)).toThrow("does not hold");
+    expect(() => pod(0).resign(NAME, null, fencingToken(token + 1), 0)).toThrow(`is held with token ${token}`);
+    pod(0).resign(NAME, null, token, 4 * D);
+    const releasedAtMs = world.clock.nowMs;
+    await world.until("another pod holds the lock", () => request(1, "b").isLeader, 6 * D);
+    expect(world.clock.nowMs - releasedAtMs).toBeGreaterThanOrEqual(4 * D);
   });
 
   it("is granted in FIFO order under contention", async () => {

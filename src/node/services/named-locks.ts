@@ -114,14 +114,13 @@ export class NodeLocks implements NamedLocks, Sessions {
 
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void {
     const hold = this.#locks.holdOf(name);
-    if (hold?.client !== (client ?? "")) {
+    // Only the holder receives a token, so the token alone identifies it.
+    const isByToken = client === null && token !== null;
+    if (hold === null || (!isByToken && hold.client !== (client ?? ""))) {
       throw new TenureError("not_holder", `this client does not hold the lock "${name}"`);
     }
     if (token !== null && token !== hold.token) {
-      throw new TenureError(
-        "not_holder",
-        `this client holds the lock "${name}" with token ${hold.token}, not ${token}`,
-      );
+      throw new TenureError("not_holder", `the lock "${name}" is held with token ${hold.token}, not ${token}`);
     }
     this.#locks.release(hold, keepMs);
   }
