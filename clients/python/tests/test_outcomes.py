@@ -3,6 +3,7 @@
 import asyncio
 import multiprocessing
 import re
+import signal
 import subprocess
 import sys
 import threading
@@ -109,7 +110,8 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
         endings = [
             ("failed", Mock(side_effect=KeyError)),
             ("failed", lambda _: sys.exit(3)),
-            ("interrupted", lambda _: sys.exit(0)),
+            ("succeeded", lambda _: sys.exit(0)),
+            ("succeeded", lambda _: sys.exit()),
             ("interrupted", Mock(side_effect=KeyboardInterrupt)),
             ("interrupted", lambda _: tenure.stop()),
         ]
@@ -118,6 +120,40 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
                 with suppress(KeyError, SystemExit, KeyboardInterrupt):
                     tenure.try_run(str(index), work, due=DUE)
                 self.assertEqual(self.outcome(str(index)), expected)
+
+    def test_an_exit_with_status_0_is_interrupted_only_by_a_signal(self) -> None:
+        def exit_at_once(_number: int, _frame: object) -> None:
+            sys.exit(0)
+
+        def set_flag(_number: int, _frame: object) -> None:
+            pass
+
+        def work(_: object, number: int | None, own_handler: Callable[..., None] | None) -> None:
+            if own_handler:
+                signal.signal(signal.SIGTERM, own_handler)
+            try:
+                if number:
+                    signal.raise_signal(number)
+            except KeyboardInterrupt:
+                sys.exit(0)
+            sys.exit(0)
+
+        self.addCleanup(signal.signal, signal.SIGTERM, signal.getsignal(signal.SIGTERM))
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        cases: list[tuple[str, Callable[..., None], int | None, Callable[..., None] | None]] = [
+            ("succeeded", exit_at_once, None, None),
+            ("interrupted", exit_at_once, signal.SIGTERM, None),
+            ("interrupted", set_flag, signal.SIGTERM, None),
+            ("interrupted", set_flag, signal.SIGINT, None),
+            ("interrupted", set_flag, signal.SIGTERM, exit_at_once),
+            ("interrupted", set_flag, signal.SIGTERM, lambda *_: sys.exit(0)),
+        ]
+        for index, (expected, program_handler, sent, own_handler) in enumerate(cases):
+            with self.subTest(index):
+                signal.signal(signal.SIGTERM, program_handler)
+                self.assertRaises(SystemExit, tenure.try_run(str(index), due=DUE)(work), sent, own_handler)
+                self.assertEqual(self.outcome(str(index)), expected)
+                self.assertIs(signal.getsignal(signal.SIGTERM), own_handler or program_handler)
 
     async def test_a_cancellation_interrupts_even_if_it_is_caught(self) -> None:
         async def work(_: object, *caught: type[BaseException]) -> None:

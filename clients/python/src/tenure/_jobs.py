@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, Protocol, overload
 from ._client import close_request, make_spec, open_request
 from ._durations import Duration, check_duration, to_seconds
 from ._errors import LockUnknownError
+from ._exits import follows_interruption, watching_sigterm
 from ._hold import AsyncHold, Hold
 from ._names import check_name
 from ._polling import MAX_POLLING_KEEP_MS, PollingChannel
@@ -276,17 +277,21 @@ class _Run:
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        try:
-            with scheduled_as(None):  # The occurrence does not apply to other jobs that this one starts.
+        # The occurrence does not apply to other jobs that this one starts.
+        with scheduled_as(None), watching_sigterm() as has_received_sigterm:
+            try:
                 yield
-        except SystemExit as error:
-            # Status 0 does not prove completion: SIGTERM handlers commonly exit with it in the middle of the work.
-            self._outcome = "interrupted" if error.code in (None, 0) else "failed"
-            self._cause = "sys.exit() was called before its function returned"
-            raise
-        except Exception:
-            self._outcome = "failed"
-            raise
+            except SystemExit as error:
+                if error.code not in (None, 0):
+                    self._outcome = "failed"
+                elif has_received_sigterm() or follows_interruption(error):
+                    self._cause = "sys.exit() was called after a signal or a cancellation"
+                else:
+                    self._outcome = "succeeded"
+                raise
+            except Exception:
+                self._outcome = "failed"
+                raise
 
     def on_returned(self, result: object) -> None:
         self._outcome = outcome_of(result)

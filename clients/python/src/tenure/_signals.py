@@ -51,6 +51,11 @@ class SharedHandler:
             signal.signal(self._number, signal.SIG_DFL)
 
 
+def is_own_handler(handler: object) -> bool:
+    """Such a handler must not be wrapped, because it is recognized by its identity when it is uninstalled."""
+    return any(handler is shared._handler for shared in _handlers)
+
+
 #: The holds whose functions are running in the main thread.
 _interruptible: list[Hold] = []
 
