@@ -90,7 +90,7 @@ spec:
         - name: tenure-token
           projected:
             sources:
-              - serviceAccountToken: { path: token, expirationSeconds: 3600 }
+              - serviceAccountToken: { path: token, expirationSeconds: 3607 }
               - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
               - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
         - name: tenure-tls

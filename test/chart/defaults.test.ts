@@ -1,4 +1,5 @@
 /** Tests the chart's defaults, and the fields that it derives from the user's values. */
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "./support/helm.ts";
 
@@ -35,6 +36,16 @@ describe("the peer Service", () => {
 
 describe("the pods", () => {
   needs("helm");
+
+  it("request the only token lifetime that the API server extends, however they are installed", () => {
+    const copies = ["manifests/group/patch.yaml", "src/inject/default-group.json"].map((path) =>
+      readFileSync(new URL(`../../${path}`, import.meta.url), "utf8"),
+    );
+    const rendered = [render().get("StatefulSet"), render({ values: { inject: true } }).get("PodTemplate")];
+    for (const text of [...rendered.map((object) => JSON.stringify(object)), ...copies]) {
+      expect(text.match(/(?<=expirationSeconds"?: ?)\d+/gu)).toEqual(["3607"]);
+    }
+  });
 
   it("start in parallel, roll out with a delay, and are spread across nodes and zones", () => {
     const set = render().get("StatefulSet");

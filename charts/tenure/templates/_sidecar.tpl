@@ -135,7 +135,8 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
       {{- with $t.Values.serviceAccount.tokenSecret }}
       - secret: { name: {{ . | quote }}, items: [{ key: token, path: token }] }
       {{- else }}
-      - serviceAccountToken: { path: token, expirationSeconds: 3600 }
+      {{- /* The API server extends a token to a year only for this value, which every plain pod requests. */}}
+      - serviceAccountToken: { path: token, expirationSeconds: 3607 }
       {{- end }}
       - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
       - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
