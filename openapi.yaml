@@ -479,6 +479,7 @@ paths:
       description: |
         The process stops holding the lock as soon as the request is accepted. With `keepMs`, the lock stays unavailable
         for that long, which prevents a short scheduled job from running again on a pod whose clock is slightly behind.
+        A request with `token` may omit `client`.
       parameters:
         - { $ref: "#/components/parameters/Lock" }
         - { $ref: "#/components/parameters/Client" }
@@ -901,7 +902,9 @@ components:
     Wait:
       name: wait
       in: query
-      description: The long-poll timeout, such as 1.5s or 1m30s, from 0s to 300s. The default is 30s. Requires `index`.
+      description: |
+        The long-poll timeout, such as 1.5s or 1m30s, from 0s to 300s. The default is 30s. Without `index`, the request
+        gets status 400.
       schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$" }
       example: 30s
     Stretch:
@@ -925,14 +928,14 @@ components:
       description: |
         The lock name: 1 to 128 bytes of UTF-8 without control characters, percent-encoded. `/` may stay unencoded, so
         `/locks/orders/7/leader` refers to the lock `orders/7`.
-      schema: { type: string, minLength: 1 }
+      schema: { type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1F\x7F-\x9F]+$' }
       example: nightly-report
     Set:
       name: set
       in: path
       required: true
       description: The common prefix of the set's lock names, without the final `/`. Encoded like a lock name.
-      schema: { type: string, minLength: 1 }
+      schema: { type: string, minLength: 1, maxLength: 126, pattern: '^[^\x00-\x1F\x7F-\x9F]+$' }
       example: orders
     Fifo:
       name: fifo
@@ -1628,11 +1631,12 @@ components:
       additionalProperties: false
       required: [name]
       properties:
-        name: { type: string, minLength: 1 }
+        name: { type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1F\x7F-\x9F]+$' }
         token:
           type: [integer, "null"]
           format: int64
           minimum: 1
+          maximum: 9007199254740991
           description: Revokes the lock only if it is held with this token. By default, revokes the current hold.
     Revoked:
       type: object
@@ -1742,8 +1746,13 @@ components:
       additionalProperties: false
       required: [held, rejected]
       properties:
-        held: { type: integer, format: int64, minimum: 0 }
-        rejected: { type: integer, format: int64, minimum: 0, description: The total since the relay started. }
+        held: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
+        rejected:
+          type: integer
+          format: int64
+          minimum: 0
+          maximum: 9007199254740991
+          description: The total since the relay started.
     LeaderProgram:
       type: [object, "null"]
       description: |
@@ -2034,7 +2043,7 @@ components:
       additionalProperties: false
       required: [name]
       properties:
-        name: { type: string, minLength: 1 }
+        name: { type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1F\x7F-\x9F]+$' }
     JobForgotten:
       type: object
       additionalProperties: false

@@ -337,6 +337,17 @@ describe("openapi.yaml", () => {
     expect(TEXT).toContain(`from 0s to ${MAX_WAIT_MS / 1_000}s`);
   });
 
+  it.each([
+    ["RevokeRequest", { name: "café/1" }, { name: "a\nb" }],
+    ["RevokeRequest", { name: "a", token: 2 ** 53 - 1 }, { name: "a", token: 2 ** 53 }],
+    ["ForgetJobRequest", { name: "a".repeat(MAX_LOCK_NAME_BYTES) }, { name: "a".repeat(MAX_LOCK_NAME_BYTES + 1) }],
+    ["RelayReport", { held: 0, rejected: 0 }, { held: 0, rejected: 2 ** 53 }],
+  ])("limits the values of a %s as the sidecar does", (name, valid, invalid) => {
+    const schema = SPEC.components.schemas[name] ?? {};
+    expect(validationErrors(schema, valid)).toBeNull();
+    expect(validationErrors(schema, invalid)).not.toBeNull();
+  });
+
   it("rejects an extra field, a missing field or a wrong type", () => {
     const schema = SPEC.components.schemas["Leader"] ?? {};
     const response = SPEC.paths["/leader"]?.["get"]?.responses["200"];
