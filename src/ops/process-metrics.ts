@@ -14,10 +14,11 @@ export function createProcessMetrics(factory: MetricFactory, version: string): (
     "process_start_time_seconds",
     "Start time of the process, in seconds since the Unix epoch.",
   );
-  const build = factory.gauge("tenure_build_info", "Always 1. The labels give the versions of tenure and Node.js.", [
-    "version",
-    "node",
-  ]);
+  const build = factory.gauge(
+    "tenure_build_info",
+    "Always 1. The labels give the versions of tenure and Node.js. The chart's monitors rename node to exported_node.",
+    ["version", "node"],
+  );
   build.set({ version, node: process.versions.node }, 1);
   startTime.set(Date.now() / 1_000 - process.uptime());
   return () => {
