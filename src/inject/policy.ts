@@ -65,6 +65,15 @@ function checkSharedGroup(workload: Workload, report: Report): void {
   report.found("shared-group", workload.title, `${problem} Give each its own group.`);
 }
 
+function checkQuotedLock(workload: Workload, report: Report): void {
+  if (!/(?:^|\s)--?lock(?:=|\s+)\S*["']/u.test(annotationOf(workload, "tenure/run-options") ?? "")) return;
+  const problem =
+    "The annotation tenure/run-options quotes the value of --lock. Before 0.8.0, the quotes were part of the lock's " +
+    "name, so pods from that time do not exclude new ones.";
+  const remedy = "If any are running, scale the workload to zero first. Then remove the quotes.";
+  report.found("quoted-lock", workload.title, `${problem} ${remedy}`);
+}
+
 /** @param rendered the result of `renderGroup` */
 export function checkPolicyWorkload(workload: Workload, rendered: readonly unknown[], report: Report): void {
   const name = policyGroupOf(workload) ?? "";
@@ -83,6 +92,7 @@ export function checkPolicyWorkload(workload: Workload, rendered: readonly unkno
     checkTargets(findTargets(workload, container, report), routes, portNames, report);
     if (isScalable(workload)) checkStorage(workload, container, report);
     checkSharedGroup(workload, report);
+    checkQuotedLock(workload, report);
   }
   const servedPorts = routes.map(({ to }) => to);
   checkSidecar(workload, group, servedPorts, report);

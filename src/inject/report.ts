@@ -25,6 +25,7 @@ export const FINDINGS = {
   "no-trial": "warning",
   "ordered-ready": "warning",
   egress: "warning",
+  "quoted-lock": "warning",
   "default-image": "warning",
 } as const;
 

@@ -217,6 +217,8 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
       ["every pod: tenure/command", { labels: PLAIN, annotations: { "tenure/command": "web" } }],
       ["the probes stay on", { annotations: { "tenure/probes": "disabled" } }],
       ["unbalanced quotes", { annotations: { "tenure/run-options": '--lock "a' } }],
+      ["quotes the value of --lock", { annotations: { "tenure/run-options": '--lock "a"' } }],
+      ["quotes the value of --lock", { annotations: { "tenure/run-options": "--stop-time 1s -lock='a'" } }],
       ["No shell runs", { annotations: { "tenure/command": "migrate && web" } }],
       ["PID 1", { annotations: { "tenure/command": "/init" } }],
       ["Only the first container", { spec: { containers: [HELPER, { name: "web", image: "web" }] } }],
@@ -233,7 +235,9 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
       {},
       { labels: PLAIN },
       { labels: { "tenure/singleton": "no" }, annotations: { "tenure/command": "web" } },
-      { annotations: { "tenure/command": 'sh -c "migrate && web"', "tenure/run-options": '--lock "a"' } },
+      {
+        annotations: { "tenure/command": 'sh -c "migrate && web"', "tenure/run-options": '--lock a --stop-time "1s"' },
+      },
       { annotations: { "tenure/relay": "80" }, container: SLOW },
       { labels: { "tenure/inject": undefined }, spec: { initContainers: [{ name: "tenure", image: "tenure" }] } },
     ])("are absent for %j", async (pod) => {

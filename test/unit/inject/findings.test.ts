@@ -297,6 +297,16 @@ describe("--check for the admission policy", () => {
     expect([status, stdout, findingsOf(stderr)]).toEqual([findings.length, "", findings]);
   });
 
+  it.each([
+    ['--lock "a"', ["quoted-lock"]],
+    ["--stop-time 1s -lock='a'", ["quoted-lock"]],
+    ['--lock a --stop-time "1s"', []],
+  ])("warns only about a quoted lock in %s", async (options, findings) => {
+    const input = [workload({ labels, annotations: { "tenure/run-options": options } })];
+    const { status, stderr } = await runInject(input, ["--check"]);
+    expect([status, findingsOf(stderr)]).toEqual([0, findings]);
+  });
+
   it("fails if there is nothing to check", async () => {
     expect(await refused([workload()], ["--check"])).toContain("No workload has the pod label tenure/inject");
   });
