@@ -28,19 +28,24 @@ export interface LivenessResult {
 /**
  * From any state, all pods must converge on one group within a bound and without operator help. The group lease expires
  * at most once after the last write that extended the wait.
+ *
+ * No fault is active when this returns. That includes a slow sync that is still running: its pod may yet fall silent,
+ * and would be one failure too many beside those that the caller injects next.
  */
 export function checkRecovery(world: World, { groupLease }: Environment): void {
   const { scheduler, swarm, network } = world;
   world.runUntil(Math.max(scheduler.nowMs, network.lastArrivalMs));
   const fromMs = scheduler.nowMs;
   const boundMs = (2.5 * longestGroupLeaseMs(swarm) + 20 * longestLeaseMs(world)) / (1 - swarm.driftBound) + REJOIN_MS;
+  const disksIdleAtMs = Math.max(...world.machines.map(({ diskBusyUntilMs }) => diskBusyUntilMs));
   const isRecovered = (): boolean => {
     const groupId = groupLease.object?.record?.groupId;
     const isMember = ({ sidecar }: Machine): boolean =>
       sidecar?.node.groupId === groupId &&
       sidecar?.core?.isMember === true &&
       (sidecar.lastView?.leader ?? null) !== null;
-    return groupId !== undefined && world.machines.every(isMember) && holderOf(world) !== null;
+    const hasConverged = groupId !== undefined && world.machines.every(isMember) && holderOf(world) !== null;
+    return hasConverged && scheduler.nowMs >= disksIdleAtMs;
   };
   const stepMs = Math.max(swarm.unitMs, swarm.paceMs) / 10;
   checkGroupEnds(world, groupLease, fromMs + boundMs);

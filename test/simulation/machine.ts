@@ -44,6 +44,8 @@ export class Machine {
   /** Test overrides for the disk's sync time and the timing of API server requests. Null means random. */
   syncMs: (() => number) | null = null;
   apiTiming: RequestTiming | null = null;
+  /** When the latest disk operation ends. One that began on a slow disk outlasts that fault. */
+  diskBusyUntilMs = 0;
   /** Whether the current replica count includes this pod. */
   present: boolean;
   /** Whether this incarnation has ever received SIGTERM, after which it may request its own removal. */

@@ -45,6 +45,9 @@ describe.each([
       const world = healthyGroup(pods);
       await outsideMicrotasks(() => {
         runSickFollower(world, syncMs);
+        // The episode includes the last slow sync, so that the group can tolerate the next fault.
+        const nowMs = world.scheduler.nowMs;
+        expect(world.machines.filter(({ diskBusyUntilMs }) => diskBusyUntilMs > nowMs)).toEqual([]);
         world.runUntil(world.scheduler.nowMs + 3 * syncMs + 10_000);
       });
       // No entry can be committed during a promotion that has to be retracted.

@@ -176,6 +176,7 @@ export class SimulatedStorage implements Storage {
     const { machine } = this.#sidecar;
     const syncMs = machine.syncMs?.() ?? prng.exponential(isFaultPhase ? swarm.diskMs : Math.min(swarm.diskMs, 1));
     if (syncMs > 0.2 * swarm.unitMs) counters.slowDisk += 1;
+    machine.diskBusyUntilMs = scheduler.nowMs + syncs * syncMs;
     return new Promise((resolve) => {
       scheduler.after(syncs * syncMs, () => machine.whenAwake(this.#sidecar, resolve));
     });
