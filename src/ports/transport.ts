@@ -70,12 +70,14 @@ export const MIN_REVISION_LARGE_TABLES = 5;
 export const MIN_REVISION_STRETCH = 5;
 /** The first protocol revision whose leaders forget a job only if its last run is the one that the request names. */
 export const MIN_REVISION_NAMED_FORGET = 6;
+/** The first protocol revision whose members make a pledge in response to a snapshot (R2). */
+export const MIN_REVISION_SNAPSHOT_PLEDGE = 7;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore
  * unknown fields and kinds.
  */
-export const REVISION = 6;
+export const REVISION = 7;
 
 export interface TransportHandlers {
   /**

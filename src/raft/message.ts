@@ -172,6 +172,8 @@ export interface InstallSnapshot extends LeaseTerms {
   readonly round: number;
   readonly snapshot: CoreSnapshot;
   readonly holding: LogIndex | null;
+  /** As in an append, because a voter with a slow disk may receive only snapshots for long. Added in 0.9.0. */
+  readonly pledge?: PledgeRequest;
 }
 
 /** Makes the receiver the leader of the current term (L7). */

@@ -16,6 +16,8 @@ import { heldClaim } from "./leadership.ts";
 import type { InstallSnapshot } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import type { CoreState, Progress } from "./state.ts";
+import { pledgeRequestFor } from "./ticket-list.ts";
+import { onPledgeRequest } from "./tickets.ts";
 
 /** Returns a snapshot of the state at the commit index. */
 export function snapshotOf(state: CoreState): CoreSnapshot {
@@ -53,6 +55,7 @@ export function sendSnapshot(state: CoreState, progress: Progress, now: Now, out
     snapshot,
     ...state.leaseTerms(now),
     holding: heldClaim(state, now),
+    ...pledgeRequestFor(state, progress, now),
   });
 }
 
@@ -67,6 +70,7 @@ export function onInstallSnapshot(
   if (!acceptLeaderMessage(state, from, message, now, out)) return;
   const { snapshot } = message;
   if (snapshot.index > state.commitIndex) install(state, snapshot, out);
+  onPledgeRequest(state, message.pledge, now);
   promiseAndReply(state, from, message, snapshot.index, now, out);
 }
 

@@ -5,7 +5,7 @@
  * instead of waiting for the group lease. In return, a leader issues no deadline beyond the pledge of any listed ticket
  * (R2). This file has the owner's side and that limit; ticket-list.ts has the leader's management of the list.
  *
- * A pledge is a period, extended by every append, during which the voter will hold no lock in a group that it
+ * A pledge is a period, extended by every heartbeat, during which the voter will hold no lock in a group that it
  * bootstraps. A ticket is listed while the Raft configuration contains it, and published while the Lease does. The
  * cover is the time until which all the pledges that a leader depends on are known to last.
  *
@@ -106,7 +106,7 @@ export function recordPledge(state: CoreState, ticket: string, from: HolderMs, l
   if (known === undefined || end > known) knownPledges.set(ticket, end);
 }
 
-/** Handles the ticket fields of an append from the current leader, after its entries have been stored. */
+/** Handles the ticket fields of an append or a snapshot from the current leader, after its content has been stored. */
 export function onPledgeRequest(state: CoreState, request: PledgeRequest | undefined, now: Now): void {
   state.tickets.isPledgeRequested = request !== undefined && state.tickets.policy !== null;
   if (request === undefined) return;

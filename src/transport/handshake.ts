@@ -16,12 +16,14 @@ import {
   MIN_REVISION_LOCKS,
   MIN_REVISION_NAMED_FORGET,
   MIN_REVISION_SHARES,
+  MIN_REVISION_SNAPSHOT_PLEDGE,
   MIN_REVISION_TICKETS,
   type LocalPeer,
   type PeerMessage,
   REVISION,
 } from "../ports/transport.ts";
 import type { Configuration, Member } from "../raft/entry.ts";
+import type { InstallSnapshot } from "../raft/message.ts";
 import { withoutOutcomes } from "./without-outcomes.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES } from "./wire.ts";
 import type { Hello, Refusal, Welcome } from "./wire.ts";
@@ -95,13 +97,24 @@ export function downgradeMessage(revision: number, message: PeerMessage): PeerMe
   if (revision < MIN_REVISION_JOBS && isJobMessage(message)) return null;
   if (revision < MIN_REVISION_OPERATOR && isOperatorMessage(message)) return null;
   if (revision < (KIND_REVISIONS.get(message.kind) ?? 0)) return null;
-  const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
+  const unpledged = revision < MIN_REVISION_SNAPSHOT_PLEDGE ? withoutSnapshotPledge(message) : message;
+  const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(unpledged) : unpledged;
   const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
   if (known === null) return null;
   const supported = revision < MIN_REVISION_JOBS ? withoutJobs(known) : known;
   const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
   for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
   return downgraded;
+}
+
+function withoutSnapshotPledge(message: PeerMessage): PeerMessage {
+  const strip = (install: InstallSnapshot): InstallSnapshot => {
+    const { pledge: _, ...rest } = install;
+    return rest;
+  };
+  if (message.kind === "installSnapshot") return strip(message);
+  if (message.kind !== "snapshotPart" || message.message?.kind !== "installSnapshot") return message;
+  return { ...message, message: strip(message.message) };
 }
 
 function withoutLastRuns(message: PeerMessage): PeerMessage {

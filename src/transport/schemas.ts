@@ -46,6 +46,15 @@ const leaseTerms = {
 
 const cause = v.exactOptional(v.picklist(HANDOVER_CAUSES));
 
+const pledgeRequest = v.exactOptional(
+  v.object({
+    forMs: durationMs,
+    waive: flag,
+    origin: v.nullable(originTimestamp),
+    known: list(v.object({ ticket, leftMs: durationMs }), 0, MAX_MEMBERS),
+  }),
+);
+
 const appendRequest: Schema<AppendRequest> = v.pipe(
   v.object({
     kind: v.literal("appendRequest"),
@@ -61,14 +70,7 @@ const appendRequest: Schema<AppendRequest> = v.pipe(
     isGroupLeaseExpired: v.exactOptional(v.literal(true)),
     cause,
     isIdle: v.exactOptional(v.literal(true)),
-    pledge: v.exactOptional(
-      v.object({
-        forMs: durationMs,
-        waive: flag,
-        origin: v.nullable(originTimestamp),
-        known: list(v.object({ ticket, leftMs: durationMs }), 0, MAX_MEMBERS),
-      }),
-    ),
+    pledge: pledgeRequest,
   }),
   v.check(isContiguous, "must have entries that follow prevIndex without a gap"),
   v.check(hasMonotonicTerms, "must have entries with non-decreasing terms between prevTerm and the leader's term"),
@@ -103,6 +105,7 @@ const installSnapshot: Schema<InstallSnapshot> = v.pipe(
     snapshot: coreSnapshot,
     ...leaseTerms,
     holding: v.nullable(entryIndex),
+    pledge: pledgeRequest,
   }),
   v.check(
     (message) => message.snapshot.term <= message.term,

@@ -9,9 +9,12 @@ type Names = Readonly<Record<string, string | readonly [wireName: string, nested
 
 const TIMESTAMP: Names = { bootId: "life" };
 const ASSIGNEE: Names = { size: "of" };
+const PLEDGE_REQUEST: Names = { pledge: ["pledge", { origin: ["origin", TIMESTAMP] }] };
 
 const MESSAGES: Partial<Record<PeerMessage["kind"], readonly [wireKind: string, fields: Names]>> = {
-  appendRequest: ["appendRequest", { pledge: ["pledge", { origin: ["origin", TIMESTAMP] }] }],
+  appendRequest: ["appendRequest", PLEDGE_REQUEST],
+  installSnapshot: ["installSnapshot", PLEDGE_REQUEST],
+  snapshotPart: ["snapshotPart", { message: ["message", PLEDGE_REQUEST] }],
   appendReply: ["appendReply", { wantsLock: "asking", hasClientId: "named", origin: ["word", TIMESTAMP] }],
   handover: ["handover", { origin: ["word", TIMESTAMP] }],
   lockReport: [

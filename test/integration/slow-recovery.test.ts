@@ -1,6 +1,7 @@
 /** Recovery tickets survive the slow failures that tend to precede quorum loss (R4, R5). */
 import { describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
+import { MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { Prng } from "../simulation/prng.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
@@ -115,6 +116,35 @@ it("keeps the ticket of one of three voters that pauses for 1 s", async () => {
   world.resume(voter);
   await world.run(1_000);
   expect(world.configuration()).toBe(configuration);
+});
+
+describe("a voter with a slow disk that has received only snapshots for longer than a pledge", () => {
+  async function trailing(): Promise<{ world: NodeWorld; voter: number }> {
+    const world = await settled(5);
+    const [leader, voter] = [world.node(world.leader()).replica, world.follower()];
+    // A snapshot takes two syncs, and the voter would fall silent after 6 s.
+    world.syncMs = (pod) => (pod === voter ? 2_500 : 0);
+    for (let rounds = 0; rounds < 40; rounds += 1) {
+      leader?.offer({ kind: "reserve", entries: MAX_APPEND_ENTRIES });
+      await world.run(400);
+    }
+    expect(published(world)).toHaveLength(5);
+    return { world, voter };
+  }
+
+  it("does not interrupt the holder when it is lost", async () => {
+    const { world, voter } = await trailing();
+    await world.kill(voter, "lost");
+    expect(await leaderlessMs(world, 15_000)).toBe(0);
+  });
+
+  it("does not replace the group when only the leader is lost", async () => {
+    const { world } = await trailing();
+    const groupId = world.groupLease.object?.record?.groupId;
+    await world.kill(world.leader(), "lost");
+    await world.run(15_000);
+    expect([world.groupLease.object?.record?.groupId, world.holders().length]).toEqual([groupId, 1]);
+  });
 });
 
 it("revokes a lost voter's ticket in time although the leader keeps stalling", async () => {

@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { ungroupedLegacyPeerOf } from "../../../src/transport/codec.ts";
 import { type PeerMessage, REVISION } from "../../../src/ports/transport.ts";
@@ -140,6 +141,15 @@ it.each([
 ] as const)("%s is sent every field that it knows, and no other", (version, revision) => {
   const sent = goldenFrames().map((frame) => sentTo(revision, messageOf(frame)));
   expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf(version).map(({ value }) => value))));
+});
+
+it("0.8.0 is sent no pledge request with the last part of a snapshot", () => {
+  const frame = goldenFrames().find(({ what }) => what === "installSnapshot with a pledge request");
+  const message = frame === undefined ? null : messageOf(frame);
+  assert(message?.kind === "installSnapshot", "the golden frame is a snapshot");
+  const part = { kind: "snapshotPart", transfer: 1, offset: 0, jobs: [], message } as const;
+  expect(sentTo(7, part)).toEqual({ ...part, message: frame?.value });
+  expect(sentTo(6, part)).toEqual({ ...part, message: { ...frame?.value, pledge: undefined } });
 });
 
 describe("cf04f66", () => {

@@ -8,8 +8,9 @@ import type { PledgeReply, PledgeRequest } from "../../../src/raft/message.ts";
 import type { TicketPolicy } from "../../../src/raft/ticket-state.ts";
 import { memberAt } from "../../support/cluster.ts";
 import { CoreFixture, type CoreFixtureOptions, only } from "../../support/core-fixture.ts";
-import { baseOf, nowOf, votersOf } from "../../support/entries.ts";
+import { baseOf, hardStateOf, nowOf, votersOf } from "../../support/entries.ts";
 import { appendReply, appendRequest, voteReply } from "../../support/messages.ts";
+import { snapshotAt } from "../../support/snapshots.ts";
 import { D, H, TIMING, U } from "../../support/timing.ts";
 
 const W = 10_000;
@@ -119,6 +120,16 @@ describe("pledges (R2)", () => {
     receivePledgeRequest(node);
     expect(only(receivePledgeRequest(node.after(100), { forMs: 0 }), "appendReply").pledge?.leftMs).toBe(W - 100);
     expect(node.core.ticket.recoveryAt).toBeCloseTo(W - (D - U));
+  });
+
+  it("are requested with a snapshot too", () => {
+    const snapshot = snapshotAt(9, 1, { configuration: { ...votersOf(3), tickets: ALL } });
+    const sender = member({ base: snapshot, hardState: hardStateOf(1) });
+    sender.elect();
+    sender.receive(2, appendReply(sender.view.term, { accepted: false, matchIndex: 0 }));
+    const message = only(sender.after(H).tick(), "installSnapshot");
+    const reply = only(member({ self: 2 }).receive(0, message), "appendReply");
+    expect(reply.pledge).toEqual({ ticket: ticketOf(2), leftMs: W - H, discarded: [] });
   });
 
   it("limit the default lock, from the sending of the round and with the drift margin", () => {

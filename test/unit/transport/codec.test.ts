@@ -117,6 +117,7 @@ describe("frame validation", () => {
     "cause",
     "podRevision",
     "view",
+    "pledge",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {

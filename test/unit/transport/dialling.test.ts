@@ -23,7 +23,7 @@ describe("outbound handshake", () => {
       kind: "hello",
       magic: "tenure",
       protocol: 4,
-      version: "0.1.0 r6",
+      version: "0.1.0 r7",
       group: "app",
       groupId: GROUP_ID,
       from: peerAt("app-0", 1, address),
