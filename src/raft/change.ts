@@ -47,6 +47,7 @@ export function mayChange(state: CoreState, now: Now, kind?: MemberChange["kind"
 /** Appends the configuration that results from `change`. Does nothing if the change is not allowed or is a no-op. */
 export function changeMembers(state: CoreState, change: MemberChange, now: Now, out: Outbox): void {
   const { leadership, log } = state;
+  if (leadership !== null && change.isTentative === true) return openRound(state, leadership, now, out);
   if (leadership === null || !mayChange(state, now, change.kind) || isChangeBlocked(state, change)) return;
   const members = applyChange(state, change);
   if (members === null) return;

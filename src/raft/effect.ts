@@ -125,12 +125,16 @@ export type JobEvent = { readonly name: string; readonly pod: string } & (
 );
 
 /** A single-server membership change (dissertation, 4.1 and 4.2.1). */
-export type MemberChange =
+export type MemberChange = (
   | { readonly kind: "addLearner"; readonly member: Member; readonly supportsTickets?: boolean }
   | { readonly kind: "promote"; readonly id: MemberId }
   /** A voter becomes a learner. */
   | { readonly kind: "demote"; readonly id: MemberId }
-  | { readonly kind: "remove"; readonly id: MemberId };
+  | { readonly kind: "remove"; readonly id: MemberId }
+) & {
+  /** The leader only opens a round, whose acknowledgements show whether the change could commit. */
+  readonly isTentative?: true;
+};
 
 /** The term and vote (Raft paper, figure 2), and the longest promised lease duration that is still relevant (L2). */
 export interface HardState {

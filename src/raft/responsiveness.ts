@@ -1,13 +1,17 @@
 /**
  * Defines when the leader regards a member as responsive, and as caught up. Irrelevant to safety.
  *
- * A member that stops replying passes through these stages:
- * 1. After one missed heartbeat it is no longer prompt, and is passed over as a successor.
- * 2. After two it is overdue. It loses its recovery ticket, and its seat if it is one of two voters.
- * 3. After three it is no longer responsive, and is demoted if the quorum depends on that.
- * 4. After a lease it is silent, and a handover to it is refused.
+ * A member that stops replying passes through four stages. They differ in what a false alarm costs:
+ * 1. After one missed heartbeat it is no longer prompt, and another successor is preferred. That costs nothing.
+ * 2. After two it is overdue, and loses its recovery ticket, and its seat if it is one of two voters. That costs
+ *    writes, but must happen before a client library stops its work.
+ * 3. After three it is no longer responsive, and the membership policy plans without it. That costs a seat, so it
+ *    happens as late as still lets a demotion save the lease.
+ * 4. After the usable lease it is silent, and cannot take over even if no other member can. That fails the handover.
+ *
+ * No stage shows that a member is alive now, which a change of voters needs (src/node/membership/roll-call.ts).
  */
-import type { HolderMs, MemberId, MonotonicMs, Now } from "../base/types.ts";
+import type { HolderMs, MemberId, Now } from "../base/types.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { hasBacklog } from "./leadership.ts";
 import type { CoreState, Leadership, Progress } from "./state.ts";
@@ -31,18 +35,14 @@ const BACKLOG_TIMEOUT_LEASES = 2;
 /** A member stops responding once a sync has taken three lease durations. The rest is a margin. */
 const SLOW_DISK_LEASES = 2;
 
-interface Contact {
-  readonly lastContactAt: MonotonicMs | null;
-}
-
 /** Whether the member has missed no heartbeat, and so is worth waiting for if it lacks the newest entries. */
-export function isPrompt({ lastContactAt }: Contact, timing: LeaseTiming, now: Now): boolean {
+export function isPrompt({ lastContactAt }: Progress, timing: LeaseTiming, now: Now): boolean {
   return now.monotonicMs - (lastContactAt ?? -Infinity) < PROMPT_HEARTBEATS * timing.heartbeatIntervalMs;
 }
 
-/** Whether the member has been silent for longer than the lease. A member that has yet to reply has not. */
-export function isSilent({ lastContactAt }: Contact, leaseMs: number, now: Now): boolean {
-  return lastContactAt !== null && now.monotonicMs - lastContactAt > leaseMs;
+/** Whether the member has not replied for the usable lease. A member that has yet to reply is not silent. */
+export function isSilent({ electionTimeoutMs }: CoreState, { lastContactAt }: Progress, now: Now): boolean {
+  return lastContactAt !== null && now.monotonicMs - lastContactAt > electionTimeoutMs;
 }
 
 /** Whether a quorum may rely on the member. Like the lease, this counts from the sending of a round, not the reply. */

@@ -33,9 +33,6 @@ export function resign(state: CoreState, request: ResignRequest, now: Now, out: 
   // `runLeaderTasks` completes the resignation, at the end of this step or a later one.
   const startedAt = now.monotonicMs;
   leadership.resignation = { claim, to, cause, issuedDeadline, startedAt, stepsDownAt: null };
-  // Send a round now: a learner that acknowledges it can be promoted and take over.
-  const successor = pendingSuccessor(state, to, now);
-  if (successor !== null && !state.isVoter(successor.id)) leadership.nextRoundAt = startedAt;
 }
 
 /** From this time on, a resigned leader hands over to any voter that is ready, instead of the one that it prefers. */
@@ -153,15 +150,14 @@ export function pendingSuccessor(state: CoreState, to: string | null, now: Now):
   return others.find((progress) => canTakeOver(state, progress, to, now))?.member ?? null;
 }
 
-/** A member that has never replied passes the recency check. Each caller handles that case itself. */
+/** A member that has never replied is not silent. Each caller handles that case itself. */
 function canTakeOver(state: CoreState, progress: Progress, to: string | null, now: Now): boolean {
   const { member, eligible, leaving } = progress;
-  const isRecent = !isSilent(progress, state.electionTimeoutMs, now);
   // A leaving leader cannot remove itself, so an ineligible member may lead until an eligible one is available.
   // A locks-only leader cannot demote itself either.
   const mustYield = state.leaving || (state.locksOnly && !progress.locksOnly);
   const isAcceptable = eligible || (mustYield && to === null && !leaving);
-  return isAcceptable && isRecent && (to === null || member.name === to);
+  return isAcceptable && !isSilent(state, progress, now) && (to === null || member.name === to);
 }
 
 /** If every candidate has missed a heartbeat, the fault is more likely this leader's, and a handover may still help. */

@@ -17,7 +17,7 @@ import type { Tenure } from "../lease/register.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import { hasBacklog, heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
-import { lagMsOf } from "./responsiveness.ts";
+import { isSilent, lagMsOf } from "./responsiveness.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
@@ -26,6 +26,7 @@ export interface PeerView {
   readonly matchIndex: LogIndex;
   /** See responsiveness.ts. */
   readonly lagMs: number;
+  readonly isSilent: boolean;
   readonly slowSyncAt: MonotonicMs | null;
   readonly lastContactAt: MonotonicMs | null;
   /**
@@ -37,8 +38,6 @@ export interface PeerView {
   readonly durableStretch: number;
   /** False before version 0.7.0, whose replies also wait for disk syncs. */
   readonly supportsStretch: boolean;
-  /** Whether the member has acknowledged the latest round. */
-  readonly hasAckedLatestRound: boolean;
   readonly eligible: boolean;
   readonly locksOnly: boolean;
   readonly wantsLock: boolean;
@@ -147,32 +146,28 @@ export function viewOf(state: CoreState, now: Now): CoreView {
 }
 
 function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): readonly PeerView[] {
-  const latestRoundAt = lease.ackedAt(state.self.id);
-  return [...progress.values()].map((peer) => {
-    const ackedRoundSentAt = lease.ackedAt(peer.member.id);
-    return {
-      member: peer.member,
-      matchIndex: peer.match,
-      lagMs: lagMsOf(state, peer, now),
-      slowSyncAt: peer.slowSyncAt,
-      lastContactAt: peer.lastContactAt,
-      ackedRoundSentAt,
-      durableStretch: lease.durableStretch(peer.member.id),
-      supportsStretch: peer.supportsStretch,
-      hasAckedLatestRound: ackedRoundSentAt !== null && ackedRoundSentAt === latestRoundAt,
-      eligible: peer.eligible,
-      locksOnly: peer.locksOnly,
-      wantsLock: peer.wantsLock,
-      hasClientId: peer.hasClientId,
-      hasApiAccess: peer.hasApiAccess,
-      priority: peer.priority,
-      hasFailed: peer.failedAt !== null,
-      revision: peer.revision,
-      bootId: peer.origin?.bootId ?? null,
-      leaving: peer.leaving,
-      isLegacy: peer.isLegacy,
-    };
-  });
+  return [...progress.values()].map((peer) => ({
+    member: peer.member,
+    matchIndex: peer.match,
+    lagMs: lagMsOf(state, peer, now),
+    isSilent: isSilent(state, peer, now),
+    slowSyncAt: peer.slowSyncAt,
+    lastContactAt: peer.lastContactAt,
+    ackedRoundSentAt: lease.ackedAt(peer.member.id),
+    durableStretch: lease.durableStretch(peer.member.id),
+    supportsStretch: peer.supportsStretch,
+    eligible: peer.eligible,
+    locksOnly: peer.locksOnly,
+    wantsLock: peer.wantsLock,
+    hasClientId: peer.hasClientId,
+    hasApiAccess: peer.hasApiAccess,
+    priority: peer.priority,
+    hasFailed: peer.failedAt !== null,
+    revision: peer.revision,
+    bootId: peer.origin?.bootId ?? null,
+    leaving: peer.leaving,
+    isLegacy: peer.isLegacy,
+  }));
 }
 
 export function awaitsRevocation(state: CoreState, now: Now): boolean {

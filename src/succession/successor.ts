@@ -3,7 +3,7 @@ import { TenureError } from "../base/errors.ts";
 import type { Now } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
-import { isCaughtUp, isSilent } from "../raft/responsiveness.ts";
+import { isCaughtUp } from "../raft/responsiveness.ts";
 import type { PeerView } from "../raft/view.ts";
 
 /** The queries of the Raft core on which changes of leader depend. */
@@ -48,8 +48,7 @@ export class Preparation {
       const [isVoter, isCommitted] = [group.configuration, group.committedConfiguration].map(({ voters }) =>
         voters.some(({ name }) => name === target),
       );
-      const { role, leaderLeaseMs } = group.lockView(now);
-      const isPossible = role === "leader" && (learner === undefined || !isSilent(learner, leaderLeaseMs, now));
+      const isPossible = group.lockView(now).role === "leader" && learner?.isSilent !== true;
       if (isPossible && (needsSeat || isVoter !== isCommitted) && now.monotonicMs < this.deadlineMs) return "seating";
       if (needsSeat) return "unseated";
       this.#isSeating = false;
@@ -79,7 +78,7 @@ export function avoidsFailedPod(group: Group, learner: string, now: Now): boolea
  */
 export function targetError(group: Group, to: string | null, mayPromote: boolean, now: Now): TenureError | null {
   if (group.transferTarget(to, now) !== null) return null;
-  const { current, leaderLeaseMs } = group.lockView(now);
+  const { current } = group.lockView(now);
   const learner = learnerNamed(group, to, now);
   if (to === null) return unknownTarget("there is no other voter that is connected and eligible");
   if (to === current?.holder.name) return unknownTarget(`"${to}" is already the leader`);
@@ -92,8 +91,7 @@ export function targetError(group: Group, to: string | null, mayPromote: boolean
     return unknownTarget(
       `"${to}" is a learner. If it is connected, run "tenure transfer --to ${to}", which promotes it`,
     );
-  if (!isSilent(learner, leaderLeaseMs, now)) return null;
-  return unknownTarget(`"${to}" is not responding to the leader; name another pod`);
+  return learner.isSilent ? unknownTarget(`"${to}" is not responding to the leader; name another pod`) : null;
 }
 
 export function unknownTarget(message: string): TenureError {

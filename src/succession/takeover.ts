@@ -5,7 +5,6 @@
  * A `TakeoverPolicy` lasts for one Raft leadership.
  */
 import type { MemberId, Now } from "../base/types.ts";
-import { isSilent } from "../raft/responsiveness.ts";
 import { demandRank } from "../raft/succession.ts";
 import type { CoreView, PeerView } from "../raft/view.ts";
 import type { Backoff } from "./backoff.ts";
@@ -56,7 +55,7 @@ export class TakeoverPolicy {
     const isUnchanged = ({ member: { id }, priority }: PeerView): boolean =>
       !this.#priorities.has(id) || this.#priorities.get(id) === priority;
     this.#priorities = new Map(known.map((peer) => [peer.member.id, isUnchanged(peer) ? peer.priority : null]));
-    const live = known.filter((peer) => !isSilent(peer, view.leaderLeaseMs, now));
+    const live = known.filter(({ isSilent }) => !isSilent);
     // A leader with less demand than another pod would yield to that pod at once.
     const demand = Math.max(demandRank(view), ...live.map(demandRank));
     const ready = live.filter((peer) => peer.eligible && peer.wantsLock && demandRank(peer) === demand);

@@ -3,6 +3,7 @@
  * campaign, use `npm run verify -- simulate --profile upgrade --minutes 5`.
  */
 import { beforeAll, describe, expect, it } from "vitest";
+import { TenureNode } from "../../src/node/node.ts";
 import { MIN_REVISION_TICKETS } from "../../src/ports/transport.ts";
 import { addOutcome, newTotals } from "../simulation/campaign.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
@@ -58,7 +59,9 @@ it.each(RELEASES)(
         for (const pod of world.pods) pod.start();
         expect(runUntil(world, 60_000, () => world.pods.every(({ isReady }) => isReady))).toBe(true);
         runUntil(world, 30_000, () => false);
-        return "tenure/tickets" in world.lease.annotations;
+        // The Lease can still list discarded tickets, if the old pod becomes the leader before they are removed.
+        const node = world.pods[0]?.sidecar?.services.node;
+        return node instanceof TenureNode && (node.replica?.core.configuration.tickets ?? []).length > 0;
       };
       for (const pod of world.pods) pod.image = CURRENT;
       const hadTickets = startPods();

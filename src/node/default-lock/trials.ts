@@ -8,7 +8,6 @@ import type { ChangeCause } from "../../ports/application.ts";
 import { describeProgram, hasCompleted, hasFailed } from "../../ports/program.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
-import { isSilent } from "../../raft/responsiveness.ts";
 import type { CoreView } from "../../raft/view.ts";
 import type { Intent } from "../../succession/causes.ts";
 import {
@@ -193,11 +192,11 @@ export class Trials {
   }
 
   /** The best successor comes first. */
-  #candidatesOf({ peers, leaderLeaseMs, configuration }: CoreView, now: Now): readonly Candidate[] {
+  #candidatesOf({ peers, configuration }: CoreView, now: Now): readonly Candidate[] {
     const { core, pod } = this.#options;
     const { standings } = pod.revisions;
     if (standings.size === 0) return [];
-    const ready = peers.filter((peer) => peer.eligible && peer.wantsLock && !isSilent(peer, leaderLeaseMs, now));
+    const ready = peers.filter((peer) => peer.eligible && peer.wantsLock && !peer.isSilent);
     const ranked = core.ranking(now).flatMap(({ id }) => ready.filter(({ member }) => member.id === id));
     return ranked.map(({ member, revision, hasClientId }) => {
       const isVoter = configuration.voters.some(({ id }) => id === member.id);

@@ -12,6 +12,7 @@ import type { MemberChange } from "../../raft/effect.ts";
 import { type CoreSnapshot, isMemberOf } from "../../raft/entry.ts";
 import type { CoreView } from "../../raft/view.ts";
 import { nextChange } from "./policy.ts";
+import { RollCall } from "./roll-call.ts";
 import type { SeatRequests } from "./seat-requests.ts";
 
 /** A join request expires after this long. A joining pod repeats its request more often than that. */
@@ -37,7 +38,7 @@ export interface JoinRequestsOptions {
   readonly sendTo: (name: string, message: MembershipMessage) => void;
   /**
    * Has `reconcile` called again after `checkIntervalMs`. All responses to a heartbeat can arrive within that interval,
-   * so the policy would otherwise never see that a learner has acknowledged the latest round.
+   * so a change that they make due would otherwise wait for the next heartbeat.
    */
   readonly reconcileLater: () => void;
 }
@@ -50,6 +51,7 @@ interface JoinRequest {
 
 export class JoinRequests {
   readonly #options: JoinRequestsOptions;
+  readonly #rollCall: RollCall;
   /** Keyed by pod name, so the latest request replaces that of another pod with the same name. */
   readonly #pending = new Map<string, JoinRequest>();
   /** When this leader added each of the last MAX_MEMBERS members. Their eviction timeout cannot start earlier. */
@@ -68,6 +70,7 @@ export class JoinRequests {
 
   constructor(options: JoinRequestsOptions) {
     this.#options = options;
+    this.#rollCall = new RollCall(options.timing);
   }
 
   onRequest(from: Member, now: Now, supportsTickets = false): void {
@@ -114,32 +117,42 @@ export class JoinRequests {
     const votersSince = this.#votersSince(view, now);
     const history = { addedAt: this.#addedAt, votersSince, claims: seats.update(view.peers, now) };
     const wanted = nextChange({ view, self, timing, joiners, ...history, publishedTickets, now });
+    if (wanted !== null) return this.#propose(wanted, view, now);
+    if (core.mayChange(now)) this.#postponeNextCheck(view, now);
+    return null;
+  }
+
+  #propose(wanted: MemberChange, view: CoreView, now: Now): MemberChange | null {
+    const { core } = this.#options;
     const supportsTickets =
-      wanted?.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
+      wanted.kind === "addLearner" && this.#pending.get(wanted.member.name)?.supportsTickets === true;
     const change = supportsTickets ? { ...wanted, supportsTickets: true } : wanted;
-    if (this.#mustWait(change, now)) return null;
-    if (change !== null && !this.#isRepeated(change, view.lastIndex, now)) {
-      if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
-      return change;
+    const isBlocked = !core.mayChange(now, change.kind) || core.isChangeBlocked(change);
+    const rollCall = this.#rollCall.check(change, view, isBlocked, now);
+    if (rollCall === "due") return { ...change, isTentative: true };
+    if (isBlocked || rollCall === "pending") return null;
+    if (this.#isRepeated(change, view.lastIndex, now)) {
+      this.#postponeNextCheck(view, now);
+      return null;
     }
-    const isSmall = members.length <= SMALL_GROUP_SIZE;
+    if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
+    return change;
+  }
+
+  #postponeNextCheck(view: CoreView, now: Now): void {
+    const { core, timing } = this.#options;
+    const isSmall = core.members.length <= SMALL_GROUP_SIZE;
     this.#nextCheckAtMs = now.monotonicMs + (isSmall ? 0 : checkIntervalMs(timing));
     // A silent voter may have to be demoted in the very next round, which can be the last before the lease expires.
     const silentSince = now.monotonicMs - timing.heartbeatIntervalMs;
     const isAnySilent = view.peers.some(({ lastContactAt }) => (lastContactAt ?? -Infinity) < silentSince);
     this.#settledUntilMs = now.monotonicMs + (isAnySilent ? 0 : timing.heartbeatIntervalMs);
-    return null;
   }
 
   /** Whether a pod without support for recovery tickets is waiting. The leader must withdraw all tickets first. */
   hasLegacyJoiner(now: MonotonicMs): boolean {
     for (const { supportsTickets } of this.#pending.values()) if (!supportsTickets) return true;
     return now < this.#awaitsLegacyUntilMs;
-  }
-
-  #mustWait(change: MemberChange | null, now: Now): boolean {
-    const { core } = this.#options;
-    return !core.mayChange(now, change?.kind) || (change !== null && core.isChangeBlocked(change));
   }
 
   /** When the number of voters last changed. A new leader counts from its election. */

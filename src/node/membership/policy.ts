@@ -3,7 +3,7 @@
  * remove. It uses single-server changes, and new members catch up as learners (Ongaro's dissertation, chapter 4).
  *
  * A wrong decision here can cost availability but never mutual exclusion, because src/raft/change.ts rejects unsafe
- * changes.
+ * changes. The policy plans with the members that are responsive, and roll-call.ts confirms that they still are.
  */
 import { MAX_MEMBERS, MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
@@ -51,6 +51,8 @@ interface PeerState extends PeerView {
   readonly isVoter: boolean;
   readonly sinceContactMs: number;
   readonly isResponsive: boolean;
+  /** Not responsive, but too early to give up on: it has yet to reply to a new leader, or its replies are late. */
+  readonly isAwaited: boolean;
   /** Responsive, and has every committed entry or keeps up with a busy log. */
   readonly isCaughtUp: boolean;
   readonly isRequested: boolean;
@@ -123,14 +125,11 @@ function demoteSilentPartner({ view, voters, timing, now }: Group): MemberChange
     : null;
 }
 
-/**
- * A leader that is stopping, has resigned or is ineligible needs a voter to hand over to. The candidate must have
- * acknowledged the latest round, because promoting a learner that has just died could cost the quorum.
- */
+/** A leader that is stopping, has resigned or is ineligible needs a voter to hand over to. */
 function promoteSuccessor(group: Group): MemberChange | null {
   const { view, voters, standbys } = group;
   const [successor] = standbys;
-  if (mayHold(view) || successor?.eligible !== true || !successor.hasAckedLatestRound) return null;
+  if (mayHold(view) || successor?.eligible !== true) return null;
   if (voters.some(({ isResponsive, eligible }) => isResponsive && eligible)) return null;
   if (voters.length + 1 <= MAX_VOTERS) return { kind: "promote", id: successor.member.id };
   return demoteLast(group);
@@ -153,26 +152,24 @@ function removeLost({ view, self, others, voters, timing }: Group): MemberChange
 
 /**
  * Promotes learners toward an odd number of voters, because an even number tolerates no more failures than one voter
- * fewer. Two voters are the exception: with its recovery ticket either can continue alone (src/raft/tickets.ts),
- * but only once both have the configuration, so the second must have acknowledged the latest round.
+ * fewer. Two voters are the exception: with its recovery ticket either can continue alone (src/raft/tickets.ts).
  */
 function promoteStandby({ voters, standbys: all }: Group): MemberChange | null {
   // Every commit would wait for the disk of a second voter.
   const standbys = all.filter(({ slowSyncAt }) => voters.length > 0 || slowSyncAt === null);
   const staying = 1 + voters.filter(({ leaving, locksOnly }) => !leaving && !locksOnly).length;
   const [first] = standbys;
-  const missing =
-    staying % 2 === 0 || (staying === 1 && first?.hasAckedLatestRound === true && !first.isLegacy) ? 1 : 2;
+  const missing = staying % 2 === 0 || (staying === 1 && first?.isLegacy === false) ? 1 : 2;
   if (first === undefined || standbys.length < missing || voters.length + 1 >= MAX_VOTERS) return null;
   return { kind: "promote", id: first.member.id };
 }
 
 /** A locks-only member votes only if the leader is leaving and the group would be left without a voter. */
-function promoteLastResort({ view, others, voters, timing }: Group): MemberChange | null {
+function promoteLastResort({ view, others, voters }: Group): MemberChange | null {
   if (!view.leaving || voters.length + 1 > MAX_VOTERS) return null;
-  const staying = others.filter((other) => !other.leaving && other.sinceContactMs <= responseTimeoutMs(timing));
+  const staying = others.filter(({ leaving, isResponsive, isAwaited }) => !leaving && (isResponsive || isAwaited));
   if (staying.some(({ isVoter, locksOnly }) => isVoter || !locksOnly)) return null;
-  const newest = staying.findLast(({ isCaughtUp, hasAckedLatestRound }) => isCaughtUp && hasAckedLatestRound);
+  const newest = staying.findLast(({ isCaughtUp }) => isCaughtUp);
   return newest === undefined ? null : { kind: "promote", id: newest.member.id };
 }
 
@@ -189,8 +186,7 @@ function demoteLocksOnly({ view, voters }: Group): MemberChange | null {
 function swapVoter(group: Group): MemberChange | null {
   const { view, voters } = group;
   const claimant = claimantOf(group);
-  if (voters.length + 1 <= MAX_VOTERS)
-    return claimant?.hasAckedLatestRound === true ? { kind: "promote", id: claimant.member.id } : null;
+  if (voters.length + 1 <= MAX_VOTERS) return claimant === null ? null : { kind: "promote", id: claimant.member.id };
   // A leader that is about to hand over may be leaving, which frees a seat.
   const isDue = (mayHold(view) || claimant !== null) && !awaitsTicket(group);
   return isDue && !awaitsResponse(group) ? demoteLast(group) : null;
@@ -223,8 +219,8 @@ function canSpareNewVoter(voters: readonly PeerState[]): boolean {
 }
 
 /** A new leader knows the demand of a voter only from its first response. */
-function awaitsResponse({ voters, timing }: Group): boolean {
-  return voters.some((voter) => !voter.isResponsive && voter.sinceContactMs <= responseTimeoutMs(timing));
+function awaitsResponse({ voters }: Group): boolean {
+  return voters.some(({ isAwaited }) => isAwaited);
 }
 
 function oddAtMost(count: number): number {
@@ -336,8 +332,9 @@ function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, pe
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
   const sinceContactMs = now.monotonicMs - (lastContactAt ?? knownSince);
   const isResponsive = hasResponded(ackedRoundSentAt, timing, now);
+  const isAwaited = !isResponsive && sinceContactMs <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
   const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || isKeepingUp(peer.lagMs, timing));
   const [isRequested, recentDemand] = [claims.requested === member.id, claims.recentDemandOf(member.id)];
-  return { ...peer, isVoter, sinceContactMs, isResponsive, isCaughtUp, isRequested, recentDemand };
+  return { ...peer, isVoter, sinceContactMs, isResponsive, isAwaited, isCaughtUp, isRequested, recentDemand };
 }

@@ -27,6 +27,7 @@ import type { IncarnationRegistry } from "../incarnations.ts";
 import { NamedLockChecks } from "./named-lock-checks.ts";
 import type { Network } from "../network.ts";
 import { PromiseChecks } from "./promise-checks.ts";
+import { RollCallChecks } from "./roll-call-checks.ts";
 import { StretchChecks } from "./stretch-checks.ts";
 import type { Swarm, Counters } from "../swarm.ts";
 import type { Transcript } from "../transcript.ts";
@@ -66,6 +67,7 @@ export class InvariantChecker {
   readonly namedLocks: NamedLockChecks;
   readonly groups: GroupChecks;
   readonly #stickiness = new StickinessChecks();
+  readonly #rollCalls = new RollCallChecks();
   readonly #disks = new DiskChecks();
   readonly #members: MemberChecks;
   readonly #tickets: TicketChecks;
@@ -100,6 +102,7 @@ export class InvariantChecker {
     this.log.onStep(sidecar, step);
     this.promises.onStep(sidecar, step);
     this.#members.onStep(sidecar, step);
+    this.#rollCalls.onStep(sidecar, step);
     this.#stickiness.onStep(sidecar, step);
     this.#stretch.onStep(sidecar, step);
     this.lease.onStep(sidecar, step);

@@ -1,5 +1,6 @@
 /** The responses to join requests, and the membership changes that the Raft leader proposes. */
 import { describe, expect, it } from "vitest";
+import { present } from "../../../../src/base/assert.ts";
 import { MAX_MEMBERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import type { Member } from "../../../../src/base/types.ts";
 import { JoinRequests } from "../../../../src/node/membership/join-requests.ts";
@@ -64,6 +65,15 @@ function commit({ node }: Fixture, change: MemberChange): void {
   node.change(change);
   node.persisted();
   node.ackAll();
+}
+
+/** Opens the round that a change of voters needs, and returns the proposal once these members have acknowledged it. */
+function afterRollCall(fixture: Fixture, members: readonly number[]): MemberChange | null {
+  const tentative = present(fixture.reconcile(), "a change is due");
+  expect(tentative.isTentative).toBe(true);
+  fixture.node.change(tentative);
+  for (const member of members) fixture.node.ack(member);
+  return fixture.reconcile();
 }
 
 const addM3: MemberChange = { kind: "addLearner", member: memberAt(3) };
@@ -187,7 +197,7 @@ describe("JoinRequests.reconcile", () => {
     }
     node.ack(1);
     node.ack(2);
-    expect(fixture.reconcile()).toEqual({ kind: "promote", id: memberAt(2).id });
+    expect(afterRollCall(fixture, [2])).toEqual({ kind: "promote", id: memberAt(2).id });
     node.change({ kind: "promote", id: memberAt(2).id });
     expect(node.view.held).not.toBeNull();
   });
@@ -275,7 +285,7 @@ describe("JoinRequests.reconcile", () => {
     advance(fixture, MEMBER_EVICTION_TIMEOUT_MS);
     fixture.node.after(2 * H).tick();
     fixture.node.ackAll();
-    expect(fixture.reconcile()).toEqual({ kind: "demote", id: memberAt(3).id });
+    expect(afterRollCall(fixture, [1])).toEqual({ kind: "demote", id: memberAt(3).id });
   });
 
   it("keeps four voters for a minute after an election", () => {

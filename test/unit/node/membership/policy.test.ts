@@ -384,10 +384,6 @@ describe("nextChange during a rolling update", () => {
       { voters: "a", learners: "b", eligible: false },
       "promote b",
     ],
-    [
-      "with one replica, waits until the new pod has acknowledged the latest round",
-      { voters: "a", learners: "b", eligible: false, peers: { b: noContactFor(H) } },
-    ],
     ["with one replica, removes the old pod once the new one leads", { voters: "b a", peers: old }, "remove a"],
   ]);
 });

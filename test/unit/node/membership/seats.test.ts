@@ -1,6 +1,5 @@
 /** The membership policy for seats that follow demand, and for locks-only pods. */
 import { describe, expect, it } from "vitest";
-import { H } from "../../../support/timing.ts";
 import { MINUTE, type Peer, RESPONSE_TIMEOUT_MS, type Scenario, stepsOf } from "../support/membership-steps.ts";
 
 const web: Peer = { wantsLock: false };
@@ -40,10 +39,6 @@ describe("nextChange: demand for leadership", () => {
     ["does not swap idle pods", { ...five, peers: { ...webs, f: { ...web, priority: 9 } } }],
     ["does not seat a learner for past demand", { ...five, peers: { ...webs, f: paused } }],
     ["does not seat an ineligible learner", { ...five, peers: { ...webs, f: { eligible: false } } }],
-    [
-      "waits until the worker has acknowledged the latest round",
-      { ...five, peers: { ...webs, f: { sinceContactMs: H } } },
-    ],
     ["prefers a client with an ID to anonymous requests", { ...five, peers: { f: named } }, "promote f, demote e"],
     ["keeps the seats of voters with recent demand", { ...five, peers: { ...webs, b: paused, c: paused } }],
     [

@@ -18,7 +18,7 @@ import type { MemberChange } from "../../../../src/raft/effect.ts";
 import { allMembers, type Configuration } from "../../../../src/raft/entry.ts";
 import type { CoreView, PeerView } from "../../../../src/raft/view.ts";
 import { nowOf } from "../../../support/entries.ts";
-import { D, H, TIMING } from "../../../support/timing.ts";
+import { D, H, TIMING, U } from "../../../support/timing.ts";
 
 const NOW = 1_000_000;
 const COMMIT = 40;
@@ -117,12 +117,12 @@ export function inputOf(scenario: Scenario): MembershipInput {
         member,
         matchIndex,
         lagMs: behind === 0 ? 0 : Infinity,
+        isSilent: sinceContactMs !== null && sinceContactMs > U,
         slowSyncAt: null,
         lastContactAt,
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
         durableStretch: 1,
         supportsStretch: true,
-        hasAckedLatestRound: sinceContactMs !== null && sinceContactMs < H,
         eligible: true,
         locksOnly: false,
         wantsLock: true,
