@@ -71,7 +71,7 @@ function commit({ node }: Fixture, change: MemberChange): void {
 function afterRollCall(fixture: Fixture, members: readonly number[]): MemberChange | null {
   const tentative = present(fixture.reconcile(), "a change is due");
   expect(tentative.isTentative).toBe(true);
-  fixture.node.change(tentative);
+  expect(fixture.node.change(tentative).send).not.toEqual([]);
   for (const member of members) fixture.node.ack(member);
   return fixture.reconcile();
 }
