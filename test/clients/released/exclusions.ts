@@ -41,5 +41,10 @@ export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
       name: "test_schedulers.APSchedulerTest.test_intervals_with_different_phases_agree",
       reason: "Corrected result: a run that is out of step with its scheduler's interval is manual, not an occurrence.",
     },
+    {
+      versions: ["0.8.0"],
+      name: "test_outcomes.OutcomeTest.test_exits",
+      reason: "Corrected result: a job that calls `sys.exit(0)` without a signal has succeeded, as it had in 0.7.0.",
+    },
   ],
 };
