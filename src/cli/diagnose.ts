@@ -6,7 +6,7 @@
  */
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
 import { describeProgramProblem } from "./program.ts";
-import { inNamespace } from "./format.ts";
+import { formatElapsed, inNamespace } from "./format.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";
 
 export interface Diagnosis {
@@ -42,6 +42,7 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
     checkVacancy,
     checkIdleLeader,
     checkGroupLease,
+    checkWait,
     checkBootstrapWait,
     checkRedundancy,
     checkThisPod,
@@ -181,9 +182,19 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
   };
 }
 
+/** The reason is left out if `trouble` has it, and so is the time if the group lease's countdown shows it. */
+function checkWait({ wait, trouble, groupLease }: ClusterResponse): Diagnosis | null {
+  if (!wait) return null;
+  const { reason, leftMs } = wait;
+  const isExplained = trouble?.includes(reason) === true;
+  if (isExplained && leftMs !== null && groupLease.bootstrap) return null;
+  const end = leftMs === null ? "has no known end" : `ends in ${formatElapsed(leftMs)}`;
+  return { kind: "note", text: `the wait for a leader ${end}${isExplained ? "" : `: ${reason}`}`, hints: [] };
+}
+
 /** Without `--confirm`, the suggested command only explains its risk. */
 function checkBootstrapWait(cluster: ClusterResponse): Diagnosis | null {
-  if (!cluster.groupLease.bootstrap) return null;
+  if (!cluster.groupLease.bootstrap || cluster.wait?.leftMs === null) return null;
   const automatic = "a new group forms automatically after the wait shown above.";
   if (cluster.groupLease.bootstrap.leftMs < MIN_RECOVERABLE_WAIT_MS)
     return { kind: "note", text: automatic, hints: [] };

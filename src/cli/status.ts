@@ -89,9 +89,10 @@ function tableBelow(headers: readonly string[], rows: readonly (readonly string[
   return rows.length === 0 ? [] : ["", ...renderTable([headers, ...rows])];
 }
 
-function groupLeaseLine({ groupLease: { leftMs, trouble, bootstrap } }: ClusterResponse): string {
+function groupLeaseLine({ groupLease: { leftMs, trouble, bootstrap }, wait }: ClusterResponse): string {
   // The validity that remains is shorter than the wait, which has a drift margin and starts at this pod's first read.
-  if (bootstrap) return `new group in ${formatElapsed(bootstrap.leftMs)}, unless the old one renews its lease`;
+  if (bootstrap && wait?.leftMs !== null)
+    return `new group in ${formatElapsed(bootstrap.leftMs)}, unless the old one renews its lease`;
   if (leftMs === null) return "no group lease yet, so no pod can hold the lock";
   if (leftMs <= 0) return "group lease expired, so no pod can hold the lock";
   return `group lease valid for ${formatElapsed(leftMs)}${trouble === null ? "" : ", but not being renewed"}`;

@@ -117,35 +117,6 @@ export function describeQuorumProblem(members: readonly ClusterMember[], hasLead
   );
 }
 
-/**
- * Explains why this pod is not in a group yet.
- *
- * @param incompatible The pods with an incompatible peer protocol that block a bootstrap. The list is empty if all of
- *   them have just stopped, and null if this pod is not waiting for any.
- */
-export function describeJoinWait(
-  record: GroupRecord | null,
-  errors: readonly string[],
-  incompatible: readonly string[] | null,
-): string {
-  if (incompatible?.length === 0) {
-    return "not in a group yet: pods with another version of tenure have just stopped; a new group will form shortly";
-  }
-  if (incompatible !== null) {
-    const reason =
-      "waiting for the replacement of pods that run another version of tenure with an incompatible protocol";
-    return `not in a group yet: ${reason}: ${incompatible.join(", ")}`;
-  }
-  const [first] = errors;
-  if (first !== undefined) return `not in a group yet: ${first}`;
-  if (record === null || record.isReleased) return "not in a group yet: searching for one or bootstrapping one";
-  const seconds = record.durationMs / MS_PER_SECOND;
-  return (
-    "not in a group yet: trying to join. If no member responds, a new group forms once the group lease has " +
-    `not been renewed for ${seconds} s`
-  );
-}
-
 /** Describes an application that has stopped sending requests. Returns null if it has not. */
 export function describeIdleApplication(
   activity: ApplicationActivity,

@@ -31,13 +31,13 @@ import { unexpired } from "../job-records/rules.ts";
 import { API_PROBE_INTERVAL_MS } from "../succession/takeover.ts";
 import { NodeGroupHealth } from "./group-health.ts";
 import { PodState } from "./pod-state.ts";
-import { describeJoinWait } from "./cluster-view.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { unixMs } from "./jobs/wall-clock.ts";
+import { LeaderWaitMonitor } from "./leader-wait.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
@@ -60,6 +60,7 @@ export class TenureNode {
   readonly #search: PeerSearch;
   readonly #snapshots: SnapshotTransfer;
   readonly replicas: ReplicaManager;
+  readonly leaderWait: LeaderWaitMonitor;
   /** Receives the operator messages of this group's members. Set by operator/peer-calls.ts. */
   onOperatorMessage: ((from: Member, message: OperatorMessage) => void) | null = null;
   readonly #listeners = new Set<(now?: Now) => void>();
@@ -121,12 +122,8 @@ export class TenureNode {
       isRenewalOverdue: () => this.bootstrapWait?.overdueInMs === 0,
       onMembersFound: (members) => this.#onMembersFound(members),
       leaseDurationMs: timing.leaseDurationMs,
-      onNoGroupFound: () => {
-        this.#leaseManager.wake();
-        // In all other cases the pod is about to bootstrap a group, so there is no wait to report.
-        if (this.isOutsideGroup || this.awaitsIncompatiblePeers)
-          this.observe({ kind: "waitingForGroup", why: this.joinWaitReason });
-      },
+      onNoGroupFound: () => this.#onNoGroupFound(),
+      onLookupFailed: (message) => this.observe({ kind: "fault", code: "discovery_failed", where: "DNS", message }),
     });
     this.#leaseManager = new GroupLeaseManager({
       store: groupLease,
@@ -138,6 +135,13 @@ export class TenureNode {
       onOutcome: (outcome) => this.#onGroupLeaseOutcome(outcome),
       fail: (error) => this.fail(error),
     });
+    this.leaderWait = this.#createLeaderWait();
+  }
+
+  #createLeaderWait(): LeaderWaitMonitor {
+    const { clock, locksOnly, observer } = this.options;
+    const sources = { replica: () => this.replica, groupLease: this.#leaseManager, search: this.#search };
+    return new LeaderWaitMonitor({ ...sources, clock, locksOnly, observe: (event) => observer.observe(event) });
   }
 
   get self(): Member | null {
@@ -172,8 +176,8 @@ export class TenureNode {
     const { observed, lastError } = this.#leaseManager;
     const now = this.options.clock.now();
     if (lastError !== null || this.awaitsIncompatiblePeers) return null;
-    const wait = bootstrapWaitOf(observed, this.replica?.localGroup(now) ?? null, now);
-    if (wait === null) return null;
+    const wait = bootstrapWaitOf(observed, this.#leaseManager.bootstrapPlan(now), now);
+    if (wait === null || (this.replica?.localGroup(now).role ?? "leaderless") !== "leaderless") return null;
     const connected = this.replica?.core.members.filter((member) => this.peers.isConnected(member)) ?? [];
     return { ...wait, ...this.#search.survivorsOf(observed?.object?.record?.groupId, connected, now) };
   }
@@ -192,12 +196,6 @@ export class TenureNode {
   /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */
   get awaitsIncompatiblePeers(): boolean {
     return this.replicas.current === null && this.#search.incompatiblePeers.isAnyKnown(this.options.clock.monotonic());
-  }
-
-  get joinWaitReason(): string {
-    const incompatible = this.awaitsIncompatiblePeers ? this.#search.incompatiblePeers.pods : null;
-    const errors = [this.#leaseManager.lastError, this.#search.lastError].filter((error) => error !== null);
-    return describeJoinWait(this.#leaseManager.observed?.object?.record ?? null, errors, incompatible);
   }
 
   onChange(listener: (now?: Now) => void): () => void {
@@ -227,6 +225,7 @@ export class TenureNode {
   async leave(drainTimeoutMs: number): Promise<void> {
     this.#leaving = true;
     this.#search.stop();
+    this.leaderWait.stop();
     // Complete a bootstrap or join that is in progress, and then leave that group.
     if (this.replicas.current === null) await this.#leaseManager.stop();
     if (this.replicas.isInTransition) await this.replicas.settled();
@@ -260,6 +259,7 @@ export class TenureNode {
 
   async close(): Promise<void> {
     this.#search.stop();
+    this.leaderWait.stop();
     await this.#leaseManager.close();
     if (this.replicas.isInTransition) await this.replicas.settled();
     await this.replicas.current?.stop();
@@ -285,11 +285,20 @@ export class TenureNode {
   notifyChange(now?: Now): void {
     for (const listener of this.#listeners) listener(now);
     this.pod.locks.onGroupChange(now);
+    this.leaderWait.update(now ?? this.options.clock.now());
     if (this.#hasNoLeader(now)) this.#search.start();
+  }
+
+  #onNoGroupFound(): void {
+    this.#leaseManager.wake();
+    // A pod that has no group to join knows at once that its wait will be long.
+    const plan = this.#needsGroup ? this.#leaseManager.bootstrapPlan(this.options.clock.now()) : null;
+    if (plan !== null && (plan.reason !== "none" || plan.obstacle !== null)) this.leaderWait.report();
   }
 
   #onReplicaEvent(event: NodeEvent): void {
     this.observe(event);
+    if (event.kind === "waiting") this.leaderWait.onElected(event.waitMs);
     if (event.kind === "released") this.announceProgram(this.pod.programs.onReleased(event.token));
   }
 

@@ -2,7 +2,7 @@
  * The level and message of each log event. Messages are constant so that they can be searched for; variable data goes
  * into the fields of the line.
  *
- * At `info`, every state transition is logged, and nothing is logged repeatedly while the state is unchanged.
+ * At `info`, every state transition is logged, and only a countdown is repeated while the state is unchanged.
  */
 import type { NodeEvent } from "../ports/observer.ts";
 
@@ -18,6 +18,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   listening: { level: "info", text: "listening on the API, operations and peer ports" },
   settingIgnored: { level: "warn", text: "ignoring a setting that is no longer supported" },
   waitingForGroup: { level: "info", text: "waiting to join or bootstrap a group" },
+  waitingForLeader: { level: "warn", text: "the group has no leader" },
   founded: { level: "info", text: "bootstrapped a new group" },
   rejoined: { level: "info", text: "recovered state from disk; rejoining the group" },
   joined: { level: "info", text: "joined the group" },
@@ -103,7 +104,6 @@ function describeFailure(event: NodeEvent): string | null {
 }
 
 function isRepetition(event: NodeEvent, previous: NodeEvent | undefined): boolean {
-  if (event.kind === "waitingForGroup") return JSON.stringify(event) === JSON.stringify(previous);
   if (event.kind !== "roleChanged") return false;
   // Without a quorum, a PreVote fails every second or two. Only a real candidacy increments the term.
   if (event.role === "preCandidate") return true;

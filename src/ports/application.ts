@@ -123,6 +123,14 @@ export interface BootstrapWait {
   readonly probedAgoMs?: number | null;
 }
 
+/** Why a pod knows of no leader. */
+export interface LeaderWait {
+  /** Human-readable. */
+  readonly reason: string;
+  /** The time until the wait ends by itself, or null if it has no known end. */
+  readonly leftMs: number | null;
+}
+
 export interface GroupLeaseState {
   /** The remaining validity of the group lease on this pod, or null if it has none yet. */
   readonly leftMs: number | null;
@@ -169,6 +177,8 @@ export interface ClusterResponse {
   readonly groupLease: GroupLeaseState;
   /** A human-readable diagnosis, or null if the group is healthy. */
   readonly trouble: string | null;
+  /** Null while this pod knows of a leader. Versions before 0.9.0 omit the field. */
+  readonly wait?: LeaderWait | null;
   /** The status that `/leader` would return. Reading it here does not count as application activity. */
   readonly standing: LeaderResponse;
   readonly members: readonly ClusterMember[];

@@ -21,8 +21,8 @@ export type NodeEvent =
   | { readonly kind: "started"; readonly member: string; readonly incarnation: string; readonly version: string }
   /** A setting that has been removed from this version was provided. `instead` describes its replacement. */
   | { readonly kind: "settingIgnored"; readonly setting: string; readonly instead: string }
-  /** `why` is a human-readable reason why this pod is not in a group yet. */
-  | { readonly kind: "waitingForGroup"; readonly why: string }
+  /** This pod is not in a group yet, or its group has no leader. `leftMs` is null if the wait has no known end. */
+  | { readonly kind: "waitingForGroup" | "waitingForLeader"; readonly why: string; readonly leftMs: number | null }
   /** This pod has bootstrapped a group: it recorded the group in the group lease and is its first member. */
   | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number; readonly withTicket?: true }
   | { readonly kind: "rejoined"; readonly groupId: string; readonly term: Term; readonly lastIndex: number }

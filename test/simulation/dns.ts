@@ -22,6 +22,10 @@ export function positionAt({ host }: PeerAddress): number | null {
   return position === undefined ? null : Number(position);
 }
 
+function unanswered(): Promise<never> {
+  return Promise.reject(new TenureError("discovery_failed", "the DNS server did not respond"));
+}
+
 export class SimulatedDns {
   /** The replica count. Machines at positions below it are listed. */
   size: number;
@@ -37,6 +41,8 @@ export class SimulatedDns {
   lookups = 0;
   /** Set by tests to make every lookup return no addresses. */
   isEmpty = false;
+  /** Set by tests to make every lookup fail. */
+  isDown = false;
   /** Whether lookups may fail. False in the liveness phase. */
   faulty = true;
 
@@ -51,6 +57,7 @@ export class SimulatedDns {
   addresses(): Promise<readonly PeerAddress[]> {
     this.lookups += 1;
     if (this.isEmpty) return Promise.resolve([]);
+    if (this.isDown) return unanswered();
     const prng = this.#prng;
     const all = Array.from({ length: this.#machines }, (_, position) => peerAddressOf(position, this.podAt(position)));
     const listed = all.filter((_, position) => position < this.size || this.isTerminating(position));
@@ -59,7 +66,7 @@ export class SimulatedDns {
     this.#counters[fault] += 1;
     switch (fault) {
       case "dnsSilent":
-        return Promise.reject(new TenureError("discovery_failed", "the DNS server did not respond"));
+        return unanswered();
       case "dnsEmpty":
         return Promise.resolve([]);
       case "dnsPartial":

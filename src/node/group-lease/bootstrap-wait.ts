@@ -1,10 +1,7 @@
-/**
- * Describes a pod's wait for a lost group, for `status`, the probes and `recover`. The protocol does not depend on
- * these functions: policy.ts decides when a pod bootstraps.
- */
+/** Describes a pod's wait for a lost group, for `status`, the probes and `recover`. */
 import type { Now } from "../../base/types.ts";
 import type { BootstrapWait } from "../../ports/application.ts";
-import { hasPublishedTicket, type LocalGroup } from "./policy.ts";
+import type { BootstrapPlan } from "./policy.ts";
 import type { ObservedLease } from "./tracker.ts";
 
 /**
@@ -13,22 +10,23 @@ import type { ObservedLease } from "./tracker.ts";
  */
 const MAX_RENEWAL_GAP = 1 / 10 + 1 / 4;
 
-/** Returns null unless the pod is without a Raft leader while the Lease names an unreleased group (G6, R3). */
+/** Returns null unless the pod plans to replace an unreleased group that the Lease names. */
 export function bootstrapWaitOf(
   observed: ObservedLease | null,
-  group: LocalGroup | null,
-  { monotonicMs }: Now,
+  plan: BootstrapPlan | null,
+  now: Now,
 ): BootstrapWait | null {
   const record = observed?.object?.record ?? null;
-  if (observed === null || record === null || record.isReleased) return null;
-  if (group !== null && group.role !== "leaderless") return null;
-  const ticketAt = group !== null && hasPublishedTicket(group, record) ? group.recoveryAt : Infinity;
-  const endsAt = Math.min(observed.unchangedSince + record.durationMs, ticketAt);
+  if (observed === null || plan === null || record === null || record.isReleased) return null;
   const overdueAt = observed.unchangedSince + record.durationMs * MAX_RENEWAL_GAP;
   return {
-    leftMs: Math.max(0, Math.ceil(endsAt - monotonicMs)),
+    leftMs: leftMsUntil(plan.at, now),
     // Only a response shows that there was no renewal, so this counts from the last one.
     overdueInMs: Math.max(0, Math.ceil(overdueAt - observed.lastResponseAt)),
     version: observed.object?.version ?? "",
   };
+}
+
+export function leftMsUntil(at: number, { monotonicMs }: Now): number {
+  return Math.max(0, Math.ceil(at - monotonicMs));
 }

@@ -20,14 +20,16 @@ import {
 import type { TicketPlan } from "../../raft/ticket-state.ts";
 import { Debouncer, Sleeper } from "../timers.ts";
 import {
+  type BootstrapPlan,
   decide,
-  type Decision,
   durationToWrite,
   type GroupLeaseAction,
   hasGroupEnded,
   hasPublishedTicket,
   type LocalState,
   type LocalGroup,
+  planBootstrap,
+  type PolicyInput,
 } from "./policy.ts";
 import { type Release, releaseOf } from "./release.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
@@ -141,10 +143,15 @@ export class GroupLeaseManager {
 
   /** Whether the Lease shows that this pod's group was released or superseded (G5). */
   hasGroupEnded(now: Now): boolean {
-    const group = this.#withLatestExpiry(this.#options.localState(now).group);
+    const input = this.#policyInput(now);
     const record = this.observed?.object?.record ?? null;
-    if (group === null || record === null) return false;
-    return hasGroupEnded({ observedExpiry: this.#tracker.expiryOf(record.groupId) }, group, record, now);
+    return input.group !== null && record !== null && hasGroupEnded(input, input.group, record, now);
+  }
+
+  /** Null before the first read, and while this pod has a Raft leader and may renew the Lease. */
+  bootstrapPlan(now: Now): BootstrapPlan | null {
+    const { observed } = this;
+    return observed === null ? null : planBootstrap({ ...this.#policyInput(now), observed }, now);
   }
 
   /** Whether more than half of the bootstrap wait remains. */
@@ -259,24 +266,22 @@ export class GroupLeaseManager {
 
   async #run(): Promise<void> {
     while (!this.#isStopped) {
-      const { action, nextDecisionAt } = this.#decide();
+      const now = this.#options.clock.now();
+      const { action, nextDecisionAt } = decide(this.#policyInput(now), now);
       if (action.kind === "wait")
         await this.#sleeper.sleep(Math.max(0, nextDecisionAt - this.#options.clock.monotonic()));
       else await this.#execute(action);
     }
   }
 
-  #decide(): Decision {
-    const { clock, clockDrift, localState } = this.#options;
-    const now = clock.now();
+  #policyInput(now: Now): PolicyInput {
+    const { clockDrift, localState } = this.#options;
     const state = localState(now);
     const groupId = this.observed?.object?.record?.groupId;
     const observedExpiry = groupId === undefined ? null : this.#tracker.expiryOf(groupId);
     const [observed, retryAt, random] = [this.observed, this.#retryAt, this.#random];
-    return decide(
-      { ...state, group: this.#withLatestExpiry(state.group), observed, retryAt, random, observedExpiry, clockDrift },
-      now,
-    );
+    const group = this.#withLatestExpiry(state.group);
+    return { ...state, group, observed, retryAt, random, observedExpiry, clockDrift };
   }
 
   async #execute(action: Exclude<GroupLeaseAction, { readonly kind: "wait" }>): Promise<void> {

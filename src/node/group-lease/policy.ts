@@ -97,8 +97,19 @@ export interface Decision {
   readonly nextDecisionAt: MonotonicMs;
 }
 
+/** When a pod may bootstrap a group, unless the Lease changes or a Raft leader appears first (G6, R3). */
+export interface BootstrapPlan {
+  /** What the pod waits for. */
+  readonly reason: "none" | "renewal" | "ticket" | "other-group" | "empty-lease" | "no-lease" | "locks-only";
+  readonly at: MonotonicMs;
+  /** For how long the Lease must be unchanged. */
+  readonly waitMs: number;
+  /** Prevents the bootstrap even after `at`. */
+  readonly obstacle: "incompatible-peers" | "stranded" | null;
+}
+
 /** The input once the Lease has been read. */
-type ObservedInput = PolicyInput & { readonly observed: ObservedLease };
+export type ObservedInput = PolicyInput & { readonly observed: ObservedLease };
 
 const WAIT: GroupLeaseAction = { kind: "wait" };
 const READ: GroupLeaseAction = { kind: "read" };
@@ -166,31 +177,49 @@ function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
   if (group !== null && record !== null && hasGroupEnded(input, group, record, now)) {
     return isLeaving ? WAIT : { kind: "groupEnded", groupId: group.groupId };
   }
-  if (group !== null && group.role !== "leaderless") {
-    if (mayRenew(group, record, now)) {
-      return isRenewalDue(input, group, record, now) ? renewal(input, group, now) : WAIT;
-    }
-    if (group.role === "follower") return WAIT;
+  const plan = planBootstrap(input, now);
+  if (plan === null) {
+    return group !== null && isRenewalDue(input, group, record, now) ? renewal(input, group, now) : WAIT;
   }
-  return bootstrapIfAllowed(input, record, now);
-}
-
-function bootstrapIfAllowed(input: ObservedInput, record: GroupRecord | null, now: Now): GroupLeaseAction {
-  const { group, observed } = input;
+  if (group?.role === "follower" || plan.obstacle !== null || now.monotonicMs < plan.at) return WAIT;
   // The group of a ticket has held the lock until now. The probe of its dead leader must not delay the failover.
   const hasTicket = group !== null && mayUseTicket(group, record, now);
-  if (hasTicket ? input.isIncompatiblePeerKnown : input.incompatiblePeerMayHold) return WAIT;
-  if (group?.role !== "leader" && leavesBootstrapToOthers(input, now)) return WAIT;
-  if (mayBootstrap(input, record, now)) return { kind: "bootstrap", predecessor: observed.newest, ticket: null };
-  if (!hasTicket) return WAIT;
-  return { kind: "bootstrap", predecessor: observed.newest, ticket: group.ticket };
+  if (!hasTicket && input.incompatiblePeerMayHold) return WAIT;
+  const ticket = hasTicket && plan.reason === "ticket" ? group.ticket : null;
+  return { kind: "bootstrap", predecessor: observed.newest, ticket };
 }
 
-/** A locks-only pod waits for one more duration only, because the Service can list dead pods indefinitely (G6). */
-function leavesBootstrapToOthers(input: ObservedInput, now: Now): boolean {
-  const { isStranded, defersBootstrap, observed, durationMs } = input;
-  const unchangedMs = now.monotonicMs - observed.unchangedSince;
-  return isStranded || (defersBootstrap && unchangedMs < 2 * bootstrapWaitMs(observed, durationMs));
+/** Returns null while the pod has a Raft leader and may renew the Lease. */
+export function planBootstrap(input: ObservedInput, now: Now): BootstrapPlan | null {
+  const { group, observed, durationMs, isStranded, defersBootstrap, isIncompatiblePeerKnown } = input;
+  const record = observed.object?.record ?? null;
+  if (group !== null && group.role !== "leaderless" && mayRenew(group, record, now)) return null;
+  const isLeader = group?.role === "leader";
+  const obstacle = isIncompatiblePeerKnown ? "incompatible-peers" : isStranded && !isLeader ? "stranded" : null;
+  const waitMs = bootstrapWaitMs(observed, durationMs);
+  // A locks-only pod waits for one more duration only, because the Service can list dead pods indefinitely.
+  const deferredUntil = monotonicMs(observed.unchangedSince + 2 * waitMs);
+  if (defersBootstrap && !isLeader && now.monotonicMs < deferredUntil)
+    return { reason: "locks-only", at: deferredUntil, waitMs: 2 * waitMs, obstacle };
+  return { ...earliestBootstrap(input, monotonicMs(observed.unchangedSince + waitMs), now), waitMs, obstacle };
+}
+
+/**
+ * A pod may bootstrap immediately after a release and on a first installation, and with its ticket when its pledge is
+ * about to expire. Otherwise it waits until `expiresAt`, when the Lease has been unchanged for its full duration.
+ */
+function earliestBootstrap(
+  { observed, group, foundNoGroup }: ObservedInput,
+  expiresAt: MonotonicMs,
+  now: Now,
+): Pick<BootstrapPlan, "reason" | "at"> {
+  const record = observed.object?.record ?? null;
+  const isFirst = observed.object === null && observed.newest === null && group === null;
+  if (record?.isReleased === true || (isFirst && foundNoGroup)) return { reason: "none", at: now.monotonicMs };
+  if (record === null) return { reason: isFirst ? "no-lease" : "empty-lease", at: expiresAt };
+  if (group !== null && hasPublishedTicket(group, record) && Math.max(group.recoveryAt, now.monotonicMs) < expiresAt)
+    return { reason: "ticket", at: group.recoveryAt };
+  return { reason: group === null || group.groupId === record.groupId ? "renewal" : "other-group", at: expiresAt };
 }
 
 /**
@@ -267,17 +296,6 @@ export function durationToWrite(observed: ObservedLease, wantedMs: number, now: 
   const grantsMs = record?.isReleased === true ? namedLockTtlMs(record.longestLeaseMs ?? 0) : Infinity;
   const leftMs = observed.unchangedSince + Math.min(bootstrapWaitMs(observed, 0), grantsMs) - now.monotonicMs;
   return Math.ceil(Math.max(wantedMs, leftMs) / 1_000) * 1_000;
-}
-
-/**
- * A pod may bootstrap without a ticket after a release, on a first installation, or once the Lease has been unchanged
- * for its full duration (G6). Not called while the pod has a Raft leader that may renew.
- */
-function mayBootstrap(input: ObservedInput, record: GroupRecord | null, now: Now): boolean {
-  const { observed, group, durationMs, foundNoGroup } = input;
-  if (record?.isReleased === true) return true;
-  if (observed.object === null && observed.newest === null && group === null && foundNoGroup) return true;
-  return now.monotonicMs - observed.unchangedSince >= bootstrapWaitMs(observed, durationMs);
 }
 
 /** The bootstrap wait: the last duration observed in the Lease, or `fallbackMs` if there was none. */

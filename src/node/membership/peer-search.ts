@@ -59,6 +59,8 @@ export interface PeerSearchOptions {
   readonly leaseDurationMs: number;
   /** Called after a round if the last full probe found no member of any group. */
   readonly onNoGroupFound: () => void;
+  /** Called after each failed lookup of `addresses`. */
+  readonly onLookupFailed: (message: string) => void;
 }
 
 interface Round {
@@ -257,6 +259,7 @@ export class PeerSearch {
     } catch (error) {
       this.#dnsError = messageOf(error);
       this.#foundNoGroup = false;
+      if (!this.#isStopped) this.#options.onLookupFailed(this.#dnsError);
       return null;
     }
     // A new pod connects to every voter anyway, so it saves nothing by waiting for the Lease in a small group.

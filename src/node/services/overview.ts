@@ -26,6 +26,7 @@ import type { CoreView } from "../../raft/view.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
 import { countJobs, listJobs } from "../jobs/listing.ts";
 import { unixMs } from "../jobs/wall-clock.ts";
+import { outsideGroup } from "../leader-wait.ts";
 import type { LocalLocks } from "../locks/local-locks.ts";
 import type { TenureNode } from "../node.ts";
 import type { PodState } from "../pod-state.ts";
@@ -71,7 +72,8 @@ export class NodeOverview implements Overview {
     };
     const names = { group, groupId, self: name, namespace: this.#node.options.namespace };
     const rollout = rolloutOf(pod);
-    const base = { ...names, tokenBase, ...durations, standing: status, faults: this.#faults(), ...rollout };
+    const wait = this.#node.leaderWait.describe(now);
+    const base = { ...names, tokenBase, ...durations, wait, standing: status, faults: this.#faults(), ...rollout };
     const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
     const groupLease = {
       leftMs: replica?.groupLeaseLeftMs(now) ?? null,
@@ -83,7 +85,8 @@ export class NodeOverview implements Overview {
     };
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };
-      return { ...base, ...noGroup, groupLease, program: null, term: term(0), trouble: this.#node.joinWaitReason };
+      const trouble = wait === null ? null : outsideGroup(wait.reason);
+      return { ...base, ...noGroup, groupLease, program: null, term: term(0), trouble };
     }
     const view = replica.core.view(now);
     const priority = this.#application.priority();

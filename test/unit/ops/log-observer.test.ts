@@ -143,13 +143,6 @@ describe("repeated events", () => {
     expect(lines().map((line) => line["role"])).toEqual(["candidate", "follower"]);
   });
 
-  it("log waitingForGroup once per reason", () => {
-    const { log, lines } = start();
-    for (const why of ["no response", "no response", "probing", "probing"])
-      log.observe({ kind: "waitingForGroup", why });
-    expect(lines().map((line) => line["why"])).toEqual(["no response", "probing"]);
-  });
-
   it("log an error once at warn, then at debug, and later report the suppressed count", () => {
     const { log, clock, lines } = start("debug");
     for (let n = 0; n < 4; n += 1) log.observe(fault("app-2"));

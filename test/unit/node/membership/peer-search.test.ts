@@ -45,6 +45,7 @@ async function isFirstPod(
     isRenewalOverdue: () => false,
     onMembersFound: () => undefined,
     onNoGroupFound: () => undefined,
+    onLookupFailed: () => undefined,
   });
   search.start();
   await roundFinished.promise;
@@ -110,6 +111,7 @@ it("probes only a slow leader at first, so that starting pods do not overload ea
       isRenewalOverdue: () => false,
       onMembersFound: () => undefined,
       onNoGroupFound: () => undefined,
+      onLookupFailed: () => undefined,
     });
     search.start();
     await finished.promise;

@@ -1,0 +1,162 @@
+/**
+ * Explains why this pod knows of no leader and how long that will last, for the log and for `/cluster`. The protocol
+ * does not depend on this module.
+ */
+import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
+import type { LeaderWait } from "../ports/application.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { NodeEvent } from "../ports/observer.ts";
+import { leftMsUntil } from "./group-lease/bootstrap-wait.ts";
+import type { GroupLeaseManager } from "./group-lease/manager.ts";
+import type { BootstrapPlan } from "./group-lease/policy.ts";
+import type { PeerSearch } from "./membership/peer-search.ts";
+import type { Replica } from "./replica.ts";
+import { DeadlineTimer } from "./timers.ts";
+
+/** A wait is first logged after this long, which exceeds an ordinary failover, and is checked again as often. */
+const REPORT_INTERVAL_MS = 10_000;
+/** While its reason stays the same, a countdown is logged this often. */
+const COUNTDOWN_INTERVAL_MS = 60_000;
+
+export interface LeaderWaitOptions {
+  readonly clock: Clock;
+  readonly replica: () => Replica | null;
+  readonly groupLease: Pick<GroupLeaseManager, "bootstrapPlan" | "lastError" | "observed">;
+  readonly search: Pick<PeerSearch, "incompatiblePeers" | "lastError">;
+  readonly locksOnly: boolean | undefined;
+  readonly observe: (event: NodeEvent) => void;
+}
+
+export class LeaderWaitMonitor {
+  readonly #options: LeaderWaitOptions;
+  readonly #timer: DeadlineTimer;
+  /** Since when this pod has known of no leader, or null if it knows of one. */
+  #since: MonotonicMs | null = null;
+  #lastReport: { readonly reason: string; readonly at: MonotonicMs } | null = null;
+  /** When this pod's latest wait for the lease of a previous leader ends (L5). */
+  #previousLeaseEndMs = 0;
+
+  constructor(options: LeaderWaitOptions) {
+    this.#options = options;
+    this.#timer = new DeadlineTimer(
+      options.clock,
+      (now) => this.#nextReportAt(now),
+      () => {
+        if (options.clock.monotonic() - (this.#since ?? Infinity) >= REPORT_INTERVAL_MS) this.report();
+      },
+    );
+  }
+
+  /** Call this whenever the leader may have changed. */
+  update(now: Now): void {
+    if (this.#isLeaderKnown(now)) [this.#since, this.#lastReport] = [null, null];
+    else this.#since ??= now.monotonicMs;
+    this.#timer.rearm(now);
+  }
+
+  onElected(waitMs: number): void {
+    this.#previousLeaseEndMs = this.#options.clock.monotonic() + waitMs;
+  }
+
+  stop(): void {
+    this.#timer.stop();
+  }
+
+  /** Logs the current wait, unless that would only repeat the last line. */
+  report(): void {
+    const { clock, replica, observe } = this.#options;
+    const now = clock.now();
+    const wait = this.describe(now);
+    if (wait === null) return;
+    const { reason, leftMs } = wait;
+    const last = this.#lastReport;
+    if (last?.reason === reason && (leftMs === null || now.monotonicMs - last.at < COUNTDOWN_INTERVAL_MS)) return;
+    this.#lastReport = { reason, at: now.monotonicMs };
+    if (replica() === null) observe({ kind: "waitingForGroup", why: outsideGroup(reason), leftMs });
+    else observe({ kind: "waitingForLeader", why: reason, leftMs });
+  }
+
+  /** Returns null if this pod knows of a leader, or is a locks-only pod with a Raft leader, and so needs none. */
+  describe(now: Now): LeaderWait | null {
+    if (this.#isLeaderKnown(now)) return null;
+    const { groupLease, search } = this.#options;
+    const replica = this.#options.replica();
+    const plan = groupLease.bootstrapPlan(now);
+    const storeProblem = groupLease.lastError ?? (groupLease.observed === null ? UNREAD_LEASE : null);
+    if (replica === null && search.incompatiblePeers.isAnyKnown(now.monotonicMs))
+      return openEnded(describeIncompatiblePeers(search.incompatiblePeers.pods));
+    if (replica !== null && plan === null && replica.localGroup(now).role !== "leaderless")
+      return this.#describeWithRaftLeader(replica, storeProblem, now);
+    if (storeProblem !== null || plan === null) return openEnded(storeProblem ?? UNREAD_LEASE);
+    if (plan.obstacle === "incompatible-peers")
+      return openEnded(describeIncompatiblePeers(search.incompatiblePeers.pods));
+    const dnsProblem = search.lastError === null ? "" : `. DNS is failing: ${search.lastError}`;
+    if (plan.obstacle === "stranded") return openEnded(STRANDED + dnsProblem);
+    return { reason: describePlan(plan, replica !== null) + dnsProblem, leftMs: leftMsUntil(plan.at, now) };
+  }
+
+  #describeWithRaftLeader(replica: Replica, storeProblem: string | null, now: Now): LeaderWait | null {
+    const { core } = replica;
+    const view = core.view(now);
+    const leader = `the Raft leader, ${core.members.find(({ id }) => id === view.leader)?.name ?? "which is unknown"},`;
+    const isLeader = view.role === "leader";
+    const hasGroupLease = (replica.groupLeaseLeftMs(now) ?? 0) > 0;
+    const needsStore = isLeader ? !hasGroupLease || view.awaitsRevocation === true : view.isGroupLeaseExpired === true;
+    if (needsStore || (!hasGroupLease && storeProblem !== null))
+      return openEnded(`${leader} must first write the Lease${storeProblem === null ? "" : `: ${storeProblem}`}`);
+    if (this.#options.locksOnly === true) return null;
+    if (isLeader ? !view.eligible : view.ineligible?.some((id) => id === view.leader) === true)
+      return openEnded(`${leader} is not eligible, and has found no eligible pod to hand over to`);
+    if (!isLeader) return openEnded(`${leader} has not acquired leadership; its own log and status give the reason`);
+    if (core.isWaitOver(now))
+      return openEnded("this pod is the Raft leader, and waits for a quorum to store its claim");
+    const reason = "this pod has won the election, and waits for the previous leader's lease to expire";
+    return { reason, leftMs: leftMsUntil(this.#previousLeaseEndMs, now) };
+  }
+
+  #isLeaderKnown(now: Now): boolean {
+    return (this.#options.replica()?.core.lockView(now).current ?? null) !== null;
+  }
+
+  #nextReportAt({ monotonicMs: nowMs }: Now): MonotonicMs | null {
+    if (this.#since === null) return null;
+    const intervals = Math.floor((nowMs - this.#since) / REPORT_INTERVAL_MS) + 1;
+    return monotonicMs(this.#since + intervals * REPORT_INTERVAL_MS);
+  }
+}
+
+/** The reason as a pod without a group reports it. */
+export function outsideGroup(reason: string): string {
+  return `not in a group yet: ${reason}`;
+}
+
+const UNREAD_LEASE = "the first read of the Lease has not completed";
+const STRANDED = "this pod is ineligible and reaches no other pod, so a group of its own could not have a leader";
+
+function openEnded(reason: string): LeaderWait {
+  return { reason, leftMs: null };
+}
+
+function describePlan({ reason, waitMs }: BootstrapPlan, isMember: boolean): string {
+  const duration = `${waitMs / 1_000} s`;
+  const newGroup = `a new group forms once the Lease has been unchanged for ${duration}`;
+  const texts: Readonly<Record<BootstrapPlan["reason"], string>> = {
+    none: "searching for a group or bootstrapping one",
+    renewal:
+      `${isMember ? "this pod has no Raft leader. Unless one is elected" : "trying to join. If no member responds"}, ` +
+      `a new group forms once the group lease has not been renewed for ${duration}`,
+    ticket: "this pod has no Raft leader. Unless one is elected, it forms a new group with its recovery ticket",
+    "other-group": `the Lease names an earlier group, as after a restore from a backup; ${newGroup}`,
+    "empty-lease": `the Lease is empty or was deleted, so a group may still be running; ${newGroup}`,
+    "no-lease": `there is no Lease, but this pod cannot rule out a running group; it forms one after ${duration}`,
+    "locks-only": `this locks-only pod reaches no other pod, and lets the others go first; ${newGroup}`,
+  };
+  return texts[reason];
+}
+
+/** @param pods The pods with an incompatible peer protocol. The list is empty if all of them have just stopped. */
+function describeIncompatiblePeers(pods: readonly string[]): string {
+  if (pods.length === 0) return "pods with another version of tenure have just stopped; a new group will form shortly";
+  const reason = "waiting for the replacement of pods that run another version of tenure with an incompatible protocol";
+  return `${reason}: ${pods.join(", ")}`;
+}
