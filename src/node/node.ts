@@ -7,6 +7,7 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
+import { MAX_JOB_RECORDS } from "../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
@@ -68,6 +69,7 @@ export class TenureNode {
   #reportedExpiry: HolderMs | null = null;
   #failed = false;
   #leaving = false;
+  #wasRemovedWhileLeaving = false;
   #hasBeenMember = false;
 
   constructor(options: NodeOptions) {
@@ -206,7 +208,7 @@ export class TenureNode {
   /** Restores the state from disk, opens the peer port and starts to join. Throws storage and listen errors. */
   async start(): Promise<void> {
     if (this.options.verdictStore !== undefined) await this.pod.revisions.restore();
-    await this.replicas.resume();
+    const unfinishedRelease = await this.replicas.resume();
     this.#search.incompatiblePeers.recordLocalPredecessor(
       this.replicas.legacyGroup?.promiseMs ?? 0,
       this.options.clock.monotonic(),
@@ -214,7 +216,7 @@ export class TenureNode {
     this.peers.syncConnections(this.options.clock.monotonic());
     await this.options.transport.start(this.replicas.localPeer(), this.#handlers());
     this.replicas.current?.start();
-    this.#leaseManager.start();
+    this.#leaseManager.start(unfinishedRelease);
     this.notifyChange();
   }
 
@@ -242,19 +244,24 @@ export class TenureNode {
     if (departure !== "withoutRelease") await this.#release(replica, departure === "withTicket");
   }
 
-  async #release(replica: Replica, withTicket: boolean): Promise<void> {
+  /**
+   * The release replaces the member on disk before it is sent. A restart can then neither continue a group that may
+   * have been released, nor wait for the group lease because the API server was unavailable now.
+   */
+  async #release({ core, groupId, tokenBase }: Replica, withTicket: boolean): Promise<void> {
     const { clock, timing } = this.options;
-    const { core } = replica;
-    // Before the release, stop admitting pods and reporting the group lease as valid, even across a restart.
+    const ticket = withTicket ? core.ticket.id : null;
     await this.replicas.retire();
     // Until the replica had stopped, an append could extend the pledge or discard the ticket.
-    const { id: ticket, pledgeEnd } = core.ticket;
+    const { id, pledgeEnd } = core.ticket;
+    if (withTicket && id !== ticket) return;
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
-    const jobs = unexpired(core.latestJobRecords(), unixMs(clock));
+    const jobs = unexpired(core.latestJobRecords(), unixMs(clock)).slice(-MAX_JOB_RECORDS);
     const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
     const overhangMs = this.pod.locks.overhangMs(clock.now());
-    const release = { inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
-    await this.#leaseManager.release(replica, release, withTicket ? ticket : null);
+    const release = { groupId, tokenBase, ticket, inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
+    await this.replicas.erase(release);
+    await this.#leaseManager.release(release);
   }
 
   async close(): Promise<void> {
@@ -265,6 +272,8 @@ export class TenureNode {
     await this.replicas.current?.stop();
     await this.options.transport.close();
     this.options.groupLease.close();
+    // Otherwise this pod would take itself for a member after a restart, and `recover` would count it as a survivor.
+    if (this.#wasRemovedWhileLeaving && this.replica !== null) await this.replicas.erase();
     if (this.options.verdictStore !== undefined) await this.pod.revisions.flush();
     await this.options.storage.close();
   }
@@ -446,7 +455,11 @@ export class TenureNode {
   }
 
   #onRemoved(): void {
-    if (this.replicas.isInTransition || this.#leaving) return;
+    if (this.replicas.isInTransition) return;
+    if (this.#leaving) {
+      this.#wasRemovedWhileLeaving = true;
+      return;
+    }
     this.observe({ kind: "removed" });
     void this.replicas.reset();
   }

@@ -9,7 +9,7 @@ import { TenureError } from "../base/errors.ts";
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
 import { logIndex, type Member, type MonotonicMs, type Now, term } from "../base/types.ts";
 import { tokenBaseAfter } from "../lease/token.ts";
-import type { GroupRecord } from "../ports/group-lease.ts";
+import type { GroupRecord, Release } from "../ports/group-lease.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer, MembershipMessage } from "../ports/transport.ts";
@@ -121,24 +121,25 @@ export class ReplicaManager {
     while (this.#isInTransition) await this.#lastTransition;
   }
 
-  /** Loads the identity and, if this pod was in a group, restores its replica. Throws `storage_*` errors. */
-  async resume(): Promise<void> {
+  /**
+   * Loads the identity and, if this pod was in a group, restores its replica. Throws `storage_*` errors. Resolves to the
+   * release that the previous process stored before it exited, if any.
+   */
+  async resume(): Promise<Release | null> {
     const { storage, podUid } = this.#options.node;
-    let stored: StoredState = await storage.load();
+    const stored = await storage.load();
     this.#legacyGroup = stored.legacyGroup ?? null;
     const isInterrupted = stored.snapshot === null && stored.hardState.largestPromiseMs > 0;
     const isOwn = stored.identity?.podUid === podUid || stored.identity?.podUid === storedPodUid(podUid);
-    if (stored.identity !== null && (!isOwn || isInterrupted)) {
-      // The directory belongs to another pod or holds an interrupted bootstrap. That incarnation must never act again.
-      await storage.wipe();
-      stored = { identity: null, snapshot: null, ...EMPTY_LOG };
-    }
-    await this.#adoptIdentity(stored.identity);
+    // The incarnation of another pod, or one whose bootstrap was interrupted, must never act again.
+    const identity = isOwn && !isInterrupted ? stored.identity : null;
+    await this.#adoptIdentity(identity);
     const { snapshot } = stored;
-    if (snapshot === null) return;
+    if (identity === null || snapshot === null) return stored.release ?? null;
     this.#createReplica(snapshot, stored, null, null);
     const lastIndex = stored.entries.at(-1)?.index ?? snapshot.index;
     this.#options.observe({ kind: "rejoined", groupId: snapshot.groupId, term: stored.hardState.term, lastIndex });
+    return null;
   }
 
   /** Enters the group whose Raft leader has admitted this incarnation. */
@@ -217,14 +218,15 @@ export class ReplicaManager {
     return this.#transition(() => this.#resetIdentity());
   }
 
-  /**
-   * Ends this incarnation without starting another, and wipes the disk. The transport stays open, because final
-   * messages may still be in flight.
-   */
+  /** Stops acting as a member for the rest of this process. The transport stays open for the messages in flight. */
   async retire(): Promise<void> {
     await this.#replica?.stop();
     this.#replica = null;
-    await this.#options.node.storage.wipe();
+  }
+
+  /** Ends the stopped incarnation on disk as well. A restart begins as a new one, and first completes `release`. */
+  erase(release?: Release): Promise<void> {
+    return this.#options.node.storage.saveIdentity(this.#newIdentity(), release);
   }
 
   #transition(change: () => Promise<void>, keepsNamedLocks = false): Promise<void> {
@@ -254,23 +256,26 @@ export class ReplicaManager {
 
   /** Discards all state and takes a new member ID, so that the old incarnation can never act again. */
   async #resetIdentity(): Promise<void> {
-    const { storage, transport } = this.#options.node;
-    await storage.wipe();
     await this.#adoptIdentity(null);
-    transport.setLocal(this.localPeer());
+    this.#options.node.transport.setLocal(this.localPeer());
   }
 
   /** Adopts the stored identity, or creates and persists a new one. */
   async #adoptIdentity(stored: Identity | null): Promise<void> {
-    const { name, podUid, storage, entropy, version } = this.#options.node;
+    const { name, storage, version } = this.#options.node;
     if (stored !== null && stored.name !== name) {
       const conflict = `the data directory belongs to "${stored.name}", but this pod is "${name}"`;
       throw new TenureError("storage_in_use", `${conflict}; give each pod its own directory`);
     }
-    const identity = stored ?? { id: entropy.id(), name, podUid: storedPodUid(podUid) };
+    const identity = stored ?? this.#newIdentity();
     if (stored === null) await storage.saveIdentity(identity);
     this.#identity = identity;
     this.#options.observe({ kind: "started", member: name, incarnation: identity.id, version });
+  }
+
+  #newIdentity(): Identity {
+    const { name, podUid, entropy } = this.#options.node;
+    return { id: entropy.id(), name, podUid: storedPodUid(podUid) };
   }
 
   /** A released Lease has the records of the latest group. `#enterGroup` merges this pod's own into them (J5). */

@@ -53,6 +53,20 @@ export interface GroupRecord {
   readonly tickets?: readonly string[];
 }
 
+/** What the next group takes over from a released one, and what the guard of a release needs (G7, N13). */
+export interface ReleaseTerms {
+  readonly inheritance: Pick<GroupRecord, "longestLeaseMs" | "jobs">;
+  readonly leaseDurationMs: number;
+  /** By how much a named lock of the group may outlast the TTL of that lease duration. */
+  readonly overhangMs: number;
+}
+
+/** States that a group will never have a holder again. That remains true, so it can be written at any later time. */
+export interface Release extends ReleaseTerms, Pick<GroupRecord, "groupId" | "tokenBase"> {
+  /** If not null, the statement holds only while the Lease has this recovery ticket (R6). */
+  readonly ticket: string | null;
+}
+
 export interface VersionedGroupRecord {
   /** Changes with every write, and never repeats, even after the object has been deleted. */
   readonly version: string;

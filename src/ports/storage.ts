@@ -7,10 +7,11 @@
 import type { MemberId } from "../base/types.ts";
 import type { Append, HardState } from "../raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../raft/entry.ts";
+import type { Release } from "./group-lease.ts";
 
 export type { Append, HardState } from "../raft/effect.ts";
 
-/** The member that a data directory belongs to. Generated once, when the directory is empty. */
+/** The member that a data directory belongs to. Each incarnation has its own. */
 export interface Identity {
   readonly id: MemberId;
   readonly name: string;
@@ -36,6 +37,8 @@ export interface LegacyGroup {
 export interface StoredState {
   readonly legacyGroup?: LegacyGroup;
   readonly identity: Identity | null;
+  /** The release of the previous incarnation's group, which may not have reached the Lease. Gone after a snapshot. */
+  readonly release?: Release;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;
   /** Contiguous, and starting directly after the snapshot. May be empty. */
@@ -48,15 +51,11 @@ export interface Storage {
    * `storage_*` error.
    */
   load(): Promise<StoredState>;
-  saveIdentity(identity: Identity): Promise<void>;
+  /** Starts a new incarnation, and atomically erases all state of the previous one. */
+  saveIdentity(identity: Identity, release?: Release): Promise<void>;
   /** Replaces the snapshot atomically, and drops log entries up to its index. */
   saveSnapshot(snapshot: Snapshot): Promise<void>;
   append(batch: Append): Promise<void>;
-  /**
-   * Erases the state of an incarnation that was removed from its group. A crash during the call leaves either the
-   * previous state or an empty directory.
-   */
-  wipe(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -41,7 +41,7 @@ export const index = v.custom<LogIndex>(isCount, "must be a log index (a non-neg
 export const entryIndex = v.custom<LogIndex>(isPositive, "must be a log index of at least 1");
 export const token = v.custom<FencingToken>(isPositive, "must be a fencing token (a positive integer)");
 const flag = v.boolean();
-const tokenBase = v.custom<number>(
+export const tokenBase = v.custom<number>(
   (value) => isCount(value) && value <= MAX_TOKEN_BASE,
   "must be a token base that leaves space for tokens below 2^53",
 );
@@ -127,7 +127,7 @@ export const jobRecord: Schema<JobRecord> = v.object({
   replacedRun: v.exactOptional(count),
 });
 const jobChange: Schema<JobChange> = v.object({ record: jobRecord, evicts: v.exactOptional(jobName) });
-const jobs = v.exactOptional(list(jobRecord, 0, MAX_JOB_RECORDS));
+export const jobs = v.exactOptional(list(jobRecord, 0, MAX_JOB_RECORDS));
 
 const position = { index: entryIndex, term: liveTerm };
 

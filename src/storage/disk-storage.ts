@@ -14,6 +14,7 @@
 import { assert, present } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
 import { WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR } from "../base/limits.ts";
+import type { Release } from "../ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../ports/storage.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { migrateFromV1 } from "./migrate-v1.ts";
@@ -82,7 +83,7 @@ export class DiskStorage implements Storage {
       this.#isLoaded = true;
       if (bytes === null) {
         await this.#rejectForeignFiles();
-        // A crash may have interrupted a wipe before it synced the directory.
+        // Versions before 0.9.0 remove the file of a member that has ended, and may have crashed before this sync.
         await this.#files.syncDirectory();
         return { ...EMPTY_STATE, ...legacy };
       }
@@ -93,11 +94,16 @@ export class DiskStorage implements Storage {
     });
   }
 
-  async saveIdentity(identity: Identity): Promise<void> {
+  async saveIdentity(identity: Identity, release?: Release): Promise<void> {
     return this.#runExclusive(async () => {
       assert(this.#isLoaded, "storage must be loaded before it is written");
-      assert(this.#log === null, "the identity must be saved only once");
-      const start = { identity, snapshot: null, hardState: INITIAL_HARD_STATE };
+      assert(identity.id !== this.#log?.start.identity.id, "an incarnation must not start twice");
+      const start = {
+        identity,
+        ...(release !== undefined && { release }),
+        snapshot: null,
+        hardState: INITIAL_HARD_STATE,
+      };
       await this.#rewrite(new StoredLog(assertStorable(logStartSchema, start)));
     });
   }
@@ -131,17 +137,6 @@ export class DiskStorage implements Storage {
       }
       this.#walBytes += record.length;
       log.apply(batch);
-    });
-  }
-
-  async wipe(): Promise<void> {
-    return this.#runExclusive(async () => {
-      const wal = present(this.#wal, "an identity must be saved before a wipe");
-      await this.#files.remove(WAL_FILE);
-      await this.#files.syncDirectory();
-      this.#wal = null;
-      this.#log = null;
-      await wal.close();
     });
   }
 

@@ -4,12 +4,14 @@
  */
 import { assert } from "../base/assert.ts";
 import type { Term } from "../base/types.ts";
+import type { Release } from "../ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { Entry } from "../raft/entry.ts";
 
 /** The first record of the WAL. A log without a snapshot cannot have entries. */
 export interface LogStart {
   readonly identity: Identity;
+  readonly release?: Release;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;
 }
@@ -59,7 +61,8 @@ export class StoredLog {
     assert(index !== previous?.index || term === previous.term, "snapshots at the same index must have the same term");
     assert(previous === null || groupId === previous.groupId, "an incarnation must not change its group");
     this.#entries = this.#termAt(index) === term ? this.#entries.filter((entry) => entry.index > index) : [];
-    this.#start = { ...this.#start, snapshot };
+    const { identity, hardState } = this.#start;
+    this.#start = { identity, snapshot, hardState };
   }
 
   get #baseIndex(): number {

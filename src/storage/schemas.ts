@@ -3,20 +3,37 @@ import * as v from "valibot";
 import { AssertionError } from "../base/assert.ts";
 import { term as termOf } from "../base/types.ts";
 import type { Append, HardState } from "../ports/storage.ts";
-import { entry, index, memberId, nameSchema, type Schema, snapshot, term } from "../schemas/state.ts";
+import {
+  entry,
+  groupIdSchema,
+  index,
+  jobs,
+  memberId,
+  nameSchema,
+  type Schema,
+  snapshot,
+  term,
+  tokenBase,
+} from "../schemas/state.ts";
 import type { LogStart } from "./log.ts";
 
 export const INITIAL_HARD_STATE: HardState = { term: termOf(0), votedFor: null, largestPromiseMs: 0 };
 
-const hardState = v.object({
-  term,
-  votedFor: v.nullable(memberId),
-  largestPromiseMs: v.pipe(v.number(), v.finite(), v.minValue(0)),
+const duration = v.pipe(v.number(), v.finite(), v.minValue(0));
+const hardState = v.object({ term, votedFor: v.nullable(memberId), largestPromiseMs: duration });
+const release = v.object({
+  groupId: groupIdSchema,
+  tokenBase,
+  ticket: v.nullable(v.string()),
+  inheritance: v.object({ longestLeaseMs: v.exactOptional(duration), jobs }),
+  leaseDurationMs: duration,
+  overhangMs: duration,
 });
 
 /** The first record. */
 export const logStartSchema: Schema<LogStart> = v.object({
   identity: v.object({ id: memberId, name: nameSchema, podUid: v.nullable(v.string()) }),
+  release: v.exactOptional(release),
   snapshot: v.nullable(snapshot),
   hardState,
 });

@@ -16,10 +16,11 @@ import {
   hardState,
   IDENTITY,
   JOINED,
+  NEXT_IDENTITY,
+  RELEASE,
   REJOIN_LIFECYCLE,
   noop,
   oneOfEach,
-  NEXT_IDENTITY,
   snapshotAt,
 } from "../support/storage-sequences.ts";
 import { applyCall, EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "../support/storage-model.ts";
@@ -174,16 +175,20 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       expect(last.hardState).toStrictEqual(hardState(8, 1));
     });
 
-    it("is empty after a wipe, and accepts a new incarnation without reopening", async () => {
+    it("erases the previous incarnation when a new one starts", async () => {
       const storage = await member(LOG_1_TO_4);
-      await storage.wipe();
-      await expect(storage.append({ hardState: hardState(3), entries: [] })).rejects.toThrow(AssertionError);
-      expect(await reopened(storage)).toStrictEqual(EMPTY_STATE);
-      const { storage: second } = await opened();
-      for (const call of BOOTSTRAPPED) await applyCall(second, call);
-      await second.wipe();
-      for (const call of JOINED) await applyCall(second, call);
-      expect(await reopened(second)).toStrictEqual(statesOf(JOINED).at(-1));
+      await storage.saveIdentity(NEXT_IDENTITY);
+      expect(await reopened(storage)).toStrictEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY });
+    });
+
+    it("keeps a release until the new incarnation enters a group", async () => {
+      const storage = await member(LOG_1_TO_4);
+      await storage.saveIdentity(NEXT_IDENTITY, RELEASE);
+      expect(await reopened(storage)).toStrictEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY, release: RELEASE });
+      const { storage: restarted, state } = await opened();
+      expect(state.release).toStrictEqual(RELEASE);
+      await restarted.saveSnapshot(snapshotAt(40, 7));
+      expect(await reopened(restarted)).toStrictEqual(statesOf(JOINED).at(-1));
     });
 
     it("keeps a log much longer than one frame", async () => {
@@ -258,7 +263,7 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
     });
 
     it.each<[string, StorageCall]>([
-      ["a second identity", { kind: "saveIdentity", identity: IDENTITY }],
+      ["the same identity again", { kind: "saveIdentity", identity: IDENTITY }],
       ["a gap in the log", appendOf({ entries: [noop(6, 2)] })],
       ["a duplicate entry", appendOf({ entries: [noop(4, 2)] })],
       ["a gap inside a batch", appendOf({ entries: [noop(5, 2), noop(7, 2)] })],
@@ -311,7 +316,6 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       const early: readonly StorageCall[] = [
         { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
         appendOf({ hardState: hardState(1), entries: [] }),
-        { kind: "wipe" },
       ];
       for (const call of early) {
         const { storage } = await opened();

@@ -1,5 +1,6 @@
 /** What the last survivor does with its recovery ticket if it cannot hold the lock itself (R3, R6). */
 import { describe, expect, it, vi } from "vitest";
+import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { ProbeResult } from "../../src/ports/transport.ts";
 import type { NodeWorld } from "../simulation/node-world.ts";
@@ -49,6 +50,18 @@ describe("a survivor that is terminated before it has recovered", () => {
     await world.until("the write succeeds", () => world.groupLease.object?.record?.groupId !== groupId);
     terminate(world, survivor);
     await world.until("the new group is released", () => isReleased(world), 3_000);
+  });
+
+  it("completes its release after a restart if the API server stopped just before the write", async () => {
+    const world = await settled(2);
+    const survivor = world.follower();
+    await loseAllBut(world, survivor);
+    const write = vi.spyOn(world.node(survivor).options.groupLease, "write");
+    write.mockRejectedValue(new TenureError("group_lease_unavailable", "connection refused"));
+    await world.stop(survivor);
+    expect([write.mock.calls.length > 0, isReleased(world)]).toEqual([true, false]);
+    await world.start(survivor);
+    await world.until("the pod holds the lock", () => world.holders().length === 1, 5_000);
   });
 
   it("keeps its disk, and with it its vote, if the API server is unavailable", async () => {

@@ -9,8 +9,12 @@ import { addOutcome, newTotals } from "../simulation/campaign.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { UPGRADE_COUNTERS } from "../simulation/swarm.ts";
 import { UPGRADE_FAULTS } from "../simulation/upgrade/faults.ts";
-import { CURRENT, releaseOfSeed, RELEASES } from "../simulation/upgrade/releases.ts";
+import { CURRENT, type Release, releaseOfSeed, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil, simulateUpgrade } from "../simulation/upgrade/simulate.ts";
+import { CrashDisk } from "../support/crash-files.ts";
+import { NO_OBSERVER } from "../support/memory-storage.ts";
+import { EMPTY_STATE } from "../support/storage-model.ts";
+import { IDENTITY, RELEASE } from "../support/storage-sequences.ts";
 
 const SEEDS = 60;
 
@@ -48,6 +52,19 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
     expect(await run()).toBe(await run());
   });
 });
+
+it.each(RELEASES)(
+  "$version opens a directory with a stored release as that of a pod without a group",
+  async (older) => {
+    const disk = new CrashDisk();
+    const open = ({ DiskStorage }: Release) => new DiskStorage(disk.open(), NO_OBSERVER, () => Promise.resolve());
+    const storage = open(CURRENT);
+    await storage.load();
+    await storage.saveIdentity(IDENTITY, RELEASE);
+    await storage.close();
+    expect(await open(older).load()).toEqual({ ...EMPTY_STATE, identity: IDENTITY });
+  },
+);
 
 // Few random seeds turn a wrongly kept ticket into two holders, so the rule is also tested directly.
 it.each(RELEASES)(

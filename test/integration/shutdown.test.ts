@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
+import { IMMEDIATE, RESPONSE_LOST, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
 
 /**
@@ -45,6 +46,29 @@ describe("the last member", () => {
     await world.start(0);
     await world.until("the pod holds the lock", () => world.holders().length === 1);
     expect(world.events.filter(({ event }) => event.kind === "rejoined")).toEqual([]);
+  });
+
+  it.each([
+    { when: "before the pod stops", timing: UNREACHABLE },
+    { when: "after it has applied the release", timing: RESPONSE_LOST },
+  ])("leads right after a restart if the API server stopped $when", async ({ timing }) => {
+    const world = await NodeWorld.formed(1);
+    world.setApiTiming(0, timing);
+    await world.stop(0);
+    world.setApiTiming(0, IMMEDIATE);
+    await world.start(0);
+    await world.until("the pod holds the lock", () => world.holders().length === 1, D);
+  });
+
+  it("does not release the next group after a restart", async () => {
+    const world = await NodeWorld.formed(1);
+    await world.stop(0);
+    await world.add(1);
+    await world.until("the new pod holds the lock", () => world.holders().length === 1);
+    const { groupId } = world.node(1);
+    await world.start(0);
+    await world.run(5 * D);
+    expect([world.node(0).groupId, world.node(1).groupId]).toEqual([groupId, groupId]);
   });
 
   it("releases the group only after its application has stopped, even if the deadline has passed (G7)", async () => {

@@ -139,6 +139,19 @@ describe("recover", () => {
     expect(world.members()).toHaveLength(4);
   });
 
+  it("does not count the members that the lost group had removed", async () => {
+    const world = await settled();
+    const last = world.leader();
+    const removed = world.ordinals().filter((pod) => pod !== last);
+    for (const pod of removed) world.machine(pod).stopKeepingDisk(0);
+    await world.until("the removed pods have exited", () => world.ordinals().length === 1);
+    await world.kill(last, "lost");
+    for (const pod of removed) await world.start(pod);
+    await world.run(5_000);
+    expect(await runRecover(world, removed[0] ?? 0, confirmationOf(world))).toMatchObject({ kind: "released" });
+    expect(world.holders()).toHaveLength(1);
+  });
+
   it.each([undefined, "00000bad"])("states the risk and changes nothing with the confirmation %s", async (given) => {
     const world = await settled();
     await replaceAll(world);

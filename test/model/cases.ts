@@ -189,6 +189,8 @@ const MUTANTS: readonly Case[] = [
   groupLease("G7, before the application has stopped", "refuted", "MUTANT_RELEASED_TOO_EARLY"),
   groupLease("G7, no wait after a restart", "refuted", "RESTARTS", "MUTANT_RELEASED_AFTER_RESTART"),
   groupLease("G7, the releasing pod stays a member", "refuted", "MUTANT_RELEASER_STAYS"),
+  groupLease("G7, the releasing pod resumes its group", "refuted", "RESTARTS", "MUTANT_RELEASER_KEEPS_DISK"),
+  groupLease("G7, a stored release ends a later group", "refuted", "RESTARTS GROUPS=3", "MUTANT_RELEASES_ANY_GROUP"),
   locks("N1, a hold counts from the grant's arrival", "refuted", "MUTANT_COUNTED_FROM_ARRIVAL"),
   locks("N1, an expired hold continues", "refuted", "MUTANT_LAPSED_GOES_ON"),
   locks("N2, a grant after the lease has expired", "refuted", "MUTANT_ANSWERS_WITHOUT_LEASE"),

@@ -313,8 +313,11 @@ active proctype World() {
      }
 
 #ifdef RELEASE
-  /* R6: release. Any pod may then bootstrap a group and hold the lock at once. Its grace period starts even later. */
-  :: d_step { inGroup -> printf("the owner ceases to be a member and erases its disk\n"); retired = owns;
+  /*
+   * R6: release. Any pod may then bootstrap a group and hold the lock at once. Its grace period starts even later. The
+   * release is stored, so it may be sent at any later time, even after a restart.
+   */
+  :: d_step { inGroup -> printf("the owner replaces its member with the release\n"); retired = owns;
 #ifndef MUTANT_RELEASE_AS_MEMBER
        inGroup = 0
 #endif

@@ -53,10 +53,13 @@ export class Machine {
   /** The number of incarnations so far. */
   incarnations = 1;
   #pods = 1;
+  /** The number of addresses so far. A pod also receives a new one when its node reboots. */
+  addresses = 1;
   readonly #env: Environment;
   #downSinceMs: number | null = 0;
   #pausedSinceMs: number | null = null;
   #pauses = 0;
+  #stoppedInPlace: NodeProcess | null = null;
   /** The steps that the sidecar has taken during the most recent event in which it took any. */
   #steps = 0;
   #lastStepEvent = 0;
@@ -112,7 +115,7 @@ export class Machine {
   }
 
   get address(): string {
-    return addressAt(this.position, this.#pods);
+    return addressAt(this.position, this.addresses);
   }
 
   /** The pod UID. A sidecar ignores a data directory that was written under another UID. */
@@ -161,9 +164,15 @@ export class Machine {
 
   /** The sidecar has exited on its own. It is restarted, in a new pod if this one was terminating. */
   onExit(): void {
-    if (this.sidecar?.leaving === true) this.deletePod();
+    if (this.sidecar?.leaving === true && this.sidecar !== this.#stoppedInPlace) this.deletePod();
     else this.crash();
     this.#env.onExit(this);
+  }
+
+  /** Sends SIGTERM without deleting the pod, as the shutdown of its node does. */
+  stopKeepingDisk(drainTimeoutMs: number): void {
+    if (this.sidecar?.leaving === false) this.#stoppedInPlace = this.sidecar;
+    this.terminate(drainTimeoutMs);
   }
 
   /** Sends SIGTERM. The application exits before, with or after its sidecar, and may resign first. */
@@ -193,6 +202,7 @@ export class Machine {
     this.crash();
     this.#log(9, () => "is deleted with its disk");
     this.#pods += 1;
+    this.addresses += 1;
     this.settings = this.nextSettings ?? this.settings;
     scheduler.after(prng.between(0, MAX_SURVIVAL_MS), this.#processes.replace());
     this.wipe();

@@ -56,11 +56,12 @@ export class Operators {
 
   /**
    * Stops all pods and starts them again, as the Recreate strategy does, possibly with new settings. Sometimes the pods
-   * are force-deleted.
+   * are force-deleted, and sometimes their nodes are rebooted instead.
    */
   shutdown(): boolean {
     const { prng, swarm } = this.#env;
     if (this.#replicas === 0) return false;
+    if (prng.happens(0.4)) return this.#reboot();
     if (!this.#isRollingOut && prng.happens(0.5)) this.#nextTemplate();
     this.#env.onRiskyMoment("shutdown", prng.pick(this.#env.machines));
     this.resize(0);
@@ -139,6 +140,24 @@ export class Operators {
         scheduler.after(Math.max(MAX_SURVIVAL_MS, clockMs) + prng.exponential(swarm.unitMs / 10), install);
       },
     );
+    return true;
+  }
+
+  /** The pods return with their disks, often at new addresses. The API server may stop while they shut down. */
+  #reboot(): boolean {
+    const { scheduler, prng, swarm, machines, cutFromApi } = this.#env;
+    const apiStopsInMs = prng.pick([0, prng.exponential(swarm.unitMs), null]);
+    for (const machine of machines) {
+      const { sidecar } = machine;
+      if (sidecar === null || sidecar.leaving) continue;
+      machine.stopKeepingDisk(prng.happens(0.5) ? 0 : swarm.drainTimeoutMs);
+      if (prng.happens(0.5)) machine.addresses += 1;
+      if (apiStopsInMs !== null) scheduler.after(apiStopsInMs, () => this.#env.isFaultPhase && cutFromApi(machine));
+      const kill = (): void => {
+        if (machine.sidecar === sidecar) machine.onExit();
+      };
+      this.#faults.undoLater(kill, prng.pick([3, GRACE_PERIOD_MS / swarm.unitMs]));
+    }
     return true;
   }
 

@@ -130,6 +130,7 @@ export const COVERAGE_COUNTERS = [
   "groupLeaseLapsed",
   "groupReleased",
   "reinstallCompleted",
+  "unfinishedRelease",
   "bootstrapOnInstall",
   "bootstrapAfterRelease",
   "bootstrapAfterExpiry",

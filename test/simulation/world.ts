@@ -116,7 +116,7 @@ export class World {
     this.checks = checks;
     this.machines = machines;
     this.env.directory.isTerminating = (position) => machines[position]?.running ?? false;
-    this.env.directory.podAt = (position) => machines[position]?.pods ?? 1;
+    this.env.directory.podAt = (position) => machines[position]?.addresses ?? 1;
   }
 
   /** Schedules the initial events without running them. */

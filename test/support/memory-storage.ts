@@ -4,6 +4,7 @@
  */
 import { assert } from "../../src/base/assert.ts";
 import { messageOf, TenureError } from "../../src/base/errors.ts";
+import type { Release } from "../../src/ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../../src/ports/storage.ts";
 import { EMPTY_STATE, stateAfter, type StorageCall } from "./storage-model.ts";
 
@@ -88,9 +89,9 @@ class MemoryStorage implements Storage {
     return structuredClone(state);
   }
 
-  async saveIdentity(identity: Identity): Promise<void> {
-    assert(this.#cells.read().identity === null, "the identity is saved only once");
-    return this.#write({ kind: "saveIdentity", identity });
+  async saveIdentity(identity: Identity, release?: Release): Promise<void> {
+    assert(this.#cells.read().identity?.id !== identity.id, "an incarnation starts only once");
+    return this.#write({ kind: "saveIdentity", identity, ...(release !== undefined && { release }) });
   }
 
   async saveSnapshot(snapshot: Snapshot): Promise<void> {
@@ -103,10 +104,6 @@ class MemoryStorage implements Storage {
   async append(batch: Append): Promise<void> {
     assertContinues(this.#cells.read(), batch);
     return this.#write({ kind: "append", batch });
-  }
-
-  async wipe(): Promise<void> {
-    return this.#write({ kind: "wipe" });
   }
 
   async close(): Promise<void> {

@@ -3,14 +3,14 @@
  * code with src/storage, so that the two cannot share a bug.
  */
 import { term } from "../../src/base/types.ts";
+import type { Release } from "../../src/ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StoredState } from "../../src/ports/storage.ts";
 import type { Entry } from "../../src/raft/entry.ts";
 
 export type StorageCall =
-  | { readonly kind: "saveIdentity"; readonly identity: Identity }
+  | { readonly kind: "saveIdentity"; readonly identity: Identity; readonly release?: Release }
   | { readonly kind: "saveSnapshot"; readonly snapshot: Snapshot }
-  | { readonly kind: "append"; readonly batch: Append }
-  | { readonly kind: "wipe" };
+  | { readonly kind: "append"; readonly batch: Append };
 
 export const EMPTY_STATE: StoredState = {
   identity: null,
@@ -22,29 +22,27 @@ export const EMPTY_STATE: StoredState = {
 export async function applyCall(storage: Storage, call: StorageCall): Promise<void> {
   switch (call.kind) {
     case "saveIdentity":
-      return storage.saveIdentity(call.identity);
+      return storage.saveIdentity(call.identity, call.release);
     case "saveSnapshot":
       return storage.saveSnapshot(call.snapshot);
     case "append":
       return storage.append(call.batch);
-    case "wipe":
-      return storage.wipe();
   }
 }
 
 export function stateAfter(state: StoredState, call: StorageCall): StoredState {
   switch (call.kind) {
     case "saveIdentity":
-      return { ...state, identity: call.identity };
-    case "saveSnapshot":
-      return { ...state, snapshot: call.snapshot, entries: entriesAfter(state, call.snapshot) };
+      return { ...EMPTY_STATE, identity: call.identity, ...(call.release !== undefined && { release: call.release }) };
+    case "saveSnapshot": {
+      const { release: _, ...kept } = state;
+      return { ...kept, snapshot: call.snapshot, entries: entriesAfter(state, call.snapshot) };
+    }
     case "append": {
       const { hardState = state.hardState, truncateAfter = Infinity, entries } = call.batch;
       const kept = state.entries.filter((old) => old.index <= truncateAfter);
       return { ...state, hardState, entries: [...kept, ...entries] };
     }
-    case "wipe":
-      return EMPTY_STATE;
   }
 }
 

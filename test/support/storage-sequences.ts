@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { fencingToken, logIndex, memberId, term } from "../../src/base/types.ts";
 import type { TenureHistory } from "../../src/lease/register.ts";
+import type { Release } from "../../src/ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../../src/ports/storage.ts";
 import type { Entry, Member } from "../../src/raft/entry.ts";
 import { EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "./storage-model.ts";
@@ -65,7 +66,7 @@ export function hardState(atTerm: number, vote: 0 | 1 | 2 | null = null, largest
   return { term: term(atTerm), votedFor: vote === null ? null : (MEMBERS[vote]?.id ?? null), largestPromiseMs };
 }
 
-/** A member's lifecycle that uses every call except `wipe`, in an order that a node could produce. */
+/** A member's lifecycle that uses every call, in an order that a node could produce. */
 export const MEMBER_LIFECYCLE: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
@@ -99,15 +100,22 @@ export const JOINED: readonly StorageCall[] = [
   { kind: "saveSnapshot", snapshot: snapshotAt(40, 7) },
 ];
 
-/** A member that is removed, rejoins as a new incarnation in the same directory, and is removed again. */
+export const RELEASE: Release = {
+  groupId: snapshotAt(0, 0).groupId,
+  tokenBase: snapshotAt(0, 0).tokenBase,
+  ticket: "a ticket",
+  inheritance: { longestLeaseMs: 2_500 },
+  leaseDurationMs: 2_000,
+  overhangMs: 0.5,
+};
+
+/** A member that is removed, rejoins as a new incarnation, releases its group, and bootstraps the next one. */
 export const REJOIN_LIFECYCLE: readonly StorageCall[] = [
   ...MEMBER_LIFECYCLE,
-  { kind: "wipe" },
   ...JOINED,
   { kind: "append", batch: { hardState: hardState(8), entries: [noop(41, 7), noop(42, 8)] } },
-  { kind: "wipe" },
-  { kind: "saveIdentity", identity: IDENTITY },
-  { kind: "wipe" },
+  { kind: "saveIdentity", identity: IDENTITY, release: RELEASE },
+  { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
 ];
 
 /** A random choice that `callsOf` turns into calls that are valid for the current state. */
@@ -138,7 +146,7 @@ export function callsOf(moves: readonly Move[]): readonly StorageCall[] {
 }
 
 function callsFor(state: StoredState, { kind, size }: Move): readonly StorageCall[] {
-  if (kind === "rebirth") return [{ kind: "wipe" }, ...JOINED];
+  if (kind === "rebirth") return state.identity?.id === IDENTITY.id ? JOINED : BOOTSTRAPPED;
   return [callOf(state, { kind, size })];
 }
 

@@ -16,6 +16,7 @@ import {
   type VersionedGroupRecord,
   type GroupRecord,
   GUARD_GROUP_ID,
+  type Release,
 } from "../../ports/group-lease.ts";
 import type { TicketPlan } from "../../raft/ticket-state.ts";
 import { Debouncer, Sleeper } from "../timers.ts";
@@ -31,7 +32,7 @@ import {
   planBootstrap,
   type PolicyInput,
 } from "./policy.ts";
-import { type Release, releaseOf } from "./release.ts";
+import { releaseOf } from "./release.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
 
 /** The delay of `wakeDebounced`, which lets a takeover finish before the Lease is written. */
@@ -47,7 +48,7 @@ const MAX_RETRY_MS = 2_000;
  * A gap between responses restarts the bootstrap wait if it exceeds both this and a fifth of the lease duration (G6).
  */
 const MIN_GAP_MS = 1_000;
-/** A release is abandoned after this long. The next group then waits for the group lease to expire. */
+/** A stopping pod abandons its release after this long, and completes it if it restarts with its disk. */
 const RELEASE_TIMEOUT_MS = 10_000;
 /** How long a stopping pod waits for the response to a request in flight. */
 const STOP_TIMEOUT_MS = 3_000;
@@ -186,8 +187,9 @@ export class GroupLeaseManager {
     return this.#tracker.validityOf(groupId);
   }
 
-  start(): void {
-    this.#running = this.#run().catch((error: unknown) => this.#options.fail(error));
+  /** @param unfinishedRelease A release that this pod may have failed to write before it restarted. */
+  start(unfinishedRelease: Release | null = null): void {
+    this.#running = this.#run(unfinishedRelease).catch((error: unknown) => this.#options.fail(error));
   }
 
   /** Re-evaluates the policy, because its input may have changed. */
@@ -215,21 +217,15 @@ export class GroupLeaseManager {
     await this.#requests.withTimeout(STOP_TIMEOUT_MS, this.#running);
   }
 
-  /**
-   * Marks the group as released, so that the next one need not wait (G7). The caller guarantees that the group will
-   * never have a holder again. Retries until the Lease no longer names the group as active, or until the timeout.
-   *
-   * @param ticket If given, the guarantee holds only while the Lease has this recovery ticket (R6).
-   */
-  async release(
-    { groupId, tokenBase }: Pick<GroupRecord, "groupId" | "tokenBase">,
-    release: Release,
-    ticket: string | null = null,
-  ): Promise<void> {
+  /** Stops the loop, and marks the group as released so that the next one need not wait (G7). */
+  async release(release: Release): Promise<void> {
+    const { clock } = this.#options;
     await this.stop();
-    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, this.#release(groupId, release, ticket));
+    const untilMs = clock.monotonic() + RELEASE_TIMEOUT_MS;
+    const released = this.#release(release, () => clock.monotonic() >= untilMs);
+    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, released);
     if (release.overhangMs <= 0 || release.inheritance.jobs === undefined) return;
-    const lifted = this.#liftGuard(groupId, tokenBase + 1, release.overhangMs);
+    const lifted = this.#liftGuard(release.groupId, release.tokenBase + 1, release.overhangMs);
     await this.#requests.withTimeout(release.overhangMs + RELEASE_TIMEOUT_MS, lifted);
   }
 
@@ -248,23 +244,26 @@ export class GroupLeaseManager {
     }
   }
 
-  async #release(groupId: string, release: Release, ticket: string | null): Promise<void> {
-    const untilMs = this.#options.clock.monotonic() + RELEASE_TIMEOUT_MS;
+  /** Retries until the Lease no longer names the group as active, or until `isAbandoned` returns true. */
+  async #release(release: Release, isAbandoned: () => boolean): Promise<void> {
+    const { groupId, ticket } = release;
     // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
     let hasFreshRead = false;
-    while (this.#options.clock.monotonic() < untilMs) {
+    while (!isAbandoned()) {
       const record = this.observed?.object?.record ?? null;
       const isAllowed = ticket === null || hasPublishedTicket({ groupId, ticket }, record);
       const needsRelease = isAllowed && record?.groupId === groupId && !record.isReleased;
       if (needsRelease) await this.#write(releaseOf(record, release));
       else if (hasFreshRead) return;
       if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
+      if (isAbandoned()) return;
       await this.#read();
       hasFreshRead = this.#errors.read === null;
     }
   }
 
-  async #run(): Promise<void> {
+  async #run(unfinishedRelease: Release | null): Promise<void> {
+    if (unfinishedRelease !== null) await this.#release(unfinishedRelease, () => this.#isStopped);
     while (!this.#isStopped) {
       const now = this.#options.clock.now();
       const { action, nextDecisionAt } = decide(this.#policyInput(now), now);

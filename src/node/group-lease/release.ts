@@ -1,16 +1,11 @@
 /** The record with which a group is released (G7), and its guard against versions that would grant too early (N13). */
 import { namedLockTtlMs } from "../../lease/timing.ts";
-import { type GroupRecord, GUARD_GROUP_ID } from "../../ports/group-lease.ts";
+import { type GroupRecord, GUARD_GROUP_ID, type ReleaseTerms } from "../../ports/group-lease.ts";
 
-export interface Release {
-  /** What the next group takes over. */
-  readonly inheritance: Pick<GroupRecord, "longestLeaseMs" | "jobs">;
-  readonly leaseDurationMs: number;
-  /** By how much a named lock of the group may outlast the TTL of that lease duration. */
-  readonly overhangMs: number;
-}
-
-export function releaseOf(record: GroupRecord, { inheritance, leaseDurationMs, overhangMs }: Release): GroupRecord {
+export function releaseOf(
+  record: GroupRecord,
+  { inheritance, leaseDurationMs, overhangMs }: ReleaseTerms,
+): GroupRecord {
   const { tickets: _, ...withoutTickets } = record;
   const released = { ...withoutTickets, ...inheritance, isReleased: true, leader: null, holder: null };
   if (overhangMs <= 0) return released;

@@ -12,6 +12,7 @@ import type { Files } from "../../../src/storage/files.ts";
 import { CrashDisk, EVERYTHING_SURVIVES, pickerOf, NOTHING_SURVIVES } from "../../support/crash-files.ts";
 import { NO_OBSERVER } from "../../support/memory-storage.ts";
 import { copyDirectory, type Released, releasedPath } from "../../support/released.ts";
+import { NEXT_IDENTITY } from "../../support/storage-sequences.ts";
 import { EMPTY_STATE } from "../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 
@@ -72,8 +73,8 @@ describe("a cf04f66 directory", () => {
     const crashDisk = await disk();
     const storage = new DiskStorage(crashDisk.open(), NO_OBSERVER, () => Promise.resolve());
     await storage.load();
-    await storage.wipe();
-    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, earlier: LEGACY_GROUP });
+    await storage.saveIdentity(NEXT_IDENTITY);
+    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY, earlier: LEGACY_GROUP });
   });
 
   it("loses nothing if power fails at any step of the migration", async () => {

@@ -8,6 +8,7 @@
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { type LogIndex, logIndex, type Term, term } from "../../../src/base/types.ts";
+import type { Release } from "../../../src/ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, Storage, StoredState } from "../../../src/ports/storage.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 import type { NodeProcess } from "../node-process.ts";
@@ -22,6 +23,7 @@ const REWRITE_SYNCS = 2;
 /** The durable state, which is all that survives a restart. */
 export class Disk {
   identity: Identity | null = null;
+  release: Release | undefined;
   snapshot: Snapshot | null = null;
   hardState: HardState = NO_STATE;
   /** Contiguous, from the snapshot's index + 1 on. */
@@ -61,6 +63,7 @@ export class Disk {
     const covers = this.termAt(snapshot.index) === snapshot.term;
     this.entries = covers ? this.entries.slice(snapshot.index - this.baseIndex) : [];
     this.snapshot = snapshot;
+    this.release = undefined;
   }
 }
 
@@ -92,19 +95,23 @@ export class SimulatedStorage implements Storage {
   async load(): Promise<StoredState> {
     check(!this.#loaded, "storage", () => `n${this.#sidecar.machine.position} loads twice`);
     await this.#diskDelay();
-    const { damaged, identity, snapshot, hardState, entries } = this.#disk;
+    const { damaged, identity, release, snapshot, hardState, entries } = this.#disk;
     if (damaged) {
       this.#env.counters.unreadable += 1;
       this.#failure = new TenureError("storage_corrupt", "simulated disk corruption");
       throw this.#failure;
     }
     this.#loaded = true;
-    return { identity, snapshot, hardState, entries: [...entries] };
+    const record = this.#env.groupLease.object?.record;
+    if (record?.isReleased === false && record.groupId === release?.groupId) this.#env.counters.unfinishedRelease += 1;
+    return { identity, ...(release !== undefined && { release }), snapshot, hardState, entries: [...entries] };
   }
 
-  saveIdentity(identity: Identity): Promise<void> {
+  saveIdentity(identity: Identity, release?: Release): Promise<void> {
     return this.#write(() => {
+      if (this.#disk.identity !== null) this.#disk = this.#sidecar.machine.wipe();
       this.#disk.identity = identity;
+      this.#disk.release = release;
       this.#env.members.register(this.#sidecar.machine, this.#disk, identity.id);
     }, REWRITE_SYNCS);
   }
@@ -120,12 +127,6 @@ export class SimulatedStorage implements Storage {
     return this.#write(() => {
       this.#disk.append(batch);
       this.#env.checks.onPersist(this.#sidecar);
-    });
-  }
-
-  wipe(): Promise<void> {
-    return this.#write(() => {
-      this.#disk = this.#sidecar.machine.wipe();
     });
   }
 

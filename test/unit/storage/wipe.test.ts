@@ -8,7 +8,7 @@ import { MEMBER_LIFECYCLE, NEXT_IDENTITY } from "../../support/storage-sequences
 import { applyCall, EMPTY_STATE } from "../../support/storage-model.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
-it("removes only tenure's files, and accepts a new identity afterwards", async () => {
+it("replaces only tenure's files", async () => {
   const temporary = await createTemporaryDirectory();
   const directory = join(temporary.path, "data");
   await mkdir(join(directory, "lost+found"), { recursive: true });
@@ -16,9 +16,8 @@ it("removes only tenure's files, and accepts a new identity afterwards", async (
   const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
   await storage.load();
   for (const call of MEMBER_LIFECYCLE) await applyCall(storage, call);
-  await storage.wipe();
-  expect((await readdir(directory)).sort()).toStrictEqual([".hidden", "lost+found"]);
   await storage.saveIdentity(NEXT_IDENTITY);
+  expect((await readdir(directory)).sort()).toStrictEqual([".hidden", "lost+found", "wal"]);
   await storage.close();
   const again = await openDiskStorage({ directory, observer: NO_OBSERVER });
   expect(await again.load()).toStrictEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY });

@@ -112,7 +112,6 @@ function recordingStorage(saved: Snapshot[]): Storage {
     saveIdentity: done,
     saveSnapshot: (snapshot) => Promise.resolve(void saved.push(snapshot)),
     append: done,
-    wipe: done,
     close: done,
   };
 }
