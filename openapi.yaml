@@ -1916,6 +1916,16 @@ components:
         trouble:
           type: [string, "null"]
           description: A human-readable diagnosis, or null if no problem is detected.
+        wait:
+          type: [object, "null"]
+          description: Why this pod knows of no leader, or null if it knows of one. Added in 0.9.0.
+          required: [reason, leftMs]
+          properties:
+            reason: { type: string, description: A human-readable explanation. }
+            leftMs:
+              type: [integer, "null"]
+              description: The time until the wait ends by itself, or null if it has no known end.
+              minimum: 0
         standing:
           description: |
             The response of `/leader`, for diagnostics. Reading it here does not count as polling for leadership.

@@ -110,7 +110,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
     observe(event) {
       if (isEnded) return;
       const { level: defaultLevel, text } = logLineFor(event, last.get(event.kind));
-      if (event.kind === "waitingForGroup" || event.kind === "roleChanged") last.set(event.kind, event);
+      if (event.kind === "roleChanged") last.set(event.kind, event);
       const firstLevel: Level = peerErrors.isTransient(event, nowMs) ? "info" : defaultLevel;
       // The key includes the level, so that the line at `info` does not suppress the warning.
       const repeated =
