@@ -147,10 +147,10 @@ describe("a wait with a known end", () => {
     const [world, pod] = await begin();
     await world.run(10_100);
     const { wait, text } = statusOf(world, pod);
-    const leftMs = wait?.leftMs ?? NaN;
+    const leftMs = wait?.leftMs ?? Number.NaN;
     const report = reportsOf(world, pod).at(-1);
     expect(report?.why).toMatch(reason);
-    expect((report?.leftMs ?? NaN) - leftMs).toBeLessThan(10_500);
+    expect((report?.leftMs ?? Number.NaN) - leftMs).toBeLessThan(10_500);
     expect(text).toMatch(reason);
     expect(text).toContain(formatElapsed(leftMs));
 
@@ -163,7 +163,7 @@ describe("a wait with a known end", () => {
   it("is logged once a minute", async () => {
     const [world, pod] = await installed(({ directory }) => (directory.isDown = true));
     await world.run(299_000, 1_000);
-    const secondsLeft = reportsOf(world, pod).map(({ leftMs }) => Math.round((leftMs ?? NaN) / 1_000));
+    const secondsLeft = reportsOf(world, pod).map(({ leftMs }) => Math.round((leftMs ?? Number.NaN) / 1_000));
     expect(secondsLeft).toEqual([290, 230, 170, 110, 50]);
   });
 });
@@ -172,7 +172,8 @@ it.each(OPEN_ENDED)("a wait without a known end is logged once, and shown: $name
   const [world, pod] = await begin();
   await world.run(10_100);
   const reports = reportsOf(world, pod);
-  expect(reports.at(-1)).toMatchObject({ why: expect.stringMatching(reason), leftMs: null });
+  expect(reports.at(-1)?.why).toMatch(reason);
+  expect(reports.at(-1)?.leftMs).toBeNull();
   const { text } = statusOf(world, pod);
   expect(text).toMatch(reason);
   expect(text).toContain("the wait for a leader has no known end");

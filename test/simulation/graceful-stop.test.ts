@@ -12,12 +12,13 @@ const TOLERANCE_MS = 4_000;
 /** The documented bound, once the pods, DNS and the API server have returned. */
 const MAX_RECOVERY_MS = 15_000;
 
-/**
- * The pod that stops last carries the group on, so the others wait for it even if a quorum of the old voters has
- * returned. That pod can also be one that was partitioned from the others while it stopped.
- */
-function inherentDelayMs({ pods, network }: StopSchedule): number {
-  if (network !== null && pods.includes(null)) return Infinity;
+/** A stopping pod is still running, so it can take the group from pods that are partitioned from it. */
+function partitionsSurvivors({ pods, network }: StopSchedule): boolean {
+  return network !== null && pods.includes(null);
+}
+
+/** The pod that stops last carries the group on, so the others wait for it even if a quorum of them has returned. */
+function returnSpreadMs({ pods }: StopSchedule): number {
   const returns = pods.flatMap((pod) => pod?.untilMs ?? []);
   return returns.length === 0 ? 0 : Math.max(...returns) - Math.min(...returns);
 }
@@ -25,11 +26,13 @@ function inherentDelayMs({ pods, network }: StopSchedule): number {
 it.each([1, 2, 3, 5])("a graceful stop is no worse than a crash in a group of %i", async (size) => {
   const property = fc.asyncProperty(stopSchedules(size), async (schedule) => {
     const [stopped, killed] = [await play(schedule, "SIGTERM"), await play(schedule, "SIGKILL")];
-    expect(stopped.totalMs).toBeLessThanOrEqual(killed.totalMs + inherentDelayMs(schedule) + TOLERANCE_MS);
-    expect(stopped.afterReturnMs).toBeLessThanOrEqual(killed.afterReturnMs + TOLERANCE_MS);
+    if (!partitionsSurvivors(schedule)) {
+      expect(stopped.totalMs).toBeLessThanOrEqual(killed.totalMs + returnSpreadMs(schedule) + TOLERANCE_MS);
+      expect(stopped.afterReturnMs).toBeLessThanOrEqual(killed.afterReturnMs + TOLERANCE_MS);
+    }
     // A pod that ends before it learns that its bootstrap has succeeded leaves a group without members (R3).
     const limitMs = schedule.losesResponses ? Infinity : MAX_RECOVERY_MS;
     expect(Math.max(stopped.afterReturnMs, killed.afterReturnMs)).toBeLessThanOrEqual(limitMs);
   });
-  await fc.assert(property, { numRuns: SCHEDULES, unbiased: true, endOnFailure: true });
+  await fc.assert(property, { numRuns: SCHEDULES, plugins: [fc.unbiased()], endOnFailure: true });
 });

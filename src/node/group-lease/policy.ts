@@ -178,9 +178,13 @@ function nextAction(input: ObservedInput, now: Now): GroupLeaseAction {
     return isLeaving ? WAIT : { kind: "groupEnded", groupId: group.groupId };
   }
   const plan = planBootstrap(input, now);
-  if (plan === null) {
-    return group !== null && isRenewalDue(input, group, record, now) ? renewal(input, group, now) : WAIT;
-  }
+  if (plan !== null) return bootstrapIfDue(input, plan, now);
+  return group !== null && isRenewalDue(input, group, record, now) ? renewal(input, group, now) : WAIT;
+}
+
+function bootstrapIfDue(input: ObservedInput, plan: BootstrapPlan, now: Now): GroupLeaseAction {
+  const { group, observed } = input;
+  const record = observed.object?.record ?? null;
   if (group?.role === "follower" || plan.obstacle !== null || now.monotonicMs < plan.at) return WAIT;
   // The group of a ticket has held the lock until now. The probe of its dead leader must not delay the failover.
   const hasTicket = group !== null && mayUseTicket(group, record, now);

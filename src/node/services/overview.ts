@@ -12,6 +12,7 @@ import type {
   ClusterMember,
   ChangeCause,
   ClusterResponse,
+  GroupLeaseState,
   HistoryResponse,
   JobListResponse,
   LeaderProgram,
@@ -61,9 +62,8 @@ export class NodeOverview implements Overview {
   cluster(): ClusterResponse {
     const { name, group, clock, timing, version } = this.#node.options;
     const { replica, groupId, tokenBase, peers, self, pod } = this.#node;
-    const groupLeaseError = this.#node.groupLease.lastError;
     const status = this.#application.status();
-    const { leaseDurationMs, clockDrift } = timing;
+    const { leaseDurationMs } = timing;
     const now = clock.now();
     const durations = {
       leaseDurationMs,
@@ -74,15 +74,7 @@ export class NodeOverview implements Overview {
     const rollout = rolloutOf(pod);
     const wait = this.#node.leaderWait.describe(now);
     const base = { ...names, tokenBase, ...durations, wait, standing: status, faults: this.#faults(), ...rollout };
-    const durationMs = this.#node.groupLease.observed?.object?.record?.durationMs;
-    const groupLease = {
-      leftMs: replica?.groupLeaseLeftMs(now) ?? null,
-      trouble: groupLeaseError,
-      wholeMs: durationMs === undefined ? null : usableLeaseMs(durationMs, clockDrift),
-      bootstrap: this.#node.bootstrapWait,
-      recoveryTickets: this.#ticketOwners(),
-      expectedRecoveryTickets: this.#expectedTickets(),
-    };
+    const groupLease = this.#groupLease(now);
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };
       const trouble = wait === null ? null : outsideGroup(wait.reason);
@@ -103,11 +95,24 @@ export class NodeOverview implements Overview {
       groupLease,
       trouble:
         describeQuorumProblem(members, hasLeader) ??
-        groupLeaseError ??
+        groupLease.trouble ??
         (usesNamedLocks(pod, now) ? null : describeIdleApplication(pod.activity, status.isLeader, now)) ??
         this.#externalProblem(),
       members,
       program: leaderProgramOf(pod, view, members, leaseDurationMs),
+    };
+  }
+
+  #groupLease(now: Now): GroupLeaseState {
+    const { groupLease, replica, options, bootstrapWait } = this.#node;
+    const durationMs = groupLease.observed?.object?.record?.durationMs;
+    return {
+      leftMs: replica?.groupLeaseLeftMs(now) ?? null,
+      trouble: groupLease.lastError,
+      wholeMs: durationMs === undefined ? null : usableLeaseMs(durationMs, options.timing.clockDrift),
+      bootstrap: bootstrapWait,
+      recoveryTickets: this.#ticketOwners(),
+      expectedRecoveryTickets: this.#expectedTickets(),
     };
   }
 
