@@ -12,6 +12,7 @@ import type { ObservedStep } from "./checks.ts";
 interface Causes {
   changedAtMs: number;
   readonly noticeAtMs: Map<MemberId, number>;
+  readonly lostAtMs: Map<MemberId, number>;
 }
 
 export class RollCallChecks {
@@ -19,14 +20,20 @@ export class RollCallChecks {
 
   onStep(sidecar: NodeProcess, { input, before, view, now }: ObservedStep): void {
     if (view.role !== "leader" || before?.role !== "leader") return;
-    const causes = this.#causes.get(sidecar) ?? { changedAtMs: -Infinity, noticeAtMs: new Map<MemberId, number>() };
+    const causes: Causes = this.#causes.get(sidecar) ?? {
+      changedAtMs: -Infinity,
+      noticeAtMs: new Map(),
+      lostAtMs: new Map(),
+    };
     this.#causes.set(sidecar, causes);
     const { leaseDurationMs } = sidecar.node.options.timing;
     for (const { member, leaving, lastContactAt } of view.peers) {
-      // The removal of a lost member can be due before its notice arrives.
       const isLost = now.monotonicMs - (lastContactAt ?? view.leaderSeenAt ?? 0) > leaseDurationMs / 2;
-      if (isLost) causes.noticeAtMs.set(member.id, -Infinity);
-      else if (leaving && !causes.noticeAtMs.has(member.id)) causes.noticeAtMs.set(member.id, now.holderMs);
+      if (isLost) causes.lostAtMs.set(member.id, now.holderMs);
+      if (!leaving || causes.noticeAtMs.has(member.id)) continue;
+      // The removal of a lost member can be due before its notice arrives.
+      const wasLost = now.holderMs - (causes.lostAtMs.get(member.id) ?? -Infinity) < 2 * leaseDurationMs;
+      causes.noticeAtMs.set(member.id, wasLost ? -Infinity : now.holderMs);
     }
     const { voters } = view.configuration;
     if (input.kind !== "change" || input.change.kind === "addLearner") return;
