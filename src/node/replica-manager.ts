@@ -122,8 +122,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Loads the identity and, if this pod was in a group, restores its replica. Throws `storage_*` errors. Resolves to the
-   * release that the previous process stored before it exited, if any.
+   * Loads the identity and, if this pod was in a group, restores its replica. Throws `storage_*` errors. Resolves to
+   * the release that the previous process stored before it exited, if any.
    */
   async resume(): Promise<Release | null> {
     const { storage, podUid } = this.#options.node;

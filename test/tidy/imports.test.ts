@@ -57,7 +57,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["default-lock"],
   ["shutdown.ts"],
   ["replica.ts"],
-  ["replica-manager.ts", "group-health.ts"],
+  ["replica-manager.ts", "group-health.ts", "leader-wait.ts"],
   ["node.ts"],
   ["session", "operator"],
   ["services"],
