@@ -1924,6 +1924,7 @@ components:
             reason: { type: string, description: A human-readable explanation. }
             leftMs:
               type: [integer, "null"]
+              format: int64
               description: The time until the wait ends by itself, or null if it has no known end.
               minimum: 0
         standing:
