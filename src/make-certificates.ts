@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { messageOf } from "./base/errors.ts";
+import { messageOf, TenureError } from "./base/errors.ts";
 import { SECRET_PROPAGATION_MS } from "./base/limits.ts";
 import { connectToKubernetes } from "./kubernetes/api.ts";
 import { ensurePeerSecret, rotatePeerSecret } from "./kubernetes/peer-secret.ts";
@@ -24,6 +24,6 @@ async function main(): Promise<void> {
 
 // Kubernetes retries the Job after a non-zero exit code.
 main().catch((error: unknown) => {
-  process.stderr.write(`${messageOf(error)}\n`);
+  process.stderr.write(`${error instanceof TenureError ? `${error.code}: ` : ""}${messageOf(error)}\n`);
   process.exitCode = 1;
 });

@@ -43,9 +43,9 @@ export const ERRORS = {
   group_lease_replaced: { status: 0, meaning: "The group's Lease was deleted or replaced while the pod was running. The group rewrites it, but the operation is unsafe during a network partition. Exclude the Lease from backups, restores and cleanup jobs." },
   // The Kubernetes API server
   kubernetes_unreachable: { status: 0, meaning: "A request to the Kubernetes API server timed out or returned an unexpected response. The request is retried." },
-  kubernetes_forbidden: { status: 0, meaning: "The Kubernetes API server denied a request. Check the Role of the pod's service account and any admission policies. The message names the missing permission or, for status 401, the possible causes." },
+  kubernetes_forbidden: { status: 0, meaning: "The Kubernetes API server denied a request. Check the Role of the pod's service account and any admission policies. The message names the missing permission or, for status 401, the possible causes. A denied request for the Lease is reported as `group_lease_unavailable`." },
   kubernetes_not_found: { status: 0, meaning: "The requested Kubernetes object does not exist." },
-  kubernetes_conflict: { status: 0, meaning: "Another client modified the Kubernetes object first. The sidecar reads it again before the next write." },
+  kubernetes_conflict: { status: 0, meaning: "Another client modified the Kubernetes object first. Only the certificate Job reports this code, and Kubernetes retries the Job. A sidecar reads the object again." },
   leader_service_stale: { status: 0, meaning: "The Service named by TENURE_LEADER_SERVICE might not route to the leader: it is missing, has its own selector, or cannot be read or written. The message gives the cause. Leadership is not affected, and the Service is updated once the cause is fixed." },
   // Ports
   listen_failed: { status: 0, meaning: "The sidecar cannot listen on an address, port or socket path, because it is already in use or the address is not local." },

@@ -73,8 +73,8 @@ export async function inject(args: readonly string[], host: Host): Promise<Resul
     const output = manifests.print(added);
     return { status: EXIT.ok, stdout: options.isCheck ? "" : output, stderr };
   } catch (error) {
-    if (error instanceof TenureError) return failure(EXIT.refused, error.message.split("\n").map(printable).join("\n"));
-    throw error;
+    if (!(error instanceof TenureError)) throw error;
+    return failure(EXIT.refused, `${error.code}: ${error.message.split("\n").map(printable).join("\n")}`);
   }
 }
 
