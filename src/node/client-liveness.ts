@@ -6,10 +6,15 @@
  * process may hold a lock, and the next can take over only once that session has expired. A killed process closes its
  * connections immediately, whereas a hung process is detected by a timeout. `ApplicationActivity` covers the whole pod.
  *
- * Invariant: once any process has sent a client ID, anonymous requests no longer count as demand for the lock, so that
- * a health check cannot keep the lock in this pod.
+ * Invariants:
+ * - Once any process has sent a client ID, anonymous requests no longer count as demand for the lock, so that a health
+ *   check cannot keep the lock in this pod.
+ * - An *occasional* caller, which would lose the lock between two of its requests, draws the lock to this pod only
+ *   after a whole interval in which the leader has been idle. Otherwise the lock would follow the latest request, and
+ *   would have moved on before each caller's next one.
  */
-import { type MonotonicMs, monotonicMs } from "../base/types.ts";
+import { type FencingToken, type MonotonicMs, monotonicMs } from "../base/types.ts";
+import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { TimeoutSetting } from "../ports/observer.ts";
 
@@ -54,6 +59,9 @@ interface Session {
   timeoutMs: number;
   /** Whether `timeoutMs` is the renewal timeout. */
   isContinuous: boolean;
+  requestCount: number;
+  /** When the client returned from a pause that would have cost it the lock. Null once it polls steadily again. */
+  resumedAt: MonotonicMs | null;
 }
 
 /** One session for each client ID. */
@@ -61,16 +69,22 @@ export class ClientSessions {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #timeoutMs: number;
   readonly #leaseDurationMs: number;
+  /** The shortest time to its deadline that a holder gets from a healthy group. */
+  readonly #shortestGrantMs: number;
+  readonly #heartbeatIntervalMs: number;
   readonly #sessions = new Map<string, Session>();
   #hasSeenClient = false;
   /** Expired sessions are swept when the map has doubled, so that a new client ID costs constant amortized time. */
   #sweepAtSize = 0;
 
   /** @param timeoutMs A connected client that sends no request for this long counts as hung. 0 disables the timeout. */
-  constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
+  constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, timing: LeaseTiming) {
+    const { leaseDurationMs, clockDrift, heartbeatIntervalMs } = timing;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#leaseDurationMs = leaseDurationMs;
+    this.#shortestGrantMs = usableLeaseMs(leaseDurationMs, clockDrift) - heartbeatIntervalMs;
+    this.#heartbeatIntervalMs = heartbeatIntervalMs;
   }
 
   /** Whether any process has sent a client ID since the sidecar started. */
@@ -81,6 +95,7 @@ export class ClientSessions {
   /** Counts a connection as open until the returned function is called, which must happen exactly once. */
   trackConnection(client: string): () => void {
     const session = this.#getOrCreate(client);
+    this.#detectPause(session, this.#clock.monotonic());
     session.connections += 1;
     return () => {
       session.connections -= 1;
@@ -90,7 +105,11 @@ export class ClientSessions {
   /** Records a request. */
   touch(client: string): void {
     const session = this.#getOrCreate(client);
-    session.requests.touch(this.#clock.monotonic());
+    const now = this.#clock.monotonic();
+    this.#detectPause(session, now);
+    if (now - (session.resumedAt ?? now) >= this.#heartbeatIntervalMs) session.resumedAt = null;
+    session.requests.touch(now);
+    session.requestCount += 1;
     session.timeoutMs = this.#timeoutMs;
     session.isContinuous = false;
   }
@@ -112,7 +131,9 @@ export class ClientSessions {
 
   /** Counts a request as pending until the returned function is called, which must happen exactly once. */
   trackWait(client: string): () => void {
-    return this.#getOrCreate(client).requests.trackWait();
+    const session = this.#getOrCreate(client);
+    session.resumedAt = null;
+    return session.requests.trackWait();
   }
 
   /** The time since the client's last request, or 0 while one is pending. */
@@ -142,6 +163,22 @@ export class ClientSessions {
     return [...this.#sessions.values()].some((session) => this.#isActive(session, now));
   }
 
+  /**
+   * Whether an active client can be expected to keep the lock. A new client can, unless it has disconnected after a
+   * single request. After a pause, a client must send a long poll or keep polling for a heartbeat interval.
+   */
+  hasSteadyClient(now: MonotonicMs): boolean {
+    return [...this.#sessions.values()].some((session) => {
+      const { connections, requestCount, resumedAt } = session;
+      return resumedAt === null && (connections > 0 || requestCount > 1) && this.#isActive(session, now);
+    });
+  }
+
+  #detectPause(session: Session, now: MonotonicMs): void {
+    const { connections, requests, timeoutMs } = session;
+    if (requests.idleMs(now) >= (connections > 0 ? timeoutMs : this.#shortestGrantMs)) session.resumedAt = now;
+  }
+
   #isActive({ connections, requests, timeoutMs }: Session, now: MonotonicMs): boolean {
     return requests.idleMs(now) < (connections > 0 ? timeoutMs : this.#leaseDurationMs);
   }
@@ -156,8 +193,14 @@ export class ClientSessions {
       }
       this.#sweepAtSize = 2 * this.#sessions.size;
     }
-    const requests = new RequestTracker(this.#clock, now);
-    const session: Session = { connections: 0, requests, timeoutMs: this.#timeoutMs, isContinuous: false };
+    const session: Session = {
+      connections: 0,
+      requests: new RequestTracker(this.#clock, now),
+      timeoutMs: this.#timeoutMs,
+      isContinuous: false,
+      requestCount: 0,
+      resumedAt: null,
+    };
     this.#sessions.set(client, session);
     this.#hasSeenClient = true;
     return session;
@@ -173,10 +216,16 @@ export class ApplicationActivity {
   readonly #requests: RequestTracker;
   /** The start of the current run of requests without a timeout in between. Null before the first request. */
   #activeSince: MonotonicMs | null = null;
+  readonly #leaseDurationMs: number;
+  /** The token of the leader, if that is another pod and its application is idle. */
+  #idleToken: FencingToken | null = null;
+  /** The first and the latest request since `#idleToken` last changed. */
+  #waiting: { readonly firstAt: MonotonicMs; readonly lastAt: MonotonicMs } | null = null;
 
   /** @param timeoutMs The application times out after this long without a request. 0 disables the timeout. */
-  constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, leaseDurationMs: number) {
-    this.sessions = new ClientSessions(clock, timeoutMs, leaseDurationMs);
+  constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, timing: LeaseTiming) {
+    this.sessions = new ClientSessions(clock, timeoutMs, timing);
+    this.#leaseDurationMs = timing.leaseDurationMs;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#requests = new RequestTracker(clock, clock.monotonic());
@@ -188,10 +237,19 @@ export class ApplicationActivity {
   }
 
   /** Records a request. */
-  touch(): void {
+  touch(client: string | null = null): void {
     const now = this.#clock.monotonic();
     if (this.#activeSince === null || this.hasTimedOut(now)) this.#activeSince = now;
     this.#requests.touch(now);
+    if (client !== null) this.sessions.touch(client);
+    else if (this.sessions.hasSeenClient) return;
+    this.#waiting = { firstAt: this.#waiting?.firstAt ?? now, lastAt: now };
+  }
+
+  /** @param idleToken The token of the leader if that is another pod and its application is idle, or else null. */
+  observeLeader(idleToken: FencingToken | null): void {
+    if (idleToken !== this.#idleToken) this.#waiting = null;
+    this.#idleToken = idleToken;
   }
 
   /** Counts a request as pending until the returned function is called, which must happen exactly once. */
@@ -234,13 +292,22 @@ export class ApplicationActivity {
 
   /** Whether a process in this pod wants the lock and can be expected to use it. */
   wantsLock(now: MonotonicMs): boolean {
-    return this.sessions.hasSeenClient ? this.sessions.hasActiveClient(now) : this.isActive(now);
+    return this.sessions.hasSeenClient ? this.sessions.hasSteadyClient(now) : this.isActive(now);
   }
 
-  /**
-   * Whether the application has been sending requests for a full timeout period without timing out. This keeps the lock
-   * from moving to a pod that polls only occasionally. If all pods did, each would always find the lock elsewhere.
-   */
+  /** Whether a process in this pod has requested the lock recently, however rarely it does so. */
+  isRequesting(now: MonotonicMs): boolean {
+    return this.hasSeenRequest && !this.isIdle(now);
+  }
+
+  /** Whether the same leader has been idle from an earlier request of an occasional caller until its recent one. */
+  isStarved(now: MonotonicMs): boolean {
+    if (this.#idleToken === null || this.#waiting === null || !this.isRequesting(now)) return false;
+    const { firstAt, lastAt } = this.#waiting;
+    return lastAt - firstAt >= (this.sessions.hasSeenClient ? this.#leaseDurationMs : this.#timeoutMs);
+  }
+
+  /** Whether the application has been sending requests for a full timeout period without timing out. */
   isActive(now: MonotonicMs): boolean {
     return this.#activeSince !== null && now - this.#activeSince >= this.#timeoutMs && !this.hasTimedOut(now);
   }

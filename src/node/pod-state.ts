@@ -50,7 +50,7 @@ export class PodState {
     this.#clock = clock;
     this.revisions = options.revisions;
     this.locksOnly = options.locksOnly ?? false;
-    this.activity = new ApplicationActivity(clock, applicationTimeoutMs, leaseDurationMs);
+    this.activity = new ApplicationActivity(clock, applicationTimeoutMs, options.timing);
     this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
     this.programs = new ProgramRuns(clock, options.podName, options.observe);
     this.locks = new LocalLocks({ ...options, jobs: this.jobs });

@@ -7,13 +7,13 @@ import { monotonicMs } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { ApplicationActivity } from "../../src/node/client-liveness.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
-import { D } from "../support/timing.ts";
+import { D, TIMING } from "../support/timing.ts";
 
 const TIMEOUT_MS = 100;
 
 function createActivity(timeoutMs = TIMEOUT_MS) {
   const clock = { nowMs: 5_000, monotonic: () => monotonicMs(clock.nowMs) };
-  const activity = new ApplicationActivity(clock, timeoutMs, D);
+  const activity = new ApplicationActivity(clock, timeoutMs, TIMING);
   const state = (): string => {
     const now = clock.monotonic();
     return activity.hasTimedOut(now) ? "timed out" : activity.isActive(now) ? "active" : "neither";

@@ -36,6 +36,8 @@ function request(world: NodeWorld, pod: number): () => void {
   const application = new NodeApplication(world.node(pod));
   const disconnect = application.trackConnection("worker");
   application.leader("worker");
+  // A library follows its first request with a long poll.
+  application.trackWait("worker")();
   return disconnect;
 }
 

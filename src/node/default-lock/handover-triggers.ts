@@ -24,6 +24,11 @@ type Settings =
   | "priority"
   | "priorityTakeoverDelayMs";
 
+interface Demand {
+  readonly wantsLock: boolean;
+  readonly hasClientId: boolean;
+}
+
 export interface HandoverTriggersOptions {
   readonly node: Pick<NodeOptions, "clock" | "timing" | Settings>;
   readonly pod: PodState;
@@ -36,7 +41,7 @@ export interface HandoverTriggersOptions {
 
 export class HandoverTriggers {
   readonly #options: HandoverTriggersOptions;
-  #demand = { wantsLock: false, hasClientId: false };
+  #demand: Demand = { wantsLock: false, hasClientId: false };
   #preference: Preference & { readonly failedAt: MonotonicMs | null };
   /** The policy of the leadership that began at `since`. */
   #takeovers: { readonly since: MonotonicMs | null; readonly policy: TakeoverPolicy } | null = null;
@@ -77,15 +82,11 @@ export class HandoverTriggers {
     });
   }
 
-  #report({ monotonicMs }: Now, apiResponseAt: MonotonicMs | null): void {
+  #report(now: Now, apiResponseAt: MonotonicMs | null): void {
     const { node, pod, offer } = this.#options;
-    const { activity, failure, priorityOverride, revisions } = pod;
-    // Without an application timeout, anonymous requests never count as demand, and would never get their trial.
-    const demand = {
-      wantsLock: activity.wantsLock(monotonicMs) || (revisions.isVerified && activity.isPollingWithoutTimeout),
-      hasClientId: activity.sessions.hasActiveClient(monotonicMs),
-    };
-    const hasApiAccess = monotonicMs - (apiResponseAt ?? -Infinity) < API_LOSS_TIMEOUT_MS;
+    const { failure, priorityOverride, revisions } = pod;
+    const demand = this.#sampleDemand(now);
+    const hasApiAccess = now.monotonicMs - (apiResponseAt ?? -Infinity) < API_LOSS_TIMEOUT_MS;
     const preference = {
       priority: revisions.own?.verdict === "failed" ? FAILED_PRIORITY : (priorityOverride ?? node.priority),
       hasApiAccess: node.handoverOnApiLoss === true ? hasApiAccess : null,
@@ -95,6 +96,24 @@ export class HandoverTriggers {
     if (differ(preference, this.#preference) && offer({ kind: "setPreference", ...preference }))
       this.#preference = preference;
     if (differ(demand, this.#demand) && offer({ kind: "setDemand", ...demand })) this.#demand = demand;
+  }
+
+  #sampleDemand(now: Now): Demand {
+    const { pod, core } = this.#options;
+    const { activity, revisions } = pod;
+    const { monotonicMs } = now;
+    const { role, current } = core.lockView(now);
+    activity.observeLeader(role !== "leader" && core.view(now).isLeaderIdle ? (current?.token ?? null) : null);
+    // The leader reports every request, so that the other pods can tell an occasional caller there from none.
+    const wantsLock =
+      role === "leader"
+        ? activity.isRequesting(monotonicMs)
+        : activity.wantsLock(monotonicMs) || activity.isStarved(monotonicMs);
+    return {
+      // Without an application timeout, anonymous requests never count as demand, and would never get their trial.
+      wantsLock: wantsLock || (revisions.isVerified && activity.isPollingWithoutTimeout),
+      hasClientId: wantsLock && activity.sessions.hasSeenClient,
+    };
   }
 
   /**

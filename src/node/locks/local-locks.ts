@@ -70,7 +70,7 @@ export class LocalLocks {
   constructor(options: LocalLocksOptions) {
     const { clock, timing, applicationTimeoutMs: timeoutMs, limits, observe } = options;
     this.#options = options;
-    this.#clients = new ClientSessions(clock, timeoutMs, timing.leaseDurationMs);
+    this.#clients = new ClientSessions(clock, timeoutMs, timing);
     const { maxReleasesPerTurn } = limits;
     this.#requests = new PendingRequests(
       { clock, timeoutMs, maxReleasesPerTurn, observe },

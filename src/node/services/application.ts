@@ -54,13 +54,11 @@ export class NodeApplication implements Application {
 
   leader(client: string | null = null, terms?: PollTerms): LeaderResponse {
     const { pod, replica, options } = this.#node;
-    const { activity } = pod;
-    activity.touch();
+    pod.activity.touch(client);
     if (client !== null && pod.locksOnly && !this.#hasRefused) {
       this.#hasRefused = true;
       this.#node.observe({ kind: "leadershipRefused", client });
     }
-    if (client !== null) activity.sessions.touch(client);
     const now = options.clock.now();
     replica?.handovers.releaseIfOwnerGone(now);
     const status = this.#recordStatus(

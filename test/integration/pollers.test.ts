@@ -1,0 +1,203 @@
+/**
+ * An application that only polls `/leader` gets to work at any interval, with the sidecar's default settings
+ * (src/node/client-liveness.ts).
+ */
+import { describe, expect, it } from "vitest";
+import { assert } from "../../src/base/assert.ts";
+import { HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { readSettings } from "../../src/config/read-settings.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { LibraryLeader } from "./support/library-leader.ts";
+
+function defaultOptions(): Required<Pick<PodOptions, "timing">> & PodOptions {
+  const result = readSettings(
+    { TENURE_SERVICE: "app", TENURE_TLS_DIR: "/tls", TENURE_DATA_DIR: "/data", TENURE_GROUP_LEASE: "file:/group" },
+    "app-0",
+  );
+  assert(result.kind === "settings", JSON.stringify(result));
+  const { leaseDurationMs, clockDrift, heartbeatIntervalMs, maxLeaseStretch } = result.settings;
+  const { applicationTimeoutMs, renewalTimeoutMs, drainTimeoutMs } = result.settings;
+  const timing = { leaseDurationMs, clockDrift, heartbeatIntervalMs, maxLeaseStretch };
+  return { timing, applicationTimeoutMs, renewalTimeoutMs, drainTimeoutMs };
+}
+
+const DEFAULTS = defaultOptions();
+const { leaseDurationMs: LEASE_MS, heartbeatIntervalMs: HEARTBEAT_MS } = DEFAULTS.timing;
+
+/** Includes both sides of the deadline, the lease, the application timeout and the keep-alive timeout. */
+const INTERVALS_MS = [50, 1_000, 1_500, 1_800, 2_100, 6_000, 19_000, 21_000, 70_000, 300_000];
+/** The time from a request until curl has exited. */
+const REQUEST_MS = 2;
+
+interface Caller {
+  readonly clientId: (poll: number) => string | null;
+  /** How long a connection stays open after a request. */
+  readonly openMs: number;
+}
+
+/** The sidecar does not track the connections of anonymous callers, so one row covers both kinds. */
+const CALLERS = {
+  "no client ID": { clientId: () => null, openMs: REQUEST_MS },
+  "a client ID and a connection for each poll": { clientId: () => "worker", openMs: REQUEST_MS },
+  "a client ID and a persistent connection": { clientId: () => "worker", openMs: HTTP_KEEP_ALIVE_TIMEOUT_MS },
+} satisfies Record<string, Caller>;
+const CURL = CALLERS["a client ID and a connection for each poll"];
+const PERSISTENT = CALLERS["a client ID and a persistent connection"];
+
+/** `while :; do curl -f /leader && work; sleep INTERVAL; done` */
+class Poller {
+  /** When it received the status 200. */
+  readonly workedAtMs: number[] = [];
+  isStopped = false;
+  readonly #world: NodeWorld;
+  readonly #application: NodeApplication;
+  readonly #caller: Caller;
+  readonly #intervalMs: number;
+  readonly #workMs: number;
+  #polls = 0;
+  #disconnect: (() => void) | null = null;
+
+  constructor(world: NodeWorld, pod: number, caller: Caller, intervalMs: number, { delayMs = 0, workMs = 0 } = {}) {
+    this.#world = world;
+    this.#application = new NodeApplication(world.node(pod));
+    this.#caller = caller;
+    this.#intervalMs = intervalMs;
+    this.#workMs = workMs;
+    world.after(delayMs, () => this.#poll());
+  }
+
+  #poll(): void {
+    if (this.isStopped) return;
+    const poll = (this.#polls += 1);
+    const client = this.#caller.clientId(poll);
+    if (client !== null) this.#disconnect ??= this.#application.trackConnection(client);
+    const { isLeader } = this.#application.leader(client);
+    if (isLeader) this.workedAtMs.push(this.#world.clock.nowMs);
+    this.#world.after(this.#caller.openMs, () => {
+      if (poll !== this.#polls) return;
+      this.#disconnect?.();
+      this.#disconnect = null;
+    });
+    this.#world.after(REQUEST_MS + (isLeader ? this.#workMs : 0) + this.#intervalMs, () => this.#poll());
+  }
+}
+
+/** Runs for some rounds, and returns the longest time without work, in rounds, and how many pods have worked. */
+async function observe(world: NodeWorld, pollers: readonly Poller[], roundMs: number, rounds: number) {
+  const fromMs = world.clock.nowMs;
+  await world.run(rounds * roundMs, HEARTBEAT_MS);
+  const work = pollers.map(({ workedAtMs }) => workedAtMs.filter((atMs) => atMs >= fromMs));
+  const times = [fromMs, ...work.flat().toSorted((a, b) => a - b), world.clock.nowMs];
+  const pauseMs = Math.max(...times.map((atMs, index) => atMs - (times[index - 1] ?? atMs)));
+  return { pauseRounds: pauseMs / (roundMs + REQUEST_MS), workers: work.filter(({ length }) => length > 0).length };
+}
+
+/** At least three rounds, and enough of them for a short interval to outlast the application timeout. */
+function roundsFor(intervalMs: number): number {
+  return Math.max(3, Math.ceil((12 * LEASE_MS) / intervalMs));
+}
+
+/** The rounding error of `pauseRounds`. */
+const ONE_ROUND = 1.001;
+
+describe.each(Object.entries(CALLERS))("a poller with %s", (_, caller) => {
+  const groups = [
+    { pods: 1, phase: "alone" },
+    ...[2, 3].flatMap((pods) => ["in phase", "out of phase"].map((phase) => ({ pods, phase }))),
+  ];
+
+  it.each(INTERVALS_MS.flatMap((intervalMs) => groups.map((group) => ({ intervalMs, ...group }))))(
+    "works in every round of $intervalMs ms, in $pods pods $phase",
+    async ({ intervalMs, pods, phase }) => {
+      const world = await NodeWorld.formed(pods, DEFAULTS);
+      const stepMs = phase === "in phase" ? 0 : intervalMs / pods;
+      const pollers = world
+        .ordinals()
+        .map((pod) => new Poller(world, pod, caller, intervalMs, { delayMs: pod * stepMs }));
+      // The first request on a persistent connection counts as demand, and may move the lock.
+      if (caller === PERSISTENT) await world.run(intervalMs + LEASE_MS, HEARTBEAT_MS);
+      const { pauseRounds, workers } = await observe(world, pollers, intervalMs, roundsFor(intervalMs));
+      expect(pauseRounds).toBeLessThan(ONE_ROUND);
+      expect(workers, "leadership stays in one pod").toBe(1);
+    },
+  );
+
+  it.each([1_000, 1_500, 6_000, 30_000])(
+    "takes over from an application that has stopped, at an interval of %i ms",
+    async (intervalMs) => {
+      const world = await NodeWorld.formed(3, DEFAULTS);
+      const pollers = world
+        .ordinals()
+        .map((pod) => new Poller(world, pod, caller, intervalMs, { delayMs: (pod * intervalMs) / 3 }));
+      await world.run(2 * intervalMs + LEASE_MS, HEARTBEAT_MS);
+      for (const [pod, poller] of pollers.entries()) poller.isStopped = pod === world.leader();
+      await world.run(3 * intervalMs + 11 * LEASE_MS, HEARTBEAT_MS);
+      const { pauseRounds, workers } = await observe(world, pollers, intervalMs, 3);
+      expect(pauseRounds).toBeLessThan(ONE_ROUND);
+      expect(workers).toBe(1);
+    },
+  );
+});
+
+describe("an occasional poller with a client ID", () => {
+  const INTERVAL_MS = 6_000;
+
+  it("keeps leadership although its work makes its rounds longer than those of the other pods", async () => {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const pollers = world
+      .ordinals()
+      .map((pod) => new Poller(world, pod, CURL, INTERVAL_MS, { delayMs: pod * 2_000, workMs: 1_000 }));
+    const { pauseRounds, workers } = await observe(world, pollers, INTERVAL_MS + 1_000, 15);
+    expect(pauseRounds).toBeLessThan(ONE_ROUND);
+    expect(workers).toBe(1);
+  });
+
+  it.each([
+    { ids: "one ID", caller: CURL },
+    { ids: "a new ID for each poll", caller: { ...CURL, clientId: (poll: number) => `worker-${poll}` } },
+  ])("works from its third poll if the leader has no application, with $ids", async ({ caller }) => {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const poller = new Poller(world, world.follower(), caller, INTERVAL_MS, { delayMs: HEARTBEAT_MS });
+    await world.run(4.5 * INTERVAL_MS);
+    expect(poller.workedAtMs).toHaveLength(3);
+  });
+
+  it("keeps leadership in one pod if every pod sends two requests in each round", async () => {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const pollers = world.ordinals().map((pod) => new Poller(world, pod, CURL, INTERVAL_MS, { delayMs: pod * 2_000 }));
+    for (const pod of world.ordinals()) void new Poller(world, pod, CURL, INTERVAL_MS, { delayMs: pod * 2_000 + 50 });
+    await world.run(2 * INTERVAL_MS);
+    const { pauseRounds, workers } = await observe(world, pollers, INTERVAL_MS, 4);
+    expect(pauseRounds).toBeLessThan(ONE_ROUND);
+    expect(workers).toBe(1);
+  });
+
+  it("yields to a client library for good", async () => {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const pod = world.follower();
+    const pollers = world
+      .ordinals()
+      .filter((other) => other !== pod)
+      .map((other) => new Poller(world, other, CURL, INTERVAL_MS));
+    await world.run(2.5 * INTERVAL_MS);
+    const library = new LibraryLeader(world, pod);
+    await world.until("the library leads", () => library.isWorking, 2 * HEARTBEAT_MS);
+    expect((await observe(world, pollers, INTERVAL_MS, 4)).workers).toBe(0);
+    expect(library.tokens).toHaveLength(1);
+  });
+});
+
+describe("a client that polls continuously", () => {
+  it.each([
+    { kind: "its first request on an open connection", caller: PERSISTENT, intervalMs: 10_000 },
+    { kind: "its second request with curl", caller: CURL, intervalMs: 100 },
+  ])("takes over from an idle leader after $kind", async ({ caller, intervalMs }) => {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const pod = world.follower();
+    const poller = new Poller(world, pod, caller, intervalMs);
+    await world.until("the pod leads", () => world.holders()[0] === pod, 2 * HEARTBEAT_MS);
+    await world.run(intervalMs + REQUEST_MS);
+    expect(poller.workedAtMs).not.toEqual([]);
+  });
+});
