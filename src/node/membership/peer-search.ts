@@ -1,7 +1,7 @@
 /**
  * Peer discovery for a pod without a Raft leader. Each round probes the leader that the Lease names and, if that finds
- * no member or the group appears to be lost, every address that the Service lists. Rounds repeat with exponential
- * backoff.
+ * no member, the group appears to be lost or this member remains without a leader, every address that the Service
+ * lists. Rounds repeat with exponential backoff.
  *
  * Probe results are only hints. The identity of a peer is established by the handshake.
  */
@@ -29,6 +29,11 @@ const DEFERRAL_MS_PER_ADDRESS = 2_000;
 const LEASE_WAIT_MS = 5_000;
 /** How long a new pod tries to connect to the leader that it has found before it probes that address again. */
 const LEADER_DIAL_MS = 1_000;
+/**
+ * How long a member probes only the leader's address while another member responds there. After a reboot, that may be
+ * a member that cannot win an election, and the others must then find each other's new addresses.
+ */
+const LEADER_ONLY_MS = 2_000;
 /** How long a round waits for its probes after a release, when DNS may still list the deleted pods for a while. */
 const RELEASED_PROBE_TIMEOUT_MS = 500;
 /** That timeout runs down in steps, so that a stall of this process does not use it up while responses are queued. */
@@ -196,7 +201,8 @@ export class PeerSearch {
     const startedAt = this.#options.clock.monotonic();
     const leader = await this.#probeLeader();
     const isOverdue = this.#options.isRenewalOverdue();
-    if (this.#reportMembers([leader]) && !isOverdue) return { results: [leader], fullProbeAt: null };
+    const isLeaderEnough = !isOverdue && (this.#options.isNew() || startedAt < this.#probedAllAt + LEADER_ONLY_MS);
+    if (this.#reportMembers([leader]) && isLeaderEnough) return { results: [leader], fullProbeAt: null };
     const listed = await this.#probeAll(leader?.kind === "unclear" && !isOverdue);
     return { results: [leader, ...(listed ?? [])], fullProbeAt: listed === null ? null : startedAt };
   }
