@@ -14,7 +14,7 @@ const PROCESS_TESTS = ["test/{process,chaos,clients,bank}/**/*.test.ts", "test/u
 const CAPACITY_TESTS = ["test/process/{capacity,limits}.test.ts", "test/clients/pauses/pauses.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
-const BREAK_NODES = ["faults", "quorum-loss", "singleton", "strict", "workloads"].map(
+const BREAK_NODES = ["faults", "quorum-loss", "reboot", "restricted", "singleton", "workloads"].map(
   (name) => `test/cluster/${name}.test.ts`,
 );
 

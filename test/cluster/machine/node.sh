@@ -39,7 +39,7 @@ done
 
 echo 1 >/proc/sys/net/ipv4/ip_forward
 for ((i = 1; i <= nodes; i++)); do
-  [[ $member == "node-$i" ]] || ip route add "$pods.$i.0/24" via "${address%.*}.$((10 + i))"
+  [[ $member == "node-$i" ]] || ip route replace "$pods.$i.0/24" via "${address%.*}.$((10 + i))"
 done
 
 keep() { # name, command…: started again when it ends, unless it is switched off
@@ -56,7 +56,7 @@ if [[ $member == control ]]; then
   beta=()
   ((minor < 34 || minor > 35)) ||
     beta=(--feature-gates MutatingAdmissionPolicy=true --runtime-config admissionregistration.k8s.io/v1beta1=true)
-  keep etcd "$programs/etcd" --data-dir /run/etcd --log-level warn # in memory, where a sync costs nothing
+  keep etcd "$programs/etcd" --data-dir /var/lib/etcd --unsafe-no-fsync --log-level warn # The page cache survives a halt.
   keep apiserver "$programs/kube-apiserver" --etcd-servers http://127.0.0.1:2379 --advertise-address "$address" \
     --cert-dir $cluster/pki --token-auth-file $cluster/tokens.csv --authorization-mode Node,RBAC \
     --enable-admission-plugins NodeRestriction --kubelet-preferred-address-types InternalIP --allow-privileged \

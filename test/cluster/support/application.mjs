@@ -3,6 +3,7 @@
  * in ms on CLOCK_MONOTONIC, which all nodes of the test cluster share.
  */
 import { createSocket } from "node:dgram";
+import { appendFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -14,6 +15,7 @@ const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 function sendReport(report) {
   const line = JSON.stringify({ name, ...report });
   console.log(line);
+  if (journal.startsWith("/")) return appendFile(journal, `${line}\n`);
   return new Promise((resolve) => socket.send(line, 9999, journal, resolve));
 }
 

@@ -5,7 +5,7 @@ import { Claims } from "../../chaos/claims.ts";
 import { violationsOf } from "../../chaos/oracle.ts";
 import type { Claim } from "../../chaos/record.ts";
 import type { Report } from "../../chaos/witness-protocol.ts";
-import { CODE, IMAGE, Namespace } from "./kubernetes.ts";
+import { CODE, IMAGE, machine, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
 
@@ -13,7 +13,7 @@ const SHORT_MS = 60_000;
 
 export class Group {
   readonly namespace: Namespace;
-  /** The IP address of the journal pod. */
+  /** The IP address of the journal pod, or the path of a file that all nodes share. */
   readonly journal: string;
 
   private constructor(namespace: Namespace, journal: string) {
@@ -27,12 +27,25 @@ export class Group {
     return new Group(namespace, await namespace.start("journal", [], journalNode));
   }
 
+  /** Like `prepare`, for a test that stops every node. The journal is a file on the project's test cluster. */
+  static async prepareOnDisk(name: string): Promise<Group> {
+    const namespace = await Namespace.create(name);
+    const journal = `/tmp/journal-${namespace.name}`;
+    await machine("in", "control", "install", "--mode=666", "/dev/null", journal);
+    return new Group(namespace, journal);
+  }
+
+  get #isOnDisk(): boolean {
+    return this.journal.startsWith("/");
+  }
+
   async install(kind: "StatefulSet" | "Deployment", ...args: readonly string[]): Promise<void> {
     await this.installChart(CHART, kind, ...args);
   }
 
   async installChart(chart: string, kind: "StatefulSet" | "Deployment", ...args: readonly string[]): Promise<void> {
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
+    const files = this.#isOnDisk ? [this.journal] : [];
     const values = {
       image: { repository, tag },
       workload: {
@@ -44,8 +57,14 @@ export class Group {
           { name: "JOURNAL", value: this.journal },
         ],
         ports: [{ name: "http", containerPort: 8080 }],
-        volumes: [{ name: "code", configMap: { name: "code" } }],
-        volumeMounts: [{ name: "code", mountPath: CODE }],
+        volumes: [
+          { name: "code", configMap: { name: "code" } },
+          ...files.map((path) => ({ name: "journal", hostPath: { path } })),
+        ],
+        volumeMounts: [
+          { name: "code", mountPath: CODE },
+          ...files.map((mountPath) => ({ name: "journal", mountPath })),
+        ],
         minReadySeconds: 0,
       },
     };
@@ -55,7 +74,10 @@ export class Group {
 
   /** Returns the journal's records that have this field. The caller knows which program wrote them. */
   async records<T>(field: string): Promise<readonly T[]> {
-    const lines = (await this.namespace.kubectl("logs", "journal")).split("\n").filter((line) => line !== "");
+    const text = this.#isOnDisk
+      ? machine("in", "control", "cat", this.journal)
+      : this.namespace.kubectl("logs", "journal");
+    const lines = (await text).split("\n").filter((line) => line !== "");
     return lines.map((line) => JSON.parse(line) as T & object).filter((record) => field in record);
   }
 
