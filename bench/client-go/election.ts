@@ -18,6 +18,21 @@ const RBAC = "rbac.authorization.k8s.io";
 const BEATS = join(dirname(process.env["KUBECONFIG"] ?? ""), "volumes/beats");
 const VOLUMES = [{ name: "beats", hostPath: { path: "/tmp/beats" } }];
 
+export interface InstallOptions {
+  /** Pod i runs on `nodes[i]`, and pod 0 becomes the leader. */
+  readonly nodes?: readonly string[];
+  /** The pods send their API requests to this address instead of the `kubernetes` Service. */
+  readonly apiServer?: URL;
+}
+
+function environmentFor(apiServer: URL | undefined): readonly object[] {
+  if (apiServer === undefined) return [];
+  return [
+    { name: "KUBERNETES_SERVICE_HOST", value: apiServer.hostname },
+    { name: "KUBERNETES_SERVICE_PORT", value: apiServer.port },
+  ];
+}
+
 function kubectl(args: readonly string[], input?: object): Promise<string> {
   return run("kubectl", ["--namespace", NAMESPACE, ...args], input);
 }
@@ -38,14 +53,15 @@ export class Election {
     return this.system === "tenure" || this.system === "spot";
   }
 
-  /** Starts three pods. If `nodes` is given, pod i runs on `nodes[i]`, and pod 0 becomes the leader. */
-  async install(nodes?: readonly string[]): Promise<void> {
+  /** Starts three pods. */
+  async install({ nodes, apiServer }: InstallOptions = {}): Promise<void> {
     mkdirSync(BEATS, { recursive: true });
     writeFileSync(this.#file, "");
     chmodSync(this.#file, 0o666);
+    const env = environmentFor(apiServer);
     const worker = {
       image: WORKER_IMAGE,
-      env: [{ name: "BEATS", value: `/beats/${this.name}` }],
+      env: [{ name: "BEATS", value: `/beats/${this.name}` }, ...env],
       volumeMounts: [{ name: "beats", mountPath: "/beats" }],
       resources: { requests: { cpu: "20m" } },
     };
@@ -55,7 +71,7 @@ export class Election {
       const workload = { ...worker, kind: "StatefulSet", volumes: VOLUMES, podLabels: { election: this.name } };
       const preset = this.system === "spot" ? ["-f", join(CHART, "values-spot.yaml")] : [];
       const args = ["install", this.name, CHART, "--namespace", NAMESPACE, ...preset, "-f", "-"];
-      await run(pathOf("helm"), args, { replicas: 0, image: { tag: "test" }, workload });
+      await run(pathOf("helm"), args, { replicas: 0, image: { tag: "test" }, sidecar: { env }, workload });
     }
     const template = { spec: { schedulerName: nodes === undefined ? "default-scheduler" : "manual" } };
     await kubectl(["patch", "statefulset", this.name, "-p", JSON.stringify({ spec: { replicas: 3, template } })]);
@@ -70,6 +86,12 @@ export class Election {
 
   async delete(pods: readonly Pod[], ...flags: readonly string[]): Promise<void> {
     await kubectl(["delete", "pod", "--wait=false", ...flags, ...pods.map(({ metadata }) => metadata.name)]);
+  }
+
+  /** The longest time for which the leader can continue without a successful API request. */
+  async leaseMs(): Promise<number> {
+    const name = this.#usesTenure ? `${this.name}-peers` : this.name;
+    return 1_000 * Number(await kubectl(["get", "lease", name, "--output=jsonpath={.spec.leaseDurationSeconds}"]));
   }
 
   beatsSince(startMs: number): readonly Beat[] {

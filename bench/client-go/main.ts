@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { cpuMs, residentMiB } from "../footprint.ts";
+import { ApiProxy } from "./api-proxy.ts";
 import { outcomeOf } from "./beats.ts";
 import {
   interruptApiServer,
@@ -19,7 +20,7 @@ import {
   waitUntil,
   workingSetMiB,
 } from "./cluster.ts";
-import { Election, NAMESPACE, SYSTEMS } from "./election.ts";
+import { Election, type InstallOptions, NAMESPACE, SYSTEMS } from "./election.ts";
 import { withSlowApiServer, withSlowSyncs, withStarvedNodes } from "./slow-faults.ts";
 
 type Cells = readonly string[];
@@ -85,7 +86,16 @@ const SLOW_FAULTS: Readonly<Record<string, SlowFault>> = {
   starvation: (_elections, body) => withStarvedNodes(body),
 };
 
-const ROWS = ["idle", ...[...LANES, SLOW_FAULTS, PLACEMENTS].flatMap(Object.keys), "force-delete-rate", "api-outage"];
+/** The command of the test cluster that stops all nodes and the control plane. */
+const REBOOTS: Readonly<Record<string, string>> = { "orderly-reboot": "shut-down", "power-cut": "power-off" };
+
+const ROWS = [
+  "idle",
+  ...[...LANES, SLOW_FAULTS, PLACEMENTS, REBOOTS].flatMap(Object.keys),
+  "force-delete-rate",
+  "api-outage",
+  "api-replaced",
+];
 const selected = process.argv.length > 2 ? process.argv.slice(2) : ROWS;
 const isSelected = ([row]: readonly [string, unknown]): boolean => selected.includes(row);
 
@@ -103,9 +113,9 @@ async function replaceAll(election: Election, pods: readonly Pod[]): Promise<voi
   signal(processes, "SIGKILL");
 }
 
-async function install(suffix: string, nodes?: readonly string[]): Promise<readonly Election[]> {
+async function install(suffix: string, options?: InstallOptions): Promise<readonly Election[]> {
   const elections = SYSTEMS.map((system) => new Election(system, suffix));
-  await Promise.all(elections.map((election) => election.install(nodes)));
+  await Promise.all(elections.map((election) => election.install(options)));
   return elections;
 }
 
@@ -222,11 +232,41 @@ async function runApiOutage(): Promise<void> {
   printRow("api-outage", await Promise.all(elections.map((election) => measure(election, startMs))));
 }
 
+/** Observes the longest lease in full, because a leader that cannot renew it continues until nearly its end. */
+async function runApiReplacement(): Promise<void> {
+  if (!selected.includes("api-replaced")) return;
+  const proxy = await ApiProxy.start();
+  const elections = await install("replaced", { apiServer: proxy.url });
+  await delay(SETTLE_MS);
+  const startMs = nowMs();
+  proxy.refuseOpenConnections();
+  await delay(Math.max(...(await Promise.all(elections.map((election) => election.leaseMs())))));
+  printRow("api-replaced", await Promise.all(elections.map((election) => measure(election, startMs))));
+  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+  proxy.close();
+}
+
+/** The time without a leader includes the shutdown and the boot, which all elections share. */
+async function runReboots(): Promise<void> {
+  const reboots = Object.entries(REBOOTS).filter(isSelected);
+  if (reboots.length === 0) return;
+  const elections = await install("reboot");
+  for (const [row, command] of reboots) {
+    await Promise.all(elections.map((election) => election.waitUntilHealthy()));
+    await delay(SETTLE_MS);
+    const startMs = nowMs();
+    await machine(command);
+    await machine("up");
+    printRow(row, await Promise.all(elections.map((election) => measure(election, startMs))));
+  }
+  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+}
+
 /** One node failure serves both placements. The node stays down until every election has a leader again. */
 async function runNodeFailure(): Promise<void> {
   const placements = Object.entries(PLACEMENTS).filter(isSelected);
   if (placements.length === 0) return;
-  const rows = await Promise.all(placements.map(async ([row, nodes]) => [row, await install(row, nodes)] as const));
+  const rows = await Promise.all(placements.map(async ([row, nodes]) => [row, await install(row, { nodes })] as const));
   await delay(SETTLE_MS);
   const hasMoved = new Set(rows.flatMap(([, all]) => all).filter((each) => each.leader() !== `${each.name}-0`));
   const startMs = nowMs();
@@ -250,6 +290,8 @@ await runSlowFaults();
 await runForceDeleteRate();
 await runNodeFailure();
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+await runReboots();
+await runApiReplacement();
 await runApiOutage();
 await run("kubectl", ["delete", "namespace", NAMESPACE, "--wait=false"]);
 await run("kubectl", ["delete", "flowschemas", `--selector=benchmark=${NAMESPACE}`]);
