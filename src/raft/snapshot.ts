@@ -70,7 +70,8 @@ export function onInstallSnapshot(
   if (!acceptLeaderMessage(state, from, message, now, out)) return;
   const { snapshot } = message;
   if (snapshot.index > state.commitIndex) install(state, snapshot, out);
-  onPledgeRequest(state, message.pledge, now);
+  // An older leader requests pledges only in its appends, and its snapshots must not withdraw that request.
+  if (message.pledge !== undefined) onPledgeRequest(state, message.pledge, now);
   promiseAndReply(state, from, message, snapshot.index, now, out);
 }
 

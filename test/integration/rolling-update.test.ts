@@ -76,9 +76,12 @@ it.each(RELEASES)(
         for (const pod of world.pods) pod.start();
         expect(runUntil(world, 60_000, () => world.pods.every(({ isReady }) => isReady))).toBe(true);
         runUntil(world, 30_000, () => false);
-        // The Lease can still list discarded tickets, if the old pod becomes the leader before they are removed.
-        const node = world.pods[0]?.sidecar?.services.node;
-        return node instanceof TenureNode && (node.replica?.core.configuration.tickets ?? []).length > 0;
+        // The Lease can still list discarded tickets, so only those that a process owns count.
+        const published = world.lease.annotations["tenure/tickets"]?.split(" ") ?? [];
+        const nodes = world.pods.map(({ sidecar }) => sidecar?.services.node);
+        return nodes.some(
+          (node) => node instanceof TenureNode && published.includes(node.replica?.core.ticket.id ?? ""),
+        );
       };
       for (const pod of world.pods) pod.image = CURRENT;
       const hadTickets = startPods();

@@ -46,6 +46,16 @@ describe.each([3, 5])("of %i voters, a follower shuts down", (size) => {
   });
 });
 
+it("keeps a leaving voter until it has demoted one whose disk hangs", async () => {
+  const { world, followers } = await settled(3);
+  const [hung = 0, leaver = 0] = followers;
+  world.syncMs = (pod) => (pod === hung ? 60_000 : 0);
+  world.node(world.leader()).replica?.offer({ kind: "reserve", entries: 1 });
+  await world.run(500);
+  void world.leave(leaver);
+  expect([await leaderlessMs(world, 15_000), world.hasLeft(leaver)]).toEqual([0, true]);
+});
+
 it("does not replace a leaving voter with a learner that has just died", async () => {
   const { world, followers } = await settled(4);
   const learner = present(world.configuration().learners[0], "there is a learner");

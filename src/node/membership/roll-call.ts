@@ -6,7 +6,7 @@
  * opens a round for the purpose. Any later round counts too, so that a busy log or a long round trip cannot starve the
  * change.
  */
-import type { Now } from "../../base/types.ts";
+import type { LogIndex, MemberId, Now } from "../../base/types.ts";
 import { majoritySize } from "../../lease/majority.ts";
 import type { LeaseTiming } from "../../lease/timing.ts";
 import type { MemberChange } from "../../raft/effect.ts";
@@ -15,8 +15,11 @@ import type { CoreView } from "../../raft/view.ts";
 
 export class RollCall {
   readonly #timing: LeaseTiming;
-  /** The change that is being confirmed, and the earliest send time of a round that counts for it. */
-  #current: { readonly subject: string; sinceMs: number } | null = null;
+  /**
+   * The change that is being confirmed, the commit index when it became due, and the earliest send time of a round that
+   * counts for it.
+   */
+  #current: { readonly subject: string; readonly index: LogIndex; sinceMs: number } | null = null;
 
   constructor(timing: LeaseTiming) {
     this.#timing = timing;
@@ -36,16 +39,21 @@ export class RollCall {
     if (this.#current?.subject !== subject) this.#current = null;
     if (after.length === before.length || after.length === 1) return "confirmed";
     const [timing, current] = [this.#timing, this.#current];
-    const acks = new Map(view.peers.map(({ member, ackedRoundSentAt }) => [member.id, ackedRoundSentAt]));
+    const peers = new Map(view.peers.map((peer) => [peer.member.id, peer]));
     // The lease may be about to expire, and every quorum of an even number of voters contains a quorum of the rest.
-    const isUrgent = kind === "demote" && before.length % 2 === 0 && !isResponsive(acks.get(id) ?? null, timing, now);
-    if (isUrgent) return "confirmed";
+    const isUnresponsive = !isResponsive(peers.get(id)?.ackedRoundSentAt ?? null, timing, now);
+    if (kind === "demote" && before.length % 2 === 0 && isUnresponsive) return "confirmed";
     if (current === null || now.holderMs - current.sinceMs > responseTimeoutMs(timing)) {
-      this.#current = { subject, sinceMs: now.holderMs };
+      this.#current = { subject, index: current?.index ?? view.commitIndex, sinceMs: now.holderMs };
       return "due";
     }
     if (isBlocked) current.sinceMs = Math.max(current.sinceMs, now.holderMs - timing.heartbeatIntervalMs);
-    const present = after.filter((voter) => voter === view.leader || (acks.get(voter) ?? -Infinity) >= current.sinceMs);
+    // A member whose disk hangs still acknowledges rounds for a while, but could not commit the change.
+    const isPresent = (voter: MemberId): boolean => {
+      const { ackedRoundSentAt = null, matchIndex = 0 } = peers.get(voter) ?? {};
+      return (ackedRoundSentAt ?? -Infinity) >= current.sinceMs && matchIndex >= current.index;
+    };
+    const present = after.filter((voter) => voter === view.leader || isPresent(voter));
     const isConfirmed = present.length >= majoritySize(after.length) && (kind !== "promote" || present.includes(id));
     return isConfirmed ? "confirmed" : "pending";
   }

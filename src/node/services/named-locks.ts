@@ -114,7 +114,7 @@ export class NodeLocks implements NamedLocks, Sessions {
 
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void {
     const hold = this.#locks.holdOf(name);
-    // Only the holder receives a token, so the token alone identifies it.
+    // A token belongs to one hold, so it identifies that hold without a client ID.
     const isByToken = client === null && token !== null;
     if (hold === null || (!isByToken && hold.client !== (client ?? ""))) {
       throw new TenureError("not_holder", `this client does not hold the lock "${name}"`);
