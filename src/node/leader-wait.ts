@@ -87,7 +87,7 @@ export class LeaderWaitMonitor {
       return openEnded(describeIncompatiblePeers(search.incompatiblePeers.pods));
     if (replica !== null && plan === null && replica.localGroup(now).role !== "leaderless")
       return this.#describeWithRaftLeader(replica, storeProblem, now);
-    if (storeProblem !== null || plan === null) return openEnded(storeProblem ?? UNREAD_LEASE);
+    if (storeProblem !== null || plan === null) return openEnded(storeProblem ?? "releasing this pod's previous group");
     if (plan.obstacle === "incompatible-peers")
       return openEnded(describeIncompatiblePeers(search.incompatiblePeers.pods));
     const dnsProblem = search.lastError === null ? "" : `. DNS is failing: ${search.lastError}`;

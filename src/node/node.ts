@@ -69,7 +69,8 @@ export class TenureNode {
   #reportedExpiry: HolderMs | null = null;
   #failed = false;
   #leaving = false;
-  #wasRemovedWhileLeaving = false;
+  /** The replica that was removed from its group during the shutdown. */
+  #removedReplica: Replica | null = null;
   #hasBeenMember = false;
 
   constructor(options: NodeOptions) {
@@ -249,7 +250,7 @@ export class TenureNode {
    * have been released, nor wait for the group lease because the API server was unavailable now.
    */
   async #release({ core, groupId, tokenBase }: Replica, withTicket: boolean): Promise<void> {
-    const { clock, timing } = this.options;
+    const { clock, storage, timing } = this.options;
     const ticket = withTicket ? core.ticket.id : null;
     await this.replicas.retire();
     // Until the replica had stopped, an append could extend the pledge or discard the ticket.
@@ -260,8 +261,10 @@ export class TenureNode {
     const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
     const overhangMs = this.pod.locks.overhangMs(clock.now());
     const release = { groupId, tokenBase, ticket, inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
-    await this.replicas.erase(release);
-    await this.#leaseManager.release(release);
+    const disk = await this.replicas.storeRelease(release);
+    const isDone = await this.#leaseManager.release(release);
+    // The release must not outlive its purpose, because a Lease that is restored from a backup names the group again.
+    if (isDone && disk === "stored") await storage.wipe();
   }
 
   async close(): Promise<void> {
@@ -272,9 +275,9 @@ export class TenureNode {
     await this.replicas.current?.stop();
     await this.options.transport.close();
     this.options.groupLease.close();
-    // Otherwise this pod would take itself for a member after a restart, and `recover` would count it as a survivor.
-    if (this.#wasRemovedWhileLeaving && this.replica !== null) await this.replicas.erase();
     if (this.options.verdictStore !== undefined) await this.pod.revisions.flush();
+    // Otherwise this pod would take itself for a member after a restart, and `recover` would count it as a survivor.
+    if (this.replica !== null && this.replica === this.#removedReplica) await this.options.storage.wipe();
     await this.options.storage.close();
   }
 
@@ -457,7 +460,7 @@ export class TenureNode {
   #onRemoved(): void {
     if (this.replicas.isInTransition) return;
     if (this.#leaving) {
-      this.#wasRemovedWhileLeaving = true;
+      this.#removedReplica = this.replicas.current;
       return;
     }
     this.observe({ kind: "removed" });

@@ -224,9 +224,18 @@ export class ReplicaManager {
     this.#replica = null;
   }
 
-  /** Ends the stopped incarnation on disk as well. A restart begins as a new one, and first completes `release`. */
-  erase(release?: Release): Promise<void> {
-    return this.#options.node.storage.saveIdentity(this.#newIdentity(), release);
+  /** Replaces the retired member on disk. A restart begins as a new incarnation, and first completes the release. */
+  async storeRelease(release: Release): Promise<"stored" | "wiped"> {
+    const { storage } = this.#options.node;
+    try {
+      await storage.saveIdentity(this.#newIdentity(), release);
+      return "stored";
+    } catch (error) {
+      if (!(error instanceof TenureError)) throw error;
+      // A full disk must not prevent the release, for which the member only has to be gone.
+      await storage.wipe();
+      return "wiped";
+    }
   }
 
   #transition(change: () => Promise<void>, keepsNamedLocks = false): Promise<void> {

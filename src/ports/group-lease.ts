@@ -61,7 +61,7 @@ export interface ReleaseTerms {
   readonly overhangMs: number;
 }
 
-/** States that a group will never have a holder again. That remains true, so it can be written at any later time. */
+/** States that a group will never have a holder again. That remains true, so a restart can still write it. */
 export interface Release extends ReleaseTerms, Pick<GroupRecord, "groupId" | "tokenBase"> {
   /** If not null, the statement holds only while the Lease has this recovery ticket (R6). */
   readonly ticket: string | null;

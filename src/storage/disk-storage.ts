@@ -3,7 +3,7 @@
  * identity, snapshot and hard state, and each later record holds one append.
  *
  * Invariants:
- * - After one call fails, all later calls fail, because the disk contents are unknown after a failed fsync.
+ * - After one call fails, all later calls but `wipe` fail, because the disk contents are unknown after a failed fsync.
  * - Calls never overlap, so a crash can tear at most one record.
  * - `load` rewrites and syncs the file. The data that it read may exist only in the page cache, left by a process that
  *   crashed before its sync or whose sync failed. It must be durable before the node acts on it.
@@ -83,7 +83,7 @@ export class DiskStorage implements Storage {
       this.#isLoaded = true;
       if (bytes === null) {
         await this.#rejectForeignFiles();
-        // Versions before 0.9.0 remove the file of a member that has ended, and may have crashed before this sync.
+        // A crash may have interrupted a wipe before it synced the directory.
         await this.#files.syncDirectory();
         return { ...EMPTY_STATE, ...legacy };
       }
@@ -137,6 +137,17 @@ export class DiskStorage implements Storage {
       }
       this.#walBytes += record.length;
       log.apply(batch);
+    });
+  }
+
+  async wipe(): Promise<void> {
+    // The contents of the file no longer matter.
+    this.#failure = null;
+    return this.#runExclusive(async () => {
+      assert(this.#log !== null, "an identity must be saved before a wipe");
+      this.#log = null;
+      await this.#files.remove(WAL_FILE);
+      await this.#files.syncDirectory();
     });
   }
 

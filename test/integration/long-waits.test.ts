@@ -97,6 +97,20 @@ const BOUNDED: readonly Wait[] = [
     reason: /no Raft leader.*has not been renewed/u,
   },
   {
+    name: "quorum loss after a failed write",
+    begin: async () => {
+      const world = await settled(3);
+      const survivor = world.leader();
+      setApi(world, UNREACHABLE);
+      await world.run(20_000, 100);
+      for (const pod of world.ordinals()) if (pod !== survivor) await world.kill(pod, "lost");
+      await world.run(3_000);
+      setApi(world, IMMEDIATE);
+      return [world, survivor];
+    },
+    reason: /no Raft leader.*has not been renewed/u,
+  },
+  {
     name: "the long lease of a previous leader",
     begin: async () => {
       const timing = { leaseDurationMs: 40_000, heartbeatIntervalMs: 8_000, clockDrift: 0.1 };

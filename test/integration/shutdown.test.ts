@@ -1,5 +1,6 @@
 /** Graceful shutdown: a node that receives SIGTERM keeps running until the others can continue without it. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, RESPONSE_LOST, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
@@ -42,7 +43,9 @@ describe("the last voter", () => {
 describe("the last member", () => {
   it("wipes its disk, so that a restart does not rejoin the released group", async () => {
     const world = await NodeWorld.formed(1);
+    world.setApiTiming(0, RESPONSE_LOST);
     await world.stop(0);
+    world.setApiTiming(0, IMMEDIATE);
     await world.start(0);
     await world.until("the pod holds the lock", () => world.holders().length === 1);
     expect(world.events.filter(({ event }) => event.kind === "rejoined")).toEqual([]);
@@ -60,9 +63,29 @@ describe("the last member", () => {
     await world.until("the pod holds the lock", () => world.holders().length === 1, D);
   });
 
+  it("releases the group although its disk is full", async () => {
+    const world = await NodeWorld.formed(1);
+    const full = new TenureError("storage_unreadable", "no space left on device");
+    vi.spyOn(world.node(0).options.storage, "saveIdentity").mockRejectedValue(full);
+    await world.stop(0);
+    expect([world.groupLease.object?.record?.isReleased, world.machine(0).disk.identity]).toEqual([true, null]);
+  });
+
+  it("does not repeat a successful release, even if the Lease is restored from a backup", async () => {
+    const world = await NodeWorld.formed(1);
+    const backup = world.groupLease.object?.record ?? null;
+    await world.stop(0);
+    world.groupLease.put(backup);
+    await world.start(0);
+    await world.run(5 * D);
+    expect(world.groupLease.object?.record).toBe(backup);
+  });
+
   it("does not release the next group after a restart", async () => {
     const world = await NodeWorld.formed(1);
+    world.setApiTiming(0, RESPONSE_LOST);
     await world.stop(0);
+    world.setApiTiming(0, IMMEDIATE);
     await world.add(1);
     await world.until("the new pod holds the lock", () => world.holders().length === 1);
     const { groupId } = world.node(1);

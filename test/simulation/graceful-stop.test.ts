@@ -31,7 +31,7 @@ it.each([1, 2, 3, 5])("a graceful stop is no worse than a crash in a group of %i
       expect(stopped.afterReturnMs).toBeLessThanOrEqual(killed.afterReturnMs + TOLERANCE_MS);
     }
     // A pod that ends before it learns that its bootstrap has succeeded leaves a group without members (R3).
-    const limitMs = schedule.losesResponses ? Infinity : MAX_RECOVERY_MS;
+    const limitMs = schedule.losesResponses && schedule.api !== null ? Infinity : MAX_RECOVERY_MS;
     expect(Math.max(stopped.afterReturnMs, killed.afterReturnMs)).toBeLessThanOrEqual(limitMs);
   });
   await fc.assert(property, { numRuns: SCHEDULES, plugins: [fc.unbiased()], endOnFailure: true });

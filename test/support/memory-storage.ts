@@ -106,6 +106,11 @@ class MemoryStorage implements Storage {
     return this.#write({ kind: "append", batch });
   }
 
+  async wipe(): Promise<void> {
+    this.#failure = null;
+    return this.#write({ kind: "wipe" });
+  }
+
   async close(): Promise<void> {
     await this.#pending?.catch(() => undefined);
     if (this.#phase !== "dead") this.#phase = "closed";

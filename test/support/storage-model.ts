@@ -10,7 +10,8 @@ import type { Entry } from "../../src/raft/entry.ts";
 export type StorageCall =
   | { readonly kind: "saveIdentity"; readonly identity: Identity; readonly release?: Release }
   | { readonly kind: "saveSnapshot"; readonly snapshot: Snapshot }
-  | { readonly kind: "append"; readonly batch: Append };
+  | { readonly kind: "append"; readonly batch: Append }
+  | { readonly kind: "wipe" };
 
 export const EMPTY_STATE: StoredState = {
   identity: null,
@@ -27,6 +28,8 @@ export async function applyCall(storage: Storage, call: StorageCall): Promise<vo
       return storage.saveSnapshot(call.snapshot);
     case "append":
       return storage.append(call.batch);
+    case "wipe":
+      return storage.wipe();
   }
 }
 
@@ -43,6 +46,8 @@ export function stateAfter(state: StoredState, call: StorageCall): StoredState {
       const kept = state.entries.filter((old) => old.index <= truncateAfter);
       return { ...state, hardState, entries: [...kept, ...entries] };
     }
+    case "wipe":
+      return EMPTY_STATE;
   }
 }
 

@@ -66,7 +66,7 @@ export function hardState(atTerm: number, vote: 0 | 1 | 2 | null = null, largest
   return { term: term(atTerm), votedFor: vote === null ? null : (MEMBERS[vote]?.id ?? null), largestPromiseMs };
 }
 
-/** A member's lifecycle that uses every call, in an order that a node could produce. */
+/** A member's lifecycle that uses every call except `wipe`, in an order that a node could produce. */
 export const MEMBER_LIFECYCLE: readonly StorageCall[] = [
   { kind: "saveIdentity", identity: IDENTITY },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
@@ -109,13 +109,14 @@ export const RELEASE: Release = {
   overhangMs: 0.5,
 };
 
-/** A member that is removed, rejoins as a new incarnation, releases its group, and bootstraps the next one. */
+/** A member that is removed, rejoins as a new incarnation, releases its group, bootstraps another and exits. */
 export const REJOIN_LIFECYCLE: readonly StorageCall[] = [
   ...MEMBER_LIFECYCLE,
   ...JOINED,
   { kind: "append", batch: { hardState: hardState(8), entries: [noop(41, 7), noop(42, 8)] } },
   { kind: "saveIdentity", identity: IDENTITY, release: RELEASE },
   { kind: "saveSnapshot", snapshot: snapshotAt(0, 0) },
+  { kind: "wipe" },
 ];
 
 /** A random choice that `callsOf` turns into calls that are valid for the current state. */

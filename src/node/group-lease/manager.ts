@@ -119,6 +119,7 @@ export class GroupLeaseManager {
   /** Drawn again after each successful request. */
   #random: number;
   #isStopped = false;
+  #isReleasing = false;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: GroupLeaseManagerOptions) {
@@ -149,10 +150,11 @@ export class GroupLeaseManager {
     return input.group !== null && record !== null && hasGroupEnded(input, input.group, record, now);
   }
 
-  /** Null before the first read, and while this pod has a Raft leader and may renew the Lease. */
+  /** Null before the first read, during a release, and while this pod has a Raft leader and may renew the Lease. */
   bootstrapPlan(now: Now): BootstrapPlan | null {
     const { observed } = this;
-    return observed === null ? null : planBootstrap({ ...this.#policyInput(now), observed }, now);
+    if (observed === null || this.#isReleasing) return null;
+    return planBootstrap({ ...this.#policyInput(now), observed }, now);
   }
 
   /** Whether more than half of the bootstrap wait remains. */
@@ -217,16 +219,21 @@ export class GroupLeaseManager {
     await this.#requests.withTimeout(STOP_TIMEOUT_MS, this.#running);
   }
 
-  /** Stops the loop, and marks the group as released so that the next one need not wait (G7). */
-  async release(release: Release): Promise<void> {
+  /**
+   * Stops the loop, and marks the group as released so that the next one need not wait (G7). Resolves to false if that
+   * may still be necessary after the timeout.
+   */
+  async release(release: Release): Promise<boolean> {
     const { clock } = this.#options;
     await this.stop();
     const untilMs = clock.monotonic() + RELEASE_TIMEOUT_MS;
     const released = this.#release(release, () => clock.monotonic() >= untilMs);
     await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, released);
-    if (release.overhangMs <= 0 || release.inheritance.jobs === undefined) return;
-    const lifted = this.#liftGuard(release.groupId, release.tokenBase + 1, release.overhangMs);
-    await this.#requests.withTimeout(release.overhangMs + RELEASE_TIMEOUT_MS, lifted);
+    if (release.overhangMs > 0 && release.inheritance.jobs !== undefined) {
+      const lifted = this.#liftGuard(release.groupId, release.tokenBase + 1, release.overhangMs);
+      await this.#requests.withTimeout(release.overhangMs + RELEASE_TIMEOUT_MS, lifted);
+    }
+    return !this.#isReleasing;
   }
 
   /** Versions 0.6.0 and 0.7.0 read job records only from a plain release, which is safe after the overhang (N13). */
@@ -247,14 +254,17 @@ export class GroupLeaseManager {
   /** Retries until the Lease no longer names the group as active, or until `isAbandoned` returns true. */
   async #release(release: Release, isAbandoned: () => boolean): Promise<void> {
     const { groupId, ticket } = release;
+    this.#isReleasing = true;
     // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
     let hasFreshRead = false;
     while (!isAbandoned()) {
       const record = this.observed?.object?.record ?? null;
       const isAllowed = ticket === null || hasPublishedTicket({ groupId, ticket }, record);
       const needsRelease = isAllowed && record?.groupId === groupId && !record.isReleased;
-      if (needsRelease) await this.#write(releaseOf(record, release));
-      else if (hasFreshRead) return;
+      if (needsRelease ? await this.#write(releaseOf(record, release)) : hasFreshRead) {
+        this.#isReleasing = false;
+        return;
+      }
       if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
       if (isAbandoned()) return;
       await this.#read();
@@ -266,10 +276,15 @@ export class GroupLeaseManager {
     if (unfinishedRelease !== null) await this.#release(unfinishedRelease, () => this.#isStopped);
     while (!this.#isStopped) {
       const now = this.#options.clock.now();
-      const { action, nextDecisionAt } = decide(this.#policyInput(now), now);
-      if (action.kind === "wait")
-        await this.#sleeper.sleep(Math.max(0, nextDecisionAt - this.#options.clock.monotonic()));
-      else await this.#execute(action);
+      const input = this.#policyInput(now);
+      const { action, nextDecisionAt } = decide(input, now);
+      if (action.kind !== "wait") {
+        await this.#execute(action);
+        continue;
+      }
+      // A failed write that is no longer due says nothing about the store now. A Raft leader always writes again.
+      if (input.retryAt === null && input.group?.role !== "leader") this.#clearError("write");
+      await this.#sleeper.sleep(Math.max(0, nextDecisionAt - this.#options.clock.monotonic()));
     }
   }
 
@@ -386,6 +401,10 @@ export class GroupLeaseManager {
   #onSuccess(request: "read" | "write"): void {
     this.#retryAt = null;
     this.#random = this.#options.random();
+    this.#clearError(request);
+  }
+
+  #clearError(request: "read" | "write"): void {
     this.#errors[request] = null;
     if (this.lastError !== null) return;
     this.#retryMs = MIN_RETRY_MS;

@@ -3,7 +3,8 @@
  *
  * A write is durable once its promise resolves. A write that is in flight during a crash is kept or lost atomically,
  * and the writes that the process has queued behind it are lost.
- * After its first failure, the storage rejects all writes. Torn records and checksums are tested with src/storage.
+ * After its first failure, the storage rejects all writes but a wipe.
+ * Torn records and checksums are tested with src/storage.
  */
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
@@ -127,6 +128,13 @@ export class SimulatedStorage implements Storage {
     return this.#write(() => {
       this.#disk.append(batch);
       this.#env.checks.onPersist(this.#sidecar);
+    });
+  }
+
+  wipe(): Promise<void> {
+    this.#failure = null;
+    return this.#write(() => {
+      this.#disk = this.#sidecar.machine.wipe();
     });
   }
 

@@ -20,11 +20,6 @@ const TIMER_STEP_MS = 0.02;
 const API_TIMEOUT_MS = 3_000;
 const WALL_EPOCH_MS = Date.UTC(2025, 0, 1);
 
-/** Versions before 0.9.0 erase a member in a step of its own. */
-interface OlderStorage {
-  wipe(): Promise<void>;
-}
-
 export class Sidecar implements TransportOwner {
   readonly machine: Pod;
   readonly release: Release;
@@ -114,7 +109,7 @@ export class Sidecar implements TransportOwner {
   }
 
   /** The process may crash before a write, or between the write and its completion. */
-  #createStorage(): Storage & OlderStorage {
+  #createStorage(): Storage {
     const { prng } = this.#world;
     const observer = { synced: () => undefined, tornWriteTruncated: () => undefined };
     const storage = new this.release.DiskStorage(this.machine.disk.open(), observer, () => Promise.resolve());
@@ -130,7 +125,7 @@ export class Sidecar implements TransportOwner {
       saveIdentity: (identity, release) => slowly(() => storage.saveIdentity(identity, release)),
       saveSnapshot: (snapshot) => slowly(() => storage.saveSnapshot(snapshot)),
       append: (batch) => slowly(() => storage.append(batch)),
-      wipe: () => slowly(() => (storage as Storage as Storage & OlderStorage).wipe()),
+      wipe: () => slowly(() => storage.wipe()),
       close: () => slowly(() => storage.close()),
     };
   }

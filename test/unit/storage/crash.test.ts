@@ -164,7 +164,7 @@ describe("DiskStorage after a power loss", () => {
 });
 
 describe("DiskStorage after an I/O error", () => {
-  it("rejects that call and all later ones with the same code, without further I/O", async () => {
+  it("rejects that call and all later writes with the same code, without further I/O", async () => {
     const steps = await stepsOf(REJOIN_LIFECYCLE);
     for (let at = 0; at < steps; at += 1) {
       let failed = "";
@@ -177,7 +177,7 @@ describe("DiskStorage after an I/O error", () => {
       });
       const code = failed === "sync" || failed === "syncDirectory" ? "storage_sync_failed" : "storage_unreadable";
       expect(error, `step ${at}, ${failed}`).toMatchObject({ code });
-      for (const call of REJOIN_LIFECYCLE.slice(-4))
+      for (const call of REJOIN_LIFECYCLE.slice(-4, -1))
         await expect(applyCall(storage, call)).rejects.toMatchObject({ code });
       await expect(storage.load()).rejects.toMatchObject({ code });
       expect(later, `step ${at}, ${failed}`).toBe(0);

@@ -110,6 +110,7 @@ function recordingStorage(saved: Snapshot[]): Storage {
   return {
     load: () => Promise.resolve(empty),
     saveIdentity: done,
+    wipe: done,
     saveSnapshot: (snapshot) => Promise.resolve(void saved.push(snapshot)),
     append: done,
     close: done,
