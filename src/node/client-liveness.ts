@@ -60,8 +60,10 @@ interface Session {
   /** Whether `timeoutMs` is the renewal timeout. */
   isContinuous: boolean;
   requestCount: number;
-  /** When the client returned from a pause that would have cost it the lock. Null once it polls steadily again. */
+  /** When the client returned from a pause in which its session expired. Null once it polls steadily again. */
   resumedAt: MonotonicMs | null;
+  /** Whether the client last reconnected within a lease, but too late to be sure of its deadline. */
+  isLate: boolean;
 }
 
 /** One session for each client ID. */
@@ -95,7 +97,9 @@ export class ClientSessions {
   /** Counts a connection as open until the returned function is called, which must happen exactly once. */
   trackConnection(client: string): () => void {
     const session = this.#getOrCreate(client);
-    this.#detectPause(session, this.#clock.monotonic());
+    const now = this.#clock.monotonic();
+    this.#detectPause(session, now);
+    session.isLate = session.resumedAt === null && session.requests.idleMs(now) >= this.#shortestGrantMs;
     session.connections += 1;
     return () => {
       session.connections -= 1;
@@ -133,6 +137,7 @@ export class ClientSessions {
   trackWait(client: string): () => void {
     const session = this.#getOrCreate(client);
     session.resumedAt = null;
+    session.isLate = false;
     return session.requests.trackWait();
   }
 
@@ -174,9 +179,13 @@ export class ClientSessions {
     });
   }
 
+  /** Whether a client that has missed its deadline can be expected back before its session expires. */
+  hasLateClient(now: MonotonicMs): boolean {
+    return [...this.#sessions.values()].some((session) => session.isLate && this.#isActive(session, now));
+  }
+
   #detectPause(session: Session, now: MonotonicMs): void {
-    const { connections, requests, timeoutMs } = session;
-    if (requests.idleMs(now) >= (connections > 0 ? timeoutMs : this.#shortestGrantMs)) session.resumedAt = now;
+    if (!this.#isActive(session, now)) session.resumedAt = now;
   }
 
   #isActive({ connections, requests, timeoutMs }: Session, now: MonotonicMs): boolean {
@@ -200,6 +209,7 @@ export class ClientSessions {
       isContinuous: false,
       requestCount: 0,
       resumedAt: null,
+      isLate: false,
     };
     this.#sessions.set(client, session);
     this.#hasSeenClient = true;
@@ -221,6 +231,9 @@ export class ApplicationActivity {
   #idleToken: FencingToken | null = null;
   /** The first and the latest request since `#idleToken` last changed. */
   #waiting: { readonly firstAt: MonotonicMs; readonly lastAt: MonotonicMs } | null = null;
+  /** The latest request that could count as demand, and how many such requests in a row have followed a pause. */
+  #lastRequestAt: MonotonicMs | null = null;
+  #pauses = 0;
 
   /** @param timeoutMs The application times out after this long without a request. 0 disables the timeout. */
   constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, timing: LeaseTiming) {
@@ -243,6 +256,9 @@ export class ApplicationActivity {
     this.#requests.touch(now);
     if (client !== null) this.sessions.touch(client);
     else if (this.sessions.hasSeenClient) return;
+    const isAfterPause = now - (this.#lastRequestAt ?? now) >= this.#pauseMs && !this.wantsLock(now);
+    this.#pauses = isAfterPause ? this.#pauses + 1 : 0;
+    this.#lastRequestAt = now;
     this.#waiting = { firstAt: this.#waiting?.firstAt ?? now, lastAt: now };
   }
 
@@ -304,7 +320,17 @@ export class ApplicationActivity {
   isStarved(now: MonotonicMs): boolean {
     if (this.#idleToken === null || this.#waiting === null || !this.isRequesting(now)) return false;
     const { firstAt, lastAt } = this.#waiting;
-    return lastAt - firstAt >= (this.sessions.hasSeenClient ? this.#leaseDurationMs : this.#timeoutMs);
+    return lastAt - firstAt >= this.#pauseMs;
+  }
+
+  /** Whether each of the last two requests has followed a pause. */
+  get isOccasional(): boolean {
+    return this.#pauses >= 2;
+  }
+
+  /** The shortest interval of an occasional caller. */
+  get #pauseMs(): number {
+    return this.sessions.hasSeenClient ? this.#leaseDurationMs : this.#timeoutMs;
   }
 
   /** Whether the application has been sending requests for a full timeout period without timing out. */

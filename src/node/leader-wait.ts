@@ -143,7 +143,7 @@ function describePlan({ reason, waitMs }: BootstrapPlan, isMember: boolean): str
   const texts: Readonly<Record<BootstrapPlan["reason"], string>> = {
     none: "searching for a group or bootstrapping one",
     renewal:
-      `${isMember ? "this pod has no Raft leader. Unless one is elected" : "trying to join. If no member responds"}, ` +
+      `${isMember ? "this pod has no Raft leader. Unless one is elected" : "trying to join. If no member responds or returns with its disk"}, ` +
       `a new group forms once the group lease has not been renewed for ${duration}`,
     ticket: "this pod has no Raft leader. Unless one is elected, it forms a new group with its recovery ticket",
     "other-group": `the Lease names an earlier group, as after a restore from a backup; ${newGroup}`,

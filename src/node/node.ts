@@ -263,6 +263,7 @@ export class TenureNode {
     const release = { groupId, tokenBase, ticket, inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
     const disk = await this.replicas.storeRelease(release);
     const isDone = await this.#leaseManager.release(release);
+    if (!isDone) this.observe({ kind: "releaseAbandoned", groupId });
     // The release must not outlive its purpose, because a Lease that is restored from a backup names the group again.
     if (isDone && disk === "stored") await storage.wipe();
   }
@@ -297,7 +298,8 @@ export class TenureNode {
   notifyChange(now?: Now): void {
     for (const listener of this.#listeners) listener(now);
     this.pod.locks.onGroupChange(now);
-    this.leaderWait.update(now ?? this.options.clock.now());
+    // The fatal error may have come from the clock.
+    if (!this.#failed) this.leaderWait.update(now ?? this.options.clock.now());
     if (this.#hasNoLeader(now)) this.#search.start();
   }
 

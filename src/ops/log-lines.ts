@@ -24,6 +24,10 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   joined: { level: "info", text: "joined the group" },
   removed: { level: "warn", text: "removed from the group; restarting as a new member" },
   groupOver: { level: "warn", text: "the group has ended; restarting as a new member" },
+  releaseAbandoned: {
+    level: "warn",
+    text: "could not release the group; unless this pod returns with its disk, the next group waits for the group lease",
+  },
   groupLeaseRenewed: { level: "debug", text: "group lease renewed" },
   roleChanged: { level: "info", text: "Raft role changed" },
   leaderChanged: { level: "info", text: "Raft leader changed" },
@@ -50,6 +54,12 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   drained: { level: "info", text: "drain complete: the application has stopped" },
   clientTimedOut: { level: "warn", text: "taking a lock from a client that is frozen or has stopped renewing it" },
   leadershipRefused: { level: "warn", text: "this pod cannot become the leader because TENURE_LOCKS_ONLY is true" },
+  occasionalPolling: {
+    level: "info",
+    text:
+      "the application polls so rarely that it can take over only while the leader's pod receives no requests for " +
+      "/leader, including health checks; to compete with those, poll every second with a client ID",
+  },
   programChanged: { level: "info", text: "the state of the leader's program has changed" },
   revisionJudged: { level: "info", text: "a revision has led successfully" },
   revisionUnknown: {

@@ -25,6 +25,8 @@ export type NodeEvent =
   | { readonly kind: "waitingForGroup" | "waitingForLeader"; readonly why: string; readonly leftMs: number | null }
   /** This pod has bootstrapped a group: it recorded the group in the group lease and is its first member. */
   | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number; readonly withTicket?: true }
+  /** This pod exits without knowing that the Lease has its release (G7). */
+  | { readonly kind: "releaseAbandoned"; readonly groupId: string }
   | { readonly kind: "rejoined"; readonly groupId: string; readonly term: Term; readonly lastIndex: number }
   | { readonly kind: "roleChanged"; readonly role: Role; readonly term: Term }
   /** `leader` is the Raft leader of the term as seen by this node, or null if unknown. */
@@ -103,6 +105,8 @@ export type NodeEvent =
     }
   /** The first request for leadership with a client ID in a locks-only pod. */
   | { readonly kind: "leadershipRefused"; readonly client: string }
+  /** The first time that an application which polls only occasionally has found another pod leading. */
+  | { readonly kind: "occasionalPolling"; readonly leader: string }
   /** The state of the leader's program in this pod has changed. `failed` is true at most once per token. */
   | ({
       readonly kind: "programChanged";

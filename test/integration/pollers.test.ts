@@ -7,7 +7,7 @@ import { assert } from "../../src/base/assert.ts";
 import { HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { readSettings } from "../../src/config/read-settings.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
 
 function defaultOptions(): Required<Pick<PodOptions, "timing">> & PodOptions {
@@ -45,6 +45,9 @@ const CALLERS = {
 const CURL = CALLERS["a client ID and a connection for each poll"];
 const PERSISTENT = CALLERS["a client ID and a persistent connection"];
 
+/** The pollers of a pod share its API. */
+const applications = new WeakMap<object, NodeApplication>();
+
 /** `while :; do curl -f /leader && work; sleep INTERVAL; done` */
 class Poller {
   /** When it received the status 200. */
@@ -60,7 +63,9 @@ class Poller {
 
   constructor(world: NodeWorld, pod: number, caller: Caller, intervalMs: number, { delayMs = 0, workMs = 0 } = {}) {
     this.#world = world;
-    this.#application = new NodeApplication(world.node(pod));
+    const node = world.node(pod);
+    this.#application = applications.get(node) ?? new NodeApplication(node);
+    applications.set(node, this.#application);
     this.#caller = caller;
     this.#intervalMs = intervalMs;
     this.#workMs = workMs;
@@ -140,6 +145,33 @@ describe.each(Object.entries(CALLERS))("a poller with %s", (_, caller) => {
   );
 });
 
+/** Runs a poller with a client ID in a follower for ten rounds, while every pod has a health check of `/leader`. */
+async function besideHealthChecks(intervalMs: number): Promise<{ world: NodeWorld; poller: Poller }> {
+  const world = await NodeWorld.formed(3, DEFAULTS);
+  for (const pod of world.ordinals()) void new Poller(world, pod, CALLERS["no client ID"], 10_000);
+  await world.run(25_000, HEARTBEAT_MS);
+  const poller = new Poller(world, world.follower(), CURL, intervalMs);
+  await world.run(10 * intervalMs, HEARTBEAT_MS);
+  return { world, poller };
+}
+
+describe.each([1_250, 1_800])("a poller with a client ID that misses its deadline in rounds of %i ms", (intervalMs) => {
+  it("takes over from a health check", async () => {
+    const { world, poller } = await besideHealthChecks(intervalMs);
+    expect(poller.workedAtMs.length).toBeGreaterThanOrEqual(7);
+    expect(world.events.filter(({ event }) => event.kind === "occasionalPolling")).toEqual([]);
+  });
+
+  it("takes over with a higher priority", async () => {
+    const options = { ...DEFAULTS, priorityTakeoverDelayMs: 5_000 };
+    const world = await NodeWorld.formed(2, options);
+    await world.add(2, { ...options, priority: 10 });
+    const pollers = [0, 1, 2].map((pod) => new Poller(world, pod, CURL, intervalMs, { delayMs: pod * 300 }));
+    await world.run(20_000, HEARTBEAT_MS);
+    expect((await observe(world, pollers.slice(2), intervalMs, 10)).pauseRounds).toBeLessThan(ONE_ROUND);
+  });
+});
+
 describe("an occasional poller with a client ID", () => {
   const INTERVAL_MS = 6_000;
 
@@ -171,6 +203,20 @@ describe("an occasional poller with a client ID", () => {
     const { pauseRounds, workers } = await observe(world, pollers, INTERVAL_MS, 4);
     expect(pauseRounds).toBeLessThan(ONE_ROUND);
     expect(workers).toBe(1);
+  });
+
+  it("logs once why it waits while a health check polls in the leader's pod", async () => {
+    const { world, poller } = await besideHealthChecks(INTERVAL_MS);
+    const reports = world.events.filter(({ event }) => event.kind === "occasionalPolling");
+    expect([poller.workedAtMs, reports.map(({ name }) => name)]).toEqual([[], [nameOf(world.follower())]]);
+  });
+
+  it("takes over after one anonymous request to the leader, without an application timeout", async () => {
+    const world = await NodeWorld.formed(3, { ...DEFAULTS, applicationTimeoutMs: 0 });
+    new NodeApplication(world.node(world.leader())).leader();
+    const poller = new Poller(world, world.follower(), CURL, INTERVAL_MS, { delayMs: HEARTBEAT_MS });
+    await world.run(4.5 * INTERVAL_MS, HEARTBEAT_MS);
+    expect(poller.workedAtMs).toHaveLength(3);
   });
 
   it("yields to a client library for good", async () => {

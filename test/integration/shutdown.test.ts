@@ -58,6 +58,7 @@ describe("the last member", () => {
     const world = await NodeWorld.formed(1);
     world.setApiTiming(0, timing);
     await world.stop(0);
+    expect(world.events.map(({ event }) => event.kind)).toContain("releaseAbandoned");
     world.setApiTiming(0, IMMEDIATE);
     await world.start(0);
     await world.until("the pod holds the lock", () => world.holders().length === 1, D);

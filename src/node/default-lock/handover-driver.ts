@@ -172,6 +172,7 @@ export class HandoverDriver {
       isStopping: pod.stopping,
       ownedToken: pod.eligible ? lock.ownedToken : null,
       hasActiveClient: pod.activity.sessions.hasActiveClient(now.monotonicMs),
+      hasLateClient: pod.activity.sessions.hasLateClient(now.monotonicMs),
       recentSyncMs: recentSyncMs(),
     });
     for (const effect of effects) this.#execute(effect, now);

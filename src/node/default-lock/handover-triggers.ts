@@ -104,10 +104,11 @@ export class HandoverTriggers {
     const { monotonicMs } = now;
     const { role, current } = core.lockView(now);
     activity.observeLeader(role !== "leader" && core.view(now).isLeaderIdle ? (current?.token ?? null) : null);
-    // The leader reports every request, so that the other pods can tell an occasional caller there from none.
+    // The leader reports every request, so that the other pods can tell an occasional caller there from none. An
+    // anonymous request that never times out would block them for good.
     const wantsLock =
       role === "leader"
-        ? activity.isRequesting(monotonicMs)
+        ? activity.isRequesting(monotonicMs) && !activity.isPollingWithoutTimeout
         : activity.wantsLock(monotonicMs) || activity.isStarved(monotonicMs);
     return {
       // Without an application timeout, anonymous requests never count as demand, and would never get their trial.

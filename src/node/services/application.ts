@@ -44,6 +44,7 @@ export class NodeApplication implements Application {
   #isNotifyQueued = false;
   #ready = false;
   #hasRefused = false;
+  #hasReportedOccasionalPolling = false;
 
   constructor(node: TenureNode) {
     this.#node = node;
@@ -64,10 +65,18 @@ export class NodeApplication implements Application {
     const status = this.#recordStatus(
       replica?.lock.issueStatus(now, client, terms?.acceptsStretch) ?? statusWithoutGroup(this.#node),
     );
+    if (!status.isLeader && status.name !== null) this.#reportOccasionalPolling(status.name);
     if (client === null) return this.#toResponse(status);
     const own = statusForClient(client, status);
     if (terms?.isContinuous === true) this.#expectRenewal(client, own);
     return this.#toResponse(own);
+  }
+
+  /** A mere health check of `/leader` in the leader's pod can keep an occasional caller waiting for good. */
+  #reportOccasionalPolling(leader: string): void {
+    if (this.#hasReportedOccasionalPolling || !this.#node.pod.activity.isOccasional) return;
+    this.#hasReportedOccasionalPolling = true;
+    this.#node.observe({ kind: "occasionalPolling", leader });
   }
 
   /** Only a holder has to renew. A client that has been told to stop may suspend its polling meanwhile. */
