@@ -62,7 +62,7 @@ interface Session {
   requestCount: number;
   /** When the client returned from a pause in which its session expired. Null once it polls steadily again. */
   resumedAt: MonotonicMs | null;
-  /** Whether the client last reconnected within a lease, but too late to be sure of its deadline. */
+  /** Whether the last request came within a lease of the previous one, but too late to be sure of its deadline. */
   isLate: boolean;
 }
 
@@ -97,9 +97,7 @@ export class ClientSessions {
   /** Counts a connection as open until the returned function is called, which must happen exactly once. */
   trackConnection(client: string): () => void {
     const session = this.#getOrCreate(client);
-    const now = this.#clock.monotonic();
-    this.#detectPause(session, now);
-    session.isLate = session.resumedAt === null && session.requests.idleMs(now) >= this.#shortestGrantMs;
+    this.#detectPause(session, this.#clock.monotonic());
     session.connections += 1;
     return () => {
       session.connections -= 1;
@@ -112,6 +110,8 @@ export class ClientSessions {
     const now = this.#clock.monotonic();
     this.#detectPause(session, now);
     if (now - (session.resumedAt ?? now) >= this.#heartbeatIntervalMs) session.resumedAt = null;
+    const idleMs = session.requests.idleMs(now);
+    session.isLate = idleMs >= this.#shortestGrantMs && idleMs < this.#leaseDurationMs;
     session.requests.touch(now);
     session.requestCount += 1;
     session.timeoutMs = this.#timeoutMs;
@@ -137,7 +137,6 @@ export class ClientSessions {
   trackWait(client: string): () => void {
     const session = this.#getOrCreate(client);
     session.resumedAt = null;
-    session.isLate = false;
     return session.requests.trackWait();
   }
 
@@ -179,9 +178,10 @@ export class ClientSessions {
     });
   }
 
-  /** Whether a client that has missed its deadline can be expected back before its session expires. */
-  hasLateClient(now: MonotonicMs): boolean {
-    return [...this.#sessions.values()].some((session) => session.isLate && this.#isActive(session, now));
+  /** Whether the client can be expected back before its session expires, even if it has missed its deadline. */
+  isLate(client: string, now: MonotonicMs): boolean {
+    const session = this.#sessions.get(client);
+    return session?.isLate === true && this.#isActive(session, now);
   }
 
   #detectPause(session: Session, now: MonotonicMs): void {

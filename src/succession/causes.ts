@@ -15,6 +15,8 @@ export interface Intent {
   readonly hasStopped?: boolean;
   /** Rules out another process in this pod as the next holder, whatever the cause. */
   readonly mustLeavePod?: boolean;
+  /** The owner has missed its deadline, but it polls that slowly and is expected back within a lease. */
+  readonly isOwnerLate?: boolean;
 }
 
 export interface CauseRules {

@@ -38,8 +38,6 @@ export interface PodFacts {
   /** The token that a client with an ID last owned, if the pod is eligible. */
   readonly ownedToken: FencingToken | null;
   readonly hasActiveClient: boolean;
-  /** A client regularly misses its deadline, but returns within a lease. */
-  readonly hasLateClient?: boolean;
   /** How long a sync of the pod's disk currently takes. */
   readonly recentSyncMs: number;
 }
@@ -187,8 +185,7 @@ export class HandoverMachine {
   }
 
   /** Whether to claim the lock again for another process in this pod. */
-  #shouldStayInPod({ cause, token, choice, intents }: Active, pod: PodFacts): boolean {
-    const { ownedToken, hasActiveClient, hasLateClient, now } = pod;
+  #shouldStayInPod({ cause, token, choice, intents }: Active, { ownedToken, hasActiveClient, now }: PodFacts): boolean {
     const group = this.#group;
     const mayStay = CAUSES[cause].mayStayInPod === true && intents.every(({ mustLeavePod }) => mustLeavePod !== true);
     if (!mayStay || choice !== null || ownedToken !== token) return false;
@@ -196,7 +193,7 @@ export class HandoverMachine {
     const isRecovering = group.configuration.voters.length === 1 || (group.ticketPlan(now)?.revoke.length ?? 0) > 0;
     if (cause === "expiry" && isRecovering) return true;
     // In any other pod, such a client would miss its deadline in the same way.
-    if (cause === "failure" && hasLateClient === true) return true;
+    if (intents.every(({ isOwnerLate }) => isOwnerLate === true)) return true;
     // Anonymous requests in another pod may be only a health check, so they do not outrank an active client here.
     return activeSuccessor(group, hasActiveClient ? "identified" : "any", now) === null;
   }

@@ -162,6 +162,16 @@ describe.each([1_250, 1_800])("a poller with a client ID that misses its deadlin
     expect(world.events.filter(({ event }) => event.kind === "occasionalPolling")).toEqual([]);
   });
 
+  it("leaves the pod if it resigns after a failure", async () => {
+    const world = await NodeWorld.formed(2, DEFAULTS);
+    const [leader, follower] = [world.leader(), world.follower()];
+    const pollers = [leader, follower].map((pod) => new Poller(world, pod, CURL, intervalMs));
+    await world.until("the poller has worked three times", () => pollers[0]?.workedAtMs.length === 3);
+    void applications.get(world.node(leader))?.resign(null, null, false, true);
+    await world.until("the other pod leads", () => world.holders()[0] === follower, 2 * HEARTBEAT_MS);
+    expect(world.holders()).toEqual([follower]);
+  });
+
   it("takes over with a higher priority", async () => {
     const options = { ...DEFAULTS, priorityTakeoverDelayMs: 5_000 };
     const world = await NodeWorld.formed(2, options);

@@ -102,10 +102,13 @@ export class HandoverDriver {
 
   /** Releases the lock if the session of its owner has expired. */
   releaseIfOwnerGone(now: Now): void {
-    const token = this.#options.lock.abandonedToken(now);
+    const { lock, pod } = this.#options;
+    const token = lock.abandonedToken(now);
     if (token === null) return;
-    this.#options.pod.recordFailure(token);
-    this.submit({ cause: "failure", target: null, drainTimeoutMs: 0 }, undefined, now);
+    const { client } = lock.status(now);
+    const isOwnerLate = client !== null && pod.activity.sessions.isLate(client, now.monotonicMs);
+    pod.recordFailure(token);
+    this.submit({ cause: "failure", target: null, drainTimeoutMs: 0, isOwnerLate }, undefined, now);
   }
 
   /** A holder that becomes ineligible drains, and regaining eligibility takes effect after that. */
@@ -172,7 +175,6 @@ export class HandoverDriver {
       isStopping: pod.stopping,
       ownedToken: pod.eligible ? lock.ownedToken : null,
       hasActiveClient: pod.activity.sessions.hasActiveClient(now.monotonicMs),
-      hasLateClient: pod.activity.sessions.hasLateClient(now.monotonicMs),
       recentSyncMs: recentSyncMs(),
     });
     for (const effect of effects) this.#execute(effect, now);

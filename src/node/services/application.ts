@@ -65,7 +65,8 @@ export class NodeApplication implements Application {
     const status = this.#recordStatus(
       replica?.lock.issueStatus(now, client, terms?.acceptsStretch) ?? statusWithoutGroup(this.#node),
     );
-    if (!status.isLeader && status.name !== null) this.#reportOccasionalPolling(status.name);
+    if (status.reason === "follower" && status.name !== null && !pod.locksOnly)
+      this.#reportOccasionalPolling(status.name);
     if (client === null) return this.#toResponse(status);
     const own = statusForClient(client, status);
     if (terms?.isContinuous === true) this.#expectRenewal(client, own);
