@@ -122,7 +122,8 @@ function checkVacancy({ holder, leader, trouble, members, self, standing }: Clus
   if (holder !== null || members.length === 0) return null;
   // No other problem hides this one, because the lock stays vacant after that problem has been fixed.
   if (members.every(({ eligible }) => eligible === false)) {
-    const text = `no pod holds the lock: all pods are ineligible (${members.map(({ name }) => name).join(", ")})`;
+    const names = members.map(({ name }) => name).toSorted();
+    const text = `no pod holds the lock: all pods are ineligible (${names.join(", ")})`;
     return { kind: "trouble", text, hints: [] };
   }
   if (members.every(({ locksOnly }) => locksOnly === true)) {

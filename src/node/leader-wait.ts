@@ -140,11 +140,12 @@ function openEnded(reason: string): LeaderWait {
 function describePlan({ reason, waitMs }: BootstrapPlan, isMember: boolean): string {
   const duration = `${waitMs / 1_000} s`;
   const newGroup = `a new group forms once the Lease has been unchanged for ${duration}`;
+  const attempt = isMember
+    ? "this pod has no Raft leader. Unless one is elected"
+    : "trying to join. If no member responds or returns with its disk";
   const texts: Readonly<Record<BootstrapPlan["reason"], string>> = {
     none: "searching for a group or bootstrapping one",
-    renewal:
-      `${isMember ? "this pod has no Raft leader. Unless one is elected" : "trying to join. If no member responds or returns with its disk"}, ` +
-      `a new group forms once the group lease has not been renewed for ${duration}`,
+    renewal: `${attempt}, a new group forms once the group lease has not been renewed for ${duration}`,
     ticket: "this pod has no Raft leader. Unless one is elected, it forms a new group with its recovery ticket",
     "other-group": `the Lease names an earlier group, as after a restore from a backup; ${newGroup}`,
     "empty-lease": `the Lease is empty or was deleted, so a group may still be running; ${newGroup}`,

@@ -26,7 +26,7 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   groupOver: { level: "warn", text: "the group has ended; restarting as a new member" },
   releaseAbandoned: {
     level: "warn",
-    text: "could not release the group; unless this pod returns with its disk, the next group waits for the group lease",
+    text: "could not release the group; unless this pod returns with its disk, its successors must wait",
   },
   groupLeaseRenewed: { level: "debug", text: "group lease renewed" },
   roleChanged: { level: "info", text: "Raft role changed" },

@@ -56,7 +56,7 @@ export interface Storage {
   /** Replaces the snapshot atomically, and drops log entries up to its index. */
   saveSnapshot(snapshot: Snapshot): Promise<void>;
   append(batch: Append): Promise<void>;
-  /** Erases all state before an exit, so only `close` may follow. Needs no free space, and works after a failed write. */
+  /** Erases all state. Only `close` may follow. Needs no free space, and works after a failed write. */
   wipe(): Promise<void>;
   close(): Promise<void>;
 }
