@@ -2,7 +2,7 @@
  * Tests rolling updates, scaling and pod loss with real sidecars. A journal of all responses verifies that no two
  * tenures overlap and that tokens increase.
  */
-import { rm, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { ClusterResponse } from "../../src/ports/application.ts";
@@ -133,8 +133,12 @@ describe("a removed incarnation", () => {
     const [follower] = group.othersThan(await group.untilAgreed());
     if (follower === undefined) throw new Error("expected three members");
     const old = await incarnationOf(follower);
+    const wal = join(group.dataDir(follower.name), "wal");
+    const contents = await readFile(wal);
     follower.kill("SIGTERM");
     await follower.exited;
+    // The exclusive write shows that the pod has erased its log. One that is killed before that still has it.
+    await writeFile(wal, contents, { flag: "wx" });
     const back = await group.startMember(follower.name);
     expect(await incarnationOf(back), "the data directory still has the old incarnation").toBe(old);
     const { members: now } = await members(group, 3);
