@@ -49,8 +49,8 @@ const (
 		"(UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
 		"INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
 		"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING"
-	postgresCheck = "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true) " +
-		"FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
+	postgresCheck = "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true), " +
+		"set_config('tenure.fenced', 'on', true) FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
 
 	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
 		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
@@ -134,7 +134,7 @@ func (d *dialect) lockToken(
 ) (int64, error) {
 	if d == postgres {
 		timeout := strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10)
-		return scanToken(tx.QueryRowContext(ctx, postgresCheck, scope, resource, timeout), new(string))
+		return scanToken(tx.QueryRowContext(ctx, postgresCheck, scope, resource, timeout), new(string), new(string))
 	}
 	token, err := scanToken(tx.QueryRowContext(ctx, d.selectToken+" LOCK IN SHARE MODE", scope, resource))
 	if err == nil {

@@ -24,8 +24,8 @@ const CLAIM =
   "INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
   "WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING";
 const CHECK =
-  "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true) " +
-  "FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE";
+  "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true), " +
+  "set_config('tenure.fenced', 'on', true) FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE";
 /** Returns a row only if this statement is the first of its transaction. */
 const PROBE = "SELECT 1 WHERE transaction_timestamp() = statement_timestamp()";
 

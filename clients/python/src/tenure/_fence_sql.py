@@ -27,7 +27,8 @@ POSTGRESQL = Dialect(
     claim=f"WITH raised AS (UPDATE tenure_fence SET token = :token WHERE {_ROW} AND token < :token), "
     "inserted AS (INSERT INTO tenure_fence (scope, resource, token) SELECT :scope, :resource, :token "
     f"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE {_ROW}) ON CONFLICT DO NOTHING) SELECT {_LIMIT_IDLE_TIME}",
-    check=f"SELECT token, {_LIMIT_IDLE_TIME} FROM tenure_fence WHERE {_ROW} FOR SHARE",
+    check=f"SELECT token, {_LIMIT_IDLE_TIME}, set_config('tenure.fenced', 'on', true) "
+    f"FROM tenure_fence WHERE {_ROW} FOR SHARE",
 )
 
 MYSQL = Dialect(
