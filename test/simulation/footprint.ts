@@ -30,8 +30,7 @@ export function checkFootprintInOutage(world: World, clients: LockClients): void
   env.api.isAway = true;
   world.runUntil(scheduler.nowMs + groupLeaseMs / (1 - swarm.driftBound));
   clients.stop();
-  world.runUntil(scheduler.nowMs + responseMs(world));
-  const maxEntries = totalEntries(world) + ENTRIES_PER_REQUEST * STREAM_CONCURRENCY;
+  const maxEntries = peakEntries(world) + ENTRIES_PER_REQUEST * STREAM_CONCURRENCY;
   const stream = { hasEnded: false };
   clients.load.stream(env.prng.pick(machines), STREAM_REQUESTS, () => (stream.hasEnded = true));
   while (!stream.hasEnded) world.runUntil(scheduler.nowMs + swarm.paceMs);
@@ -65,6 +64,18 @@ function awaitFootprint(world: World, maxEntries: number, boundMs: number, after
     const each = machines.map((machine) => `n${machine.position} ${JSON.stringify(entriesOf(machine))}`).join(", ");
     return `${boundMs.toFixed(0)} ms after ${after}, named locks retain more than ${maxEntries} entries: ${each}`;
   });
+}
+
+/**
+ * A member repeats its unacknowledged report throughout an outage. The leader evicts that report's entries after a TTL,
+ * and adds them again with the next repetition, so a single reading may miss them.
+ */
+function peakEntries(world: World): number {
+  const readings = [1, 2].map(() => {
+    world.runUntil(world.scheduler.nowMs + responseMs(world));
+    return totalEntries(world);
+  });
+  return Math.max(...readings);
 }
 
 function totalEntries({ machines }: World): number {
