@@ -11,7 +11,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../support/te
 const ROOT = join(import.meta.dirname, "..", "..");
 const SOURCES = [
   ["package.json", "package-lock.json", "tsconfig.json", ".gitignore", "LICENSE"],
-  ["scripts", "src", "charts", "clients/helm"],
+  ["scripts", "src", "charts", "clients/helm", "sql"],
 ].flat();
 const DEPLOYMENT = {
   apiVersion: "apps/v1",
@@ -42,7 +42,7 @@ describe.skipIf(missingProgram(["git"]) !== null)("the installed package (needs 
 
   it("contains no sources", () => {
     const files = readdirSync(pathOf("prefix", "lib", "node_modules", "tenure"));
-    expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "node_modules", "package.json"]);
+    expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "node_modules", "package.json", "sql"]);
   });
 
   it("runs `tenure inject`, with the chart in the package", async ({ skip }) => {

@@ -1,0 +1,244 @@
+/** Tests sql/fence.sql on a real PostgreSQL server. The bank test runs it under faults, and with ORMs. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Client } from "pg";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { missingPgBouncer, startPgBouncer } from "./support/pgbouncer.ts";
+import { missingPostgres, Postgres } from "./support/postgres.ts";
+
+const INSTALL = readFileSync(join(import.meta.dirname, "..", "..", "sql", "fence.sql"), "utf8");
+const RELEASED_TABLE =
+  "CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))";
+const WRITE = "UPDATE account SET balance = balance + 1";
+const BALANCE = "SELECT balance FROM account";
+const TIMEOUTS =
+  "SELECT current_setting('idle_in_transaction_session_timeout') || ' ' || current_setting('tcp_user_timeout')";
+const SUPERSEDED = { code: "TN001" };
+const UNFENCED = { code: "TN002" };
+const UNCLAIMED = { code: "TN003" };
+
+/** Runs the statements one by one, and returns the first value of the last result. */
+type Session = (...statements: readonly string[]) => Promise<unknown>;
+
+const fence = (token: number, resource = "a"): string => `SELECT tenure_fence('bank', '${resource}', ${token})`;
+
+let postgres: Postgres;
+let admin: Session;
+
+async function open(url = postgres.url): Promise<Client> {
+  const client = new Client(url).on("error", () => undefined);
+  await client.connect();
+  onTestFinished(() => client.end());
+  return client;
+}
+
+async function connect(url?: string): Promise<Session> {
+  const client = await open(url);
+  return async (...statements) => {
+    let value: unknown;
+    for (const text of statements) value = (await client.query({ text, rowMode: "array" })).rows[0]?.[0];
+    return value;
+  };
+}
+
+async function untilWaiting(sessions: number): Promise<void> {
+  await expect.poll(() => admin("SELECT count(*)::int FROM pg_locks WHERE NOT granted")).toBe(sessions);
+}
+
+const missing = missingPostgres() ?? missingPgBouncer();
+beforeAll(async () => {
+  if (missing !== null) return undefined;
+  postgres = await Postgres.start();
+  return () => postgres.stop();
+});
+beforeEach(async (context) => {
+  context.skip(missing !== null, missing ?? "");
+  admin = await connect();
+  await admin("DROP SCHEMA public CASCADE", "CREATE SCHEMA public", "CREATE TABLE account AS SELECT 0 AS balance");
+});
+
+describe("the installation", () => {
+  it("keeps the tokens in the table of 0.8.0, and can be repeated while a holder is working", async () => {
+    await admin(RELEASED_TABLE, "INSERT INTO tenure_fence VALUES ('bank', 'a', 2)", INSTALL);
+    await admin("SELECT tenure_guard('account')");
+    const holder = await connect();
+    await holder("BEGIN", fence(2), WRITE);
+    await admin(INSTALL, "SELECT tenure_guard('account')");
+    await holder("COMMIT");
+    await expect(admin(fence(1))).rejects.toMatchObject(SUPERSEDED);
+    await expect(admin(WRITE)).rejects.toMatchObject(UNFENCED);
+  });
+
+  it("waits for a concurrent installation", async () => {
+    const [first, second] = [await connect(), await connect()];
+    await first("BEGIN", INSTALL);
+    const installed = second(INSTALL, fence(1));
+    await untilWaiting(1);
+    await first("COMMIT");
+    expect(await installed).toBe("1");
+  });
+
+  it("does not hide an existing table behind a new one, or change the search path of a migration", async () => {
+    await admin(RELEASED_TABLE, "CREATE SCHEMA earlier", "SET search_path = earlier, public");
+    expect(await admin("BEGIN", INSTALL, "SHOW search_path")).toBe("earlier, public");
+    expect(await admin(fence(7), "COMMIT", "SELECT token FROM public.tenure_fence")).toBe("7");
+    await expect(admin("SET search_path = absent", INSTALL)).rejects.toThrow("no schema of the search path (absent)");
+  });
+
+  it("serves a role with only the documented grants from another schema, whatever its search path", async () => {
+    await admin("CREATE ROLE owner LOGIN", "CREATE ROLE app LOGIN", `CREATE SCHEMA "Our ops" AUTHORIZATION owner`);
+    await admin("ALTER TABLE account OWNER TO owner", "GRANT USAGE ON SCHEMA public TO PUBLIC");
+    const connectAs = (role: string): Promise<Session> => connect(postgres.url.replace("postgres@", `${role}@`));
+    const [owner, app] = [await connectAs("owner"), await connectAs("app")];
+    await owner(`SET search_path = "Our ops"`, INSTALL, "RESET search_path");
+    await owner(`SELECT "Our ops".tenure_guard('account')`, "GRANT SELECT, UPDATE ON account TO app");
+    await owner(`GRANT USAGE ON SCHEMA "Our ops" TO app`);
+    await owner(`GRANT SELECT, INSERT, UPDATE ON "Our ops".tenure_fence TO app`);
+    await app(RELEASED_TABLE.replace("TABLE", "TEMPORARY TABLE"));
+    for (const token of [1, 2, 2]) {
+      await app("BEGIN", `SELECT "Our ops".tenure_fence('bank', 'a', ${token})`, WRITE, "COMMIT");
+    }
+    expect(await admin(`SELECT token FROM "Our ops".tenure_fence`)).toBe("2");
+    await expect(app(WRITE)).rejects.toMatchObject(UNFENCED);
+  });
+});
+
+describe("tenure_fence", () => {
+  beforeEach(async () => void (await admin(INSTALL)));
+
+  it("lets a holder's transactions overlap, and makes a successor wait for all of them", async () => {
+    const [first, second, successor] = [await connect(), await connect(), await connect()];
+    await first(fence(1), "BEGIN", fence(1));
+    await second("BEGIN", fence(1));
+    const read = successor("BEGIN", fence(2), BALANCE);
+    await first(WRITE, "COMMIT");
+    await untilWaiting(1);
+    await second(WRITE, "COMMIT");
+    expect(await read).toBe(2);
+    const late = first(fence(1)).catch((error: unknown) => error);
+    await untilWaiting(1);
+    await successor("COMMIT");
+    expect(await late).toMatchObject(SUPERSEDED);
+  });
+
+  it.for([
+    { token: 1, outcome: "TN001", stored: "2" },
+    { token: 2, outcome: "2", stored: "2" },
+    { token: 3, outcome: "3", stored: "3" },
+  ])("orders a claim of $token after an uncommitted claim of 2", async ({ token, outcome, stored }) => {
+    const [first, second] = [await connect(), await connect()];
+    await first("BEGIN", fence(2));
+    const result = second(fence(token)).catch((error: unknown) => (error as { code: string }).code);
+    await untilWaiting(1);
+    await first("COMMIT");
+    expect([await result, await admin("SELECT token FROM tenure_fence")]).toEqual([outcome, stored]);
+  });
+
+  it("keeps scopes and resources apart, including the empty name of the default lock", async () => {
+    await admin(fence(9), fence(8, ""), "SELECT tenure_fence(scope => 'shop', resource => 'a', token => 7)");
+    await expect(admin("BEGIN", fence(9), fence(7, ""))).rejects.toMatchObject(SUPERSEDED);
+  });
+
+  it.for(["REPEATABLE READ", "SERIALIZABLE"])("requires a claim from before the snapshot at %s", async (level) => {
+    const begin = `BEGIN ISOLATION LEVEL ${level}`;
+    const holder = await connect();
+    await expect(holder(begin, fence(1))).rejects.toMatchObject(UNCLAIMED);
+    await holder("ROLLBACK", begin, BALANCE);
+    await admin(fence(1));
+    await expect(holder(fence(1))).rejects.toMatchObject(UNCLAIMED);
+    await holder("ROLLBACK", begin, fence(1), WRITE, "COMMIT", begin, BALANCE);
+    await admin(fence(2));
+    await expect(holder(fence(1))).rejects.toMatchObject({ code: "40001" });
+    await expect(holder("ROLLBACK", begin, fence(1))).rejects.toMatchObject(SUPERSEDED);
+  });
+
+  it.for([
+    ["'bank', 'a', NULL", "the token is NULL"],
+    ["'bank', 'a', 0", "the token is 0"],
+    ["NULL, 'a', 1", "the scope is missing"],
+    ["'', 'a', 1", "the scope is missing"],
+    ["'bank', NULL, 1", "an empty string for the default lock"],
+    ["'bank', 'a', 1, NULL", "the idle timeout"],
+    ["'bank', 'a', 1, '0'", "the idle timeout"],
+    ["'bank', 'a', 1, '25 days'", "the idle timeout"],
+  ] as const)("rejects the arguments %s", async ([list, message]) => {
+    const error = { code: "22023", message: expect.stringContaining(message) as string };
+    await expect(admin(`SELECT tenure_fence(${list})`)).rejects.toMatchObject(error);
+  });
+
+  it.for([
+    ["0", "10s 10000"],
+    ["1500ms", "1500ms 1500"],
+    ["2s", "2s 2000"],
+    ["1min", "10s 10000"],
+    ["1d", "10s 10000"],
+  ])("limits timeouts of %s to %s, for one transaction", async ([setting, expected]) => {
+    await admin(`SET idle_in_transaction_session_timeout = '${setting}'`, `SET tcp_user_timeout = '${setting}'`);
+    const before = await admin(TIMEOUTS);
+    expect(await admin("BEGIN", fence(1), TIMEOUTS)).toBe(expected);
+    expect(await admin("COMMIT", TIMEOUTS)).toBe(before);
+  });
+
+  it("ends the transaction of a holder that is idle", async () => {
+    const holder = await connect();
+    await holder("BEGIN", WRITE, "SELECT tenure_fence('bank', 'a', 1, '0.2 s')");
+    expect(await admin(fence(2), BALANCE)).toBe(0);
+  });
+
+  it("ends the transaction of a holder that stops reading a result", async () => {
+    const holder = await open();
+    await holder.query("BEGIN; SELECT tenure_fence('bank', 'a', 1, '1 s')");
+    holder.connection.stream.pause();
+    const result = holder.query("SELECT repeat('x', 1000000) FROM generate_series(1, 100)").catch(() => "closed");
+    await admin(fence(2));
+    holder.connection.stream.resume();
+    expect(await result).toBe("closed");
+  });
+
+  it("works through PgBouncer, and leaves nothing on the server's connection", async () => {
+    const pgBouncer = await startPgBouncer(postgres);
+    onTestFinished(() => pgBouncer.stop());
+    const [holder, other] = [await connect(pgBouncer.url), await connect(pgBouncer.url)];
+    await holder(INSTALL, "SELECT tenure_guard('account')");
+    const backend = await holder("BEGIN", fence(2), WRITE, "SELECT pg_backend_pid()");
+    await holder("COMMIT");
+    expect([await other("SELECT pg_backend_pid()"), await other(TIMEOUTS)]).toEqual([backend, "0 0"]);
+    await expect(other(WRITE)).rejects.toMatchObject(UNFENCED);
+    await expect(other(fence(1))).rejects.toMatchObject(SUPERSEDED);
+  });
+});
+
+describe("tenure_guard", () => {
+  beforeEach(async () => void (await admin(INSTALL, "SELECT tenure_guard('account')")));
+
+  it.for([
+    ["an insert", "INSERT INTO account VALUES (1)"],
+    ["a delete", "DELETE FROM account WHERE false"],
+    ["a truncation", "TRUNCATE account"],
+    ["a write after a fence in autocommit mode", fence(1), WRITE],
+    ["a write after a commit", "BEGIN", fence(1), "COMMIT AND CHAIN", WRITE],
+    ["a write after the fence's savepoint is rolled back", "BEGIN", "SAVEPOINT s", fence(1), "ROLLBACK TO s", WRITE],
+    ["a write that calls the fence itself", `${WRITE} WHERE (${fence(1)}) = 1`],
+  ])("rejects %s", async ([, ...statements]) => {
+    await expect(admin(...statements)).rejects.toMatchObject(UNFENCED);
+  });
+
+  it.for([
+    ["a released savepoint", "SAVEPOINT s", fence(1), "RELEASE s"],
+    ["a rollback to a later savepoint", fence(1), "SAVEPOINT s", WRITE, "ROLLBACK TO s"],
+    ["the statement for migrations", "SET LOCAL tenure.fenced = on"],
+    ["its removal", "DROP TRIGGER tenure_guard ON account", "DROP TRIGGER tenure_guard_rows ON account"],
+  ])("accepts a write after %s", async ([, ...statements]) => {
+    expect(await admin("BEGIN", ...statements, WRITE, "COMMIT", BALANCE)).toBe(1);
+  });
+
+  it("covers partitions, also those that are created later", async () => {
+    await admin(`CREATE TABLE "Entry" (id INT) PARTITION BY LIST (id)`, `SELECT tenure_guard('"Entry"')`);
+    await admin(`CREATE TABLE part PARTITION OF "Entry" DEFAULT`);
+    await admin("BEGIN", fence(1), "INSERT INTO part VALUES (1)", "COMMIT");
+    for (const write of ["INSERT INTO part VALUES (2)", "UPDATE part SET id = 2", "DELETE FROM part"]) {
+      await expect(admin(write)).rejects.toMatchObject(UNFENCED);
+    }
+    await expect(admin("SELECT tenure_guard('part')", "TRUNCATE part")).rejects.toMatchObject(UNFENCED);
+  });
+});
