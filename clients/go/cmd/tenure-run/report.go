@@ -21,6 +21,8 @@ const (
 	reportTimeout = 500 * time.Millisecond
 	// minTrialTimeout keeps a frequent readiness probe from failing a program that takes a few seconds to start.
 	minTrialTimeout = 10 * time.Second
+	// defaultTrialTimeout is the sidecar's limit for a program without probes. A liveness probe must not shorten it.
+	defaultTrialTimeout = 60 * time.Second
 )
 
 // exitCause is the reason for a program's exit, as the sidecar names it.
@@ -66,20 +68,30 @@ func (s *supervisor) holdAndReport(ctx context.Context, hold *tenure.Hold) error
 	return err
 }
 
-// trialTimeout is how long a new revision may take to become ready: the time until each probe would count as failed. It
-// is 0 without a startup or readiness probe.
+// trialTimeout is how long a new revision may take to become ready. It covers the time for which the kubelet would let
+// the program start, because a failed trial could interrupt a migration. It is 0 without probes.
 func trialTimeout(probes map[string]*probe) time.Duration {
-	var total time.Duration
-	for _, kind := range []string{startup, readiness} {
-		if p := probes[kind]; p != nil {
-			attempts := max(p.FailureThreshold, p.SuccessThreshold)
-			total += seconds(p.InitialDelaySeconds) + seconds(p.PeriodSeconds)*time.Duration(attempts)
-		}
+	starting, alive, ready := probes[startup], probes[liveness], probes[readiness]
+	switch {
+	case starting != nil:
+		return max(starting.timeToFail()+ready.timeToFail(), minTrialTimeout)
+	case ready != nil:
+		// A program that starts just in time for its liveness probe has yet to pass its readiness probe.
+		confirmation := seconds(ready.PeriodSeconds) * time.Duration(ready.SuccessThreshold)
+		return max(ready.timeToFail(), alive.timeToFail()+confirmation, minTrialTimeout)
+	case alive != nil:
+		return max(alive.timeToFail(), defaultTrialTimeout)
 	}
-	if total == 0 {
+	return 0
+}
+
+// timeToFail is how long the probe takes to reach its higher threshold if every attempt times out. It is 0 for nil.
+func (p *probe) timeToFail() time.Duration {
+	if p == nil {
 		return 0
 	}
-	return max(total, minTrialTimeout)
+	attempts := time.Duration(max(p.FailureThreshold, p.SuccessThreshold))
+	return seconds(p.InitialDelaySeconds) + seconds(max(p.PeriodSeconds, p.TimeoutSeconds))*attempts
 }
 
 func (s *supervisor) setReady(isReady bool) {
