@@ -42,6 +42,17 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+/** Reads a field that no schema covers, because a value of an unexpected type must not make the input invalid. */
+export function fieldOf(value: unknown, ...path: readonly string[]): unknown {
+  return path.reduce((parent, key) => (isRecord(parent) ? parent[key] : undefined), value);
+}
+
+/** Like `fieldOf`, for a list. Any other value has no items. */
+export function itemsOf(value: unknown, ...path: readonly string[]): readonly unknown[] {
+  const items = fieldOf(value, ...path);
+  return Array.isArray(items) ? items : [];
+}
+
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? JSON.rawJSON(`${each}`) : each), 2);
 }

@@ -13,7 +13,7 @@ import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
 import { findHelm, showFailureThroughHelm, showThroughHelm } from "./helm-report.ts";
 import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
-import { Report } from "./report.ts";
+import { essentialWarningsIn, Report } from "./report.ts";
 import { transform } from "./transform.ts";
 
 const EXIT = { ok: 0, refused: 1, usage: 2 } as const;
@@ -86,8 +86,8 @@ const UNSEEN_WARNINGS =
 function reportThroughHelm(helm: number, result: Result): Result {
   const { status, stderr } = result;
   if (status !== EXIT.ok) return showFailureThroughHelm(helm, stderr) ? { ...result, stderr: "" } : result;
-  const warnings = stderr.match(/^warning: .*\n/gmu);
-  if (showThroughHelm(helm, stderr) || warnings === null) return result;
+  const warnings = essentialWarningsIn(stderr);
+  if (showThroughHelm(helm, stderr) || warnings.length === 0) return result;
   return reportThroughHelm(helm, { status: EXIT.refused, stdout: "", stderr: warnings.join("") + UNSEEN_WARNINGS });
 }
 

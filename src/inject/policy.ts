@@ -96,7 +96,8 @@ export function checkPolicyWorkload(workload: Workload, rendered: readonly unkno
   }
   const servedPorts = routes.map(({ to }) => to);
   checkSidecar(workload, group, servedPorts, report);
-  checkRollouts(workload, { ...group.template.metadata?.labels, ...labelsOf(workload) }, report);
+  const program = usesDefaultLock(workload) ? container : undefined;
+  checkRollouts(workload, { ...group.template.metadata?.labels, ...labelsOf(workload) }, program, report);
   const labels = { ...labelsOf(workload), "tenure/group": name, ...(routes.length > 0 && { "tenure/relay": "true" }) };
   const advice = "Allow the port, or pass the group's values with --values if they enable networkPolicy.";
   checkNetwork({ workload, group, labels, routes, portNames }, advice, report);

@@ -1,6 +1,9 @@
 /** What `tenure inject` has changed and found. docs/reference/inject.md explains each finding. */
 
-/** An error stops the command, unless `--ignore` names the finding. */
+/**
+ * An error stops the command, unless `--ignore` names the finding. So does a warning that Helm would discard. Advice is
+ * a warning that never stops it, because pipelines that predate the finding do not ignore it.
+ */
 export const FINDINGS = {
   "per-pod-storage": "error",
   "read-write-once": "error",
@@ -21,6 +24,7 @@ export const FINDINGS = {
   "stop-signal": "warning",
   "own-election": "warning",
   autoscaler: "warning",
+  "mutable-config": "advice",
   "no-fallback": "warning",
   "no-trial": "warning",
   "ordered-ready": "warning",
@@ -30,6 +34,12 @@ export const FINDINGS = {
 } as const;
 
 export type Finding = keyof typeof FINDINGS;
+
+/** The warnings in the text of a report that must reach the user, each with its line break. */
+export function essentialWarningsIn(report: string): string[] {
+  const names = Object.entries(FINDINGS).flatMap(([name, level]) => (level === "warning" ? [name] : []));
+  return report.match(new RegExp(`^warning: .*\\[(?:${names.join("|")})\\]\\n`, "gmu")) ?? [];
+}
 
 export class Report {
   readonly #ignored: ReadonlySet<string>;
@@ -51,7 +61,7 @@ export class Report {
 
   found(finding: Finding, subject: string, message: string): void {
     if (this.#ignored.has(finding)) return;
-    const level = FINDINGS[finding];
+    const level = FINDINGS[finding] === "error" ? "error" : "warning";
     (level === "error" ? this.#errors : this.#warnings).add(`${level}: ${subject}: ${message} [${finding}]`);
   }
 

@@ -1,7 +1,8 @@
 /** Turns on verified rollouts, and finds the update strategies with which they cannot protect a workload. */
+import { checkConfiguration } from "./configuration.ts";
 import type { Group } from "./group.ts";
 import type { Report } from "./report.ts";
-import { DisruptionBudget, Service } from "./schemas.ts";
+import { type Container, DisruptionBudget, Service } from "./schemas.ts";
 import { isScalable, type Labels, labelsOf, type Workload } from "./workload.ts";
 
 const LABEL = "tenure/verify-rollouts";
@@ -37,14 +38,23 @@ function strategyProblem({ manifest, spec }: Workload): string | undefined {
   return coversAll ? `maxUnavailable is ${limit}, which covers all replicas. Lower it.` : undefined;
 }
 
-/** @param labels the labels of the workload's pods after injection */
-export function checkRollouts(workload: Workload, labels: Labels, report: Report): void {
+/**
+ * @param labels the labels of the workload's pods after injection
+ * @param program the container of a singleton's program
+ */
+export function checkRollouts(
+  workload: Workload,
+  labels: Labels,
+  program: Container | undefined,
+  report: Report,
+): void {
   const { manifest, spec, title } = workload;
   if (!isScalable(workload) || !isOn(labels)) return;
   if (usesNamedLock(workload)) {
     const problem = "Under --lock the program never leads, so a release gets no trial.";
     return report.found("no-trial", title, `${problem} Remove --lock, or turn verified rollouts off.`);
   }
+  if (program !== undefined) checkConfiguration(workload, program, report);
   const problem = strategyProblem(workload);
   if (problem !== undefined) {
     report.found("no-fallback", title, `A failed release would leave no old pod to return to. ${problem}`);

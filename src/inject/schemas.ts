@@ -71,6 +71,8 @@ const PodSchema = v.object({
 });
 export type Pod = v.InferInput<typeof PodSchema>;
 
+export const Anything = v.unknown();
+
 export const AnyObject = v.looseObject({ metadata: Metadata });
 
 export const PodTemplate = v.object({ template: PodSchema });

@@ -96,7 +96,7 @@ function injectWorkload(workload: Workload, group: Group, context: Context): voi
   const routes = singleton === undefined ? [] : makeSingleton(singleton, group, options, report);
   if (singleton !== undefined) verifySingleton(workload, options.verifiesRollouts, report);
   allowUnreadyPods(workload, group, options.isSingleton);
-  checkRollouts(workload, labelsOf(workload), report);
+  checkRollouts(workload, labelsOf(workload), singleton?.container, report);
   const pods = { workload, group, labels: labelsOf(workload), routes, portNames: portNamesOf(workload) };
   if (options.opensPorts) openPorts(pods, report);
   checkNetwork(pods, "Pass --network-policy to allow that traffic.", report);

@@ -45,3 +45,40 @@ describe("verified rollouts", () => {
     expect([status, findingsOf(stderr)], stderr).toEqual([0, findings]);
   });
 });
+
+describe("mounted configuration", () => {
+  const mounting = (source: object, mount: object = {}, labels: object = {}): object =>
+    workload({
+      labels,
+      container: { volumeMounts: [{ name: "config", mountPath: "/etc/wiki", ...mount }] },
+      pod: { volumes: [{ name: "config", ...source }] },
+    });
+  const named = (name: string): object => mounting({ configMap: { name } });
+  const SOURCE = { configMap: { name: "wiki" } };
+  const CONFIG = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "wiki" } };
+  const GENERATED = { name: "wiki", annotations: { "internal.config.kubernetes.io/needsHashSuffix": "enabled" } };
+  const PROJECTED = { projected: { sources: [SOURCE, { secret: { name: "keys" } }, { downwardAPI: {} }] } };
+  const POLICY = { ...ON, "tenure/inject": "a", "tenure/singleton": "true" };
+
+  const CASES: readonly (readonly [string, readonly object[], string | undefined, string[]?])[] = [
+    ["a ConfigMap", [named("wiki"), CONFIG], "ConfigMap/wiki"],
+    ["a word that resembles a hash", [named("wiki-facade")], "ConfigMap/wiki-facade"],
+    ["a Secret that is not in the input", [mounting({ secret: { secretName: "keys" } })], "Secret/keys"],
+    ["a projected volume", [mounting(PROJECTED)], "ConfigMap/wiki, Secret/keys"],
+    ["a singleton of the admission policy", [mounting(SOURCE, {}, POLICY)], "ConfigMap/wiki", ["--check"]],
+    ["an immutable object", [named("wiki"), { ...CONFIG, immutable: true }], undefined],
+    ["a subpath", [mounting(SOURCE, { subPath: "a" })], undefined],
+    ["a subpath expression", [mounting(SOURCE, { subPathExpr: "$(A)" })], undefined],
+    ["a hash from Kustomize", [named("wiki-g7m2h9bk4t")], undefined],
+    ["a hash that Kustomize will add", [named("wiki"), { ...CONFIG, metadata: GENERATED }], undefined],
+    ["a hexadecimal hash", [named("wiki-9f86d081")], undefined],
+    ["the cluster's CA", [named("kube-root-ca.crt")], undefined],
+    ["a program that keeps running during a trial", [mounting(SOURCE, {}, ON)], undefined, GROUP],
+    ["a singleton without trials", [named("wiki")], undefined, [...SINGLETON, "--no-verify-rollouts"]],
+  ];
+
+  it.for(CASES)("is judged for %s", async ([, input, objects, args = SINGLETON]) => {
+    const { status, stderr } = await runInject(input, args);
+    expect([status, /updates (.*) in the old pods.*\[mutable-config\]/u.exec(stderr)?.[1]]).toEqual([0, objects]);
+  });
+});
