@@ -10,8 +10,8 @@ permissions:
 
 jobs:
   # Hosted runners have cgroup v2, so this job skips test/cluster and the cgroup v1 throttling test. The `cluster` job
-  # runs test/cluster on kind, except for the suites that need the project's own cluster: faults, inject, quorum-loss,
-  # singleton and upgrade. Any other skip fails this job, unless scripts/test/skips.ts lists its reason.
+  # runs test/cluster on kind, except for the suites that need the project's own cluster, which
+  # docs/internals/verification.md lists. Any other skip fails this job, unless scripts/test/skips.ts lists its reason.
   all:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

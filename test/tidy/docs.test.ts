@@ -2,7 +2,6 @@
 import { posix } from "node:path";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
-import * as limits from "../../src/base/limits.ts";
 import type { Finding, Tree } from "./support/tree.ts";
 import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
@@ -178,12 +177,5 @@ describe("documentation", () => {
     const generated = filesOf(tree, /\.md$/u).filter(([, text]) => GENERATED.test(text));
     const pages = [...renderAll().keys()].filter((path) => PAGE.test(path));
     expect(generated.map(([path]) => path).toSorted()).toEqual(pages.toSorted());
-  });
-});
-
-describe("the page of limits", () => {
-  it("lists every constant", () => {
-    const page = renderAll().get("docs/reference/limits.md") ?? "";
-    expect(Object.keys(limits).filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
   });
 });

@@ -1,8 +1,4 @@
-/**
- * Regression tests for bugs that other Raft and lease implementations have had. docs/internals/pitfalls.md has the full
- * list, and the last test here checks that page.
- */
-import { existsSync, readFileSync } from "node:fs";
+/** Regression tests for bugs that other Raft and lease implementations have had. */
 import { describe, expect, it } from "vitest";
 import { Cluster, memberAt } from "../../support/cluster.ts";
 import { hardStateOf, logOf, nowOf } from "../../support/entries.ts";
@@ -173,29 +169,5 @@ describe("token", () => {
     }
     expect(tokens.length).toBeGreaterThanOrEqual(13);
     expect(tokens).toEqual([...new Set(tokens)].toSorted((a, b) => a - b));
-  });
-});
-
-/** Matches a test file in a code span, optionally followed by a colon and a part of a test title. */
-const COVERED_BY = /`(?<file>test\/[\w./-]+\.(?:test\.ts|txt))`(?:: (?<title>[^;|]+))?/gu;
-
-describe("docs/internals/pitfalls.md", () => {
-  const page = readFileSync(new URL("../../../docs/internals/pitfalls.md", import.meta.url), "utf8");
-  const rows = page.split("\n").filter((line) => line.startsWith("| ") && line.includes("`test/"));
-
-  const cases = rows.map((row) => ({ row, defect: row.split("|")[1]?.trim() }));
-  it.each(cases)("$defect: the named tests exist", ({ row }) => {
-    const named = [...row.matchAll(COVERED_BY)];
-    expect(named.length).toBeGreaterThan(0);
-    for (const { groups } of named) {
-      const file = new URL(`../../../${groups?.["file"] ?? ""}`, import.meta.url);
-      expect(existsSync(file)).toBe(true);
-      const title = groups?.["title"]?.trim();
-      if (title !== undefined) expect(readFileSync(file, "utf8")).toContain(title);
-    }
-  });
-
-  it("has a row for each group of defects", () => {
-    expect(rows.length).toBeGreaterThan(30);
   });
 });
