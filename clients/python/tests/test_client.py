@@ -232,6 +232,21 @@ class ThreadTest(unittest.TestCase):
             tenure.run(work)
         self.assertGreater(pthread_kill.call_count, 20)
 
+    def test_a_step_does_not_signal_a_handler_that_the_work_has_installed(self) -> None:
+        handler = Mock()
+
+        def work(hold: tenure.Hold) -> None:
+            previous = signal.signal(signal.SIGALRM, handler)
+            step = hold.step()
+            step.end = time.monotonic()
+            with self.assertRaises(TimeoutError), step:
+                time.sleep(0.3)
+                signal.signal(signal.SIGALRM, previous)
+                time.sleep(TIMEOUT)
+
+        tenure.run(work)
+        handler.assert_not_called()
+
     def test_a_callback_can_close_its_election(self) -> None:
         self.sidecar.deny()
         revoked = threading.Event()

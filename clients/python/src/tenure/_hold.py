@@ -79,7 +79,8 @@ class Hold:
         self._interruptible_steps: list[float] = []
         #: The main thread, if SIGALRM can interrupt its steps.
         self._interruptible_thread = 0
-        self._has_alarm_handler = False
+        #: The handler of SIGALRM that interrupts this hold's steps, while its function runs.
+        self._alarm_handler: object = None
         self._latest_step: Step | None = None
         #: The thread and the task that acquired the lock.
         self._thread = 0
@@ -200,7 +201,7 @@ class Hold:
         return bool(self._steps or self._interruptible_steps)
 
     def _interrupt_at(self) -> float:
-        return min(self._interruptible_steps, default=inf) if self._has_alarm_handler else inf
+        return min(self._interruptible_steps, default=inf) if self._alarm_handler else inf
 
     def _check(self) -> None:
         """Enforces the maximum hold time, the stop time, the deadline and the timeouts of interruptible steps."""
@@ -219,7 +220,9 @@ class Hold:
                     self._expire()
                     if on_overrun := self._request.spec.on_overrun:
                         spawn("tenure-overrun", partial(self._report_overrun, on_overrun))
-        if now >= max(self._interrupt_at(), Hold._signal_pending_until):
+        # The application may have replaced the handler since its function started.
+        is_due = now >= max(self._interrupt_at(), Hold._signal_pending_until)
+        if is_due and signal.getsignal(signal.SIGALRM) is self._alarm_handler:
             Hold._signal_pending_until = now + _SIGNAL_TIMEOUT
             signal.pthread_kill(self._interruptible_thread, signal.SIGALRM)
         self._schedule_check()

@@ -68,14 +68,14 @@ def call_interruptibly(function: Callable[..., T], hold: Hold, /, *args: object,
         if not is_installed:
             return function(hold, *args, **kwargs)
         hold._interruptible_thread = threading.get_ident()
-        hold._has_alarm_handler = True
+        hold._alarm_handler = _interrupt_step
         _interruptible.append(hold)
         try:
             return function(hold, *args, **kwargs)
         finally:
             # SIGALRM terminates the process once the handler is removed, so no further signal may be sent.
             with mutex:
-                hold._has_alarm_handler = False
+                hold._alarm_handler = None
                 _interruptible.remove(hold)
 
 
