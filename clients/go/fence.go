@@ -28,7 +28,8 @@ type Fence struct {
 	// Scope is required. Give each group that uses the database its own scope, because their tokens are unrelated.
 	Scope string
 	// IdleTimeout is how long a transaction may be idle before the database ends it, so that a frozen holder cannot
-	// block its successor. The default is 10 s. For MySQL, it is rounded up to whole seconds.
+	// block its successor. The default is 10 s. For MySQL, it is rounded up to whole seconds. A shorter timeout of
+	// the session stays in effect, unless this one is above the default.
 	IdleTimeout time.Duration
 
 	// dialects maps a *sql.DB to its *dialect.
@@ -81,8 +82,10 @@ var errBehind = errors.New("the stored token is missing or lower")
 // later holder, and [ErrFence] if the fence is set up or used incorrectly. The errors of work and of the driver are
 // returned unchanged.
 //
-// Cancelling ctx rolls the transaction back. To save a final state in a planned handover, when the hold's context is
-// already cancelled, pass another context.
+// Cancelling ctx rolls the transaction back, unless the commit has begun. Transaction then waits for its result, so
+// the error of ctx always means a rollback. A driver that can abandon a commit does so after the idle timeout, which
+// causes [ErrFence]. To save a final state in a planned handover, when the hold's context is already cancelled, pass
+// another context.
 func (f *Fence) Transaction(
 	ctx context.Context, db *sql.DB, hold *Hold, work func(*sql.Tx) error, options ...FenceOption,
 ) error {
@@ -178,9 +181,14 @@ func (c *fencedCall) attempt(ctx context.Context, db *sql.DB, work func(*sql.Tx)
 	if err := c.dialect.prepareSession(ctx, conn, c.idleTimeout); err != nil {
 		return err
 	}
-	tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: c.isolation})
+	// A driver may abandon COMMIT when the transaction's context ends, so ctx is detached from it before the commit.
+	txCtx, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	defer abandon()
+	detach := context.AfterFunc(ctx, abandon)
+	defer detach()
+	tx, err := conn.BeginTx(txCtx, &sql.TxOptions{Isolation: c.isolation})
 	if err != nil {
-		return err
+		return cmp.Or(ctx.Err(), err)
 	}
 	defer func() { isIdle = isIdle || tx.Rollback() == nil }()
 	if err := c.check(ctx, tx); err != nil {
@@ -190,10 +198,24 @@ func (c *fencedCall) attempt(ctx context.Context, db *sql.DB, work func(*sql.Tx)
 	if err := work(tx); err != nil {
 		return err
 	}
-	err = c.dialect.commit(ctx, tx)
+	err = c.dialect.verify(ctx, tx)
+	detach()
+	if err := cmp.Or(ctx.Err(), err); err != nil {
+		return err
+	}
+	err = c.commit(ctx, tx, abandon)
 	isIdle = err == nil
-	if errors.Is(err, sql.ErrTxDone) {
-		return cmp.Or(ctx.Err(), err) // A cancellation has rolled the transaction back.
+	return err
+}
+
+// commit outlasts ctx by at most the idle timeout, so that an unresponsive database cannot block a shutdown.
+func (c *fencedCall) commit(ctx context.Context, tx *sql.Tx, abandon func()) error {
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(c.idleTimeout, abandon) })
+	defer stop()
+	err := tx.Commit()
+	if err != nil && ctx.Err() != nil && c.dialect.codeOf(err) == "" {
+		return errorOf(ErrFence, "the database did not confirm the commit, so the transaction may have been stored. "+
+			"Check that before you repeat it")
 	}
 	return err
 }

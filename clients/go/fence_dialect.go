@@ -49,15 +49,28 @@ const (
 		"(UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
 		"INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
 		"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING"
-	postgresCheck = "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true), " +
-		"set_config('tenure.fenced', 'on', true) FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
+	// The guard trigger tests tenure.fenced. A server that is blocked in sending a result is not idle, so that wait
+	// needs tcp_user_timeout, which is missing before PostgreSQL 12.
+	postgresCheck = "SELECT token, " +
+		"concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
+		"CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval) " +
+		"NOT BETWEEN '1ms' AND '%[2]dms' THEN set_config('idle_in_transaction_session_timeout', '%[1]d', true) END, " +
+		"CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND %[1]d " +
+		"THEN set_config('tcp_user_timeout', '%[1]d', true) END) " +
+		"FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
+	// This returns a row only in the transaction that ran the check. Other code may set tenure.fenced, but not this.
+	postgresIsChecked  = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'"
+	postgresFailedCode = "25P02"
 
 	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
 		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
 	// After a deadlock, MySQL rolls back and accepts further statements. With autocommit, it would commit them unfenced.
 	mysqlPrepare = "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_autocommit = @@session.autocommit, " +
-		"SESSION wait_timeout = %d, SESSION autocommit = 0"
-	mysqlRestore         = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION autocommit = @tenure_autocommit"
+		"@tenure_write_timeout = @@session.net_write_timeout, SESSION autocommit = 0, " +
+		"SESSION wait_timeout = CAST(IF(@@wait_timeout <= %[2]d, @@wait_timeout, %[1]d) AS UNSIGNED), " +
+		"SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, %[1]d) AS UNSIGNED)"
+	mysqlRestore = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION autocommit = @tenure_autocommit, " +
+		"SESSION net_write_timeout = @tenure_write_timeout"
 	mysqlNoSavepointCode = "1305"
 )
 
@@ -110,7 +123,7 @@ func (d *dialect) prepareSession(ctx context.Context, conn *sql.Conn, idleTimeou
 	if d == postgres {
 		return nil
 	}
-	_, err := conn.ExecContext(ctx, fmt.Sprintf(mysqlPrepare, roundUp(idleTimeout, time.Second)))
+	_, err := conn.ExecContext(ctx, withIdleTimeout(mysqlPrepare, idleTimeout, time.Second))
 	return err
 }
 
@@ -133,8 +146,8 @@ func (d *dialect) lockToken(
 	ctx context.Context, tx *sql.Tx, scope, resource string, idleTimeout time.Duration,
 ) (int64, error) {
 	if d == postgres {
-		timeout := strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10)
-		return scanToken(tx.QueryRowContext(ctx, postgresCheck, scope, resource, timeout), new(string), new(string))
+		check := withIdleTimeout(postgresCheck, idleTimeout, time.Millisecond)
+		return scanToken(tx.QueryRowContext(ctx, check, scope, resource), new(string))
 	}
 	token, err := scanToken(tx.QueryRowContext(ctx, d.selectToken+" LOCK IN SHARE MODE", scope, resource))
 	if err == nil {
@@ -143,19 +156,38 @@ func (d *dialect) lockToken(
 	return token, err
 }
 
-// commit fails if the transaction of lockToken has already ended. The drivers for PostgreSQL detect this themselves.
-func (d *dialect) commit(ctx context.Context, tx *sql.Tx) error {
-	if d == mysql {
-		_, err := tx.ExecContext(ctx, "RELEASE SAVEPOINT tenure_fence")
-		if d.codeOf(err) == mysqlNoSavepointCode {
-			return errorOf(ErrFence, "the transaction ended before its function returned. "+
-				"Return the error of every statement, and use no statement that commits implicitly")
-		}
-		if err != nil {
-			return err
-		}
+// verify fails if the transaction of lockToken has failed or ended.
+func (d *dialect) verify(ctx context.Context, tx *sql.Tx) error {
+	var err error
+	if d == postgres {
+		err = verifyPostgres(ctx, tx)
+	} else {
+		_, err = tx.ExecContext(ctx, "RELEASE SAVEPOINT tenure_fence")
 	}
-	return tx.Commit()
+	code := d.codeOf(err)
+	if code == postgresFailedCode || code == mysqlNoSavepointCode ||
+		errors.Is(err, sql.ErrNoRows) || errors.Is(err, sql.ErrTxDone) {
+		return errorOf(ErrFence, "the transaction failed or ended before its function returned. Only what your own "+
+			"code has committed is saved. Return the error of every statement, and do not commit or roll back, even "+
+			"implicitly")
+	}
+	return err
+}
+
+// verifyPostgres returns sql.ErrNoRows outside the transaction of lockToken. It uses Exec, because in pgx a query would
+// corrupt rows that the application has left open.
+func verifyPostgres(ctx context.Context, tx *sql.Tx) error {
+	result, err := tx.ExecContext(ctx, postgresIsChecked)
+	if errors.Is(err, driver.ErrBadConn) {
+		return nil // pgx also reports this for open rows, which the commit closes. On a broken connection, it fails.
+	}
+	if err != nil {
+		return err
+	}
+	if count, err := result.RowsAffected(); err != nil || count > 0 {
+		return err
+	}
+	return sql.ErrNoRows
 }
 
 func (d *dialect) isMissingTable(err error) bool { return d.codeOf(err) == d.missingTableCode }
@@ -190,6 +222,15 @@ func scanToken(row *sql.Row, otherColumns ...any) (int64, error) {
 
 // discard closes the connection instead of returning it to the pool.
 func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }
+
+// withIdleTimeout formats a statement with the timeout, and with the longest timeout of the session that stays in
+// effect. A timeout above the default is a request for more time, so it replaces any other.
+func withIdleTimeout(format string, timeout, unit time.Duration) string {
+	if timeout > defaultIdleTimeout {
+		return fmt.Sprintf(format, roundUp(timeout, unit), 0)
+	}
+	return fmt.Sprintf(format, roundUp(timeout, unit), roundUp(timeout, unit))
+}
 
 // roundUp returns the number of units in a positive duration.
 func roundUp(duration, unit time.Duration) int64 { return int64((duration-1)/unit) + 1 }

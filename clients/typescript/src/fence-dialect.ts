@@ -10,6 +10,13 @@ export interface FenceRow {
   readonly token: number;
 }
 
+/** How long the database waits for the client in a fenced transaction. */
+export interface IdleLimit {
+  readonly timeoutMs: number;
+  /** A session's own idle timeout stays in effect if it is at most this long. */
+  readonly keptUpToMs: number;
+}
+
 /** The members that the connections of both drivers have. */
 export interface DriverConnection {
   on(event: "error", listener: () => void): unknown;

@@ -4,7 +4,8 @@
  * A deadlock ends a MySQL transaction, and the session accepts further statements. In case the application catches that
  * error, autocommit is off while its function runs, and a savepoint proves that the transaction is still the same.
  */
-import { type Dialect, type DriverConnection, type FenceRow, fieldOf, type Isolation } from "./fence-dialect.ts";
+import type { Dialect, DriverConnection, FenceRow, IdleLimit, Isolation } from "./fence-dialect.ts";
+import { fieldOf } from "./fence-dialect.ts";
 
 interface Statement {
   sql: string;
@@ -29,6 +30,7 @@ const CLAIM =
   "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
   "ON DUPLICATE KEY UPDATE token = GREATEST(token, CAST(? AS SIGNED))";
 const CHECK = "SELECT token FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
+const RESTORE = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout";
 
 const STATUS_IN_TRANSACTION = 1;
 const STATUS_AUTOCOMMIT = 2;
@@ -36,25 +38,33 @@ const DEADLOCK = 1213;
 const MISSING_TABLE = 1146;
 const MISSING_SAVEPOINT = 1305;
 
+/** A server that is blocked in sending a result is not idle, so that wait needs `net_write_timeout`. */
+function limitStatement({ timeoutMs, keptUpToMs }: IdleLimit): string {
+  const [seconds, kept] = [Math.ceil(timeoutMs / 1_000), Math.ceil(keptUpToMs / 1_000)];
+  return (
+    "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout, " +
+    `SESSION wait_timeout = CAST(IF(@@wait_timeout <= ${kept}, @@wait_timeout, ${seconds}) AS UNSIGNED), ` +
+    `SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, ${seconds}) AS UNSIGNED)`
+  );
+}
+
 export class MySqlDialect implements Dialect {
   readonly createTable =
     "CREATE TABLE tenure_fence (scope VARBINARY(255), resource VARBINARY(1024), token BIGINT NOT NULL, " +
     "PRIMARY KEY (scope, resource)) ENGINE=InnoDB";
   readonly connection: MySqlConnection;
-  readonly #idleTimeoutSeconds: number;
+  readonly #limit: IdleLimit;
   #hasEntered = false;
   #wasAutocommit = true;
   #isAutocommit = true;
 
-  constructor(connection: MySqlConnection, idleTimeoutMs: number) {
+  constructor(connection: MySqlConnection, limit: IdleLimit) {
     this.connection = connection;
-    this.#idleTimeoutSeconds = Math.ceil(idleTimeoutMs / 1_000);
+    this.#limit = limit;
   }
 
   async enter(): Promise<boolean> {
-    const [result] = await this.connection.query(
-      `SET @tenure_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = ${this.#idleTimeoutSeconds}`,
-    );
+    const [result] = await this.connection.query(limitStatement(this.#limit));
     const status = Number(fieldOf(result, "serverStatus"));
     this.#hasEntered = true;
     this.#wasAutocommit = (status & STATUS_AUTOCOMMIT) !== 0;
@@ -95,7 +105,7 @@ export class MySqlDialect implements Dialect {
     if (!this.#hasEntered) return;
     const autocommit =
       this.#isAutocommit === this.#wasAutocommit ? "" : `, autocommit = ${Number(this.#wasAutocommit)}`;
-    await this.connection.query(`SET SESSION wait_timeout = @tenure_wait_timeout${autocommit}`);
+    await this.connection.query(RESTORE + autocommit);
   }
 
   release(isBroken: boolean): void {

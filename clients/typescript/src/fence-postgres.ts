@@ -1,5 +1,6 @@
 /** The fence's statements for `pg`. They leave no state in the session, so they work through PgBouncer. */
-import { type Dialect, type DriverConnection, type FenceRow, fieldOf, type Isolation } from "./fence-dialect.ts";
+import type { Dialect, DriverConnection, FenceRow, IdleLimit, Isolation } from "./fence-dialect.ts";
+import { fieldOf } from "./fence-dialect.ts";
 
 /** A `Client` or `PoolClient` of `pg`. */
 export interface PostgresConnection extends DriverConnection {
@@ -23,9 +24,8 @@ const CLAIM =
   "WITH raised AS (UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
   "INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
   "WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING";
-const CHECK =
-  "SELECT token, set_config('idle_in_transaction_session_timeout', $3, true), " +
-  "set_config('tenure.fenced', 'on', true) FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE";
+/** Returns a row only in the transaction that ran the check. Other code may set `tenure.fenced`, but not this. */
+const IS_CHECKED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'";
 /** Returns a row only if this statement is the first of its transaction. */
 const PROBE = "SELECT 1 WHERE transaction_timestamp() = statement_timestamp()";
 
@@ -34,25 +34,36 @@ const DEADLOCK = "40P01";
 const MISSING_TABLE = "42P01";
 const FAILED_TRANSACTION = "25P02";
 
+/**
+ * The guard trigger tests `tenure.fenced`. A server that is blocked in sending a result is not idle, so that wait needs
+ * `tcp_user_timeout`, which is missing before PostgreSQL 12.
+ */
+function checkStatement({ timeoutMs, keptUpToMs }: IdleLimit): string {
+  const ms = Math.ceil(timeoutMs);
+  return (
+    "SELECT token, concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
+    "CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval) " +
+    `NOT BETWEEN '1ms' AND '${Math.ceil(keptUpToMs)}ms' ` +
+    `THEN set_config('idle_in_transaction_session_timeout', '${ms}', true) END, ` +
+    `CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND ${ms} ` +
+    `THEN set_config('tcp_user_timeout', '${ms}', true) END) ` +
+    "FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
+  );
+}
+
 export class PostgresDialect implements Dialect {
   readonly createTable =
     "CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))";
   readonly connection: PostgresConnection;
-  readonly #idleTimeoutMs: number;
+  readonly #check: string;
 
-  constructor(connection: PostgresConnection, idleTimeoutMs: number) {
+  constructor(connection: PostgresConnection, limit: IdleLimit) {
     this.connection = connection;
-    this.#idleTimeoutMs = Math.ceil(idleTimeoutMs);
+    this.#check = checkStatement(limit);
   }
 
   async enter(): Promise<boolean> {
-    if (this.#isKnownIdle()) return true;
-    try {
-      return (await this.connection.query(PROBE)).rows.length > 0;
-    } catch (error) {
-      if (fieldOf(error, "code") === FAILED_TRANSACTION) return false;
-      throw error;
-    }
+    return this.#isKnownIdle() || (await this.#returnsRow(PROBE));
   }
 
   async claim({ scope, resource, token }: FenceRow): Promise<void> {
@@ -61,12 +72,12 @@ export class PostgresDialect implements Dialect {
 
   async begin({ scope, resource }: FenceRow, isolation: Isolation | undefined): Promise<number | undefined> {
     await this.connection.query(isolation === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${isolation}`);
-    const { rows } = await this.connection.query(CHECK, [scope, resource, String(this.#idleTimeoutMs)]);
+    const { rows } = await this.connection.query(this.#check, [scope, resource]);
     return rows.length === 0 ? undefined : Number(fieldOf(rows[0], "token"));
   }
 
   async commit(): Promise<boolean> {
-    if (this.#isKnownIdle()) return false;
+    if (!(await this.#returnsRow(IS_CHECKED))) return false;
     // In a failed transaction, COMMIT rolls back without an error.
     return (await this.connection.query("COMMIT")).command === "COMMIT";
   }
@@ -90,6 +101,16 @@ export class PostgresDialect implements Dialect {
 
   isMissingTable(error: unknown): boolean {
     return fieldOf(error, "code") === MISSING_TABLE;
+  }
+
+  /** Resolves with false in a transaction that has failed. */
+  async #returnsRow(sql: string): Promise<boolean> {
+    try {
+      return (await this.connection.query(sql)).rows.length > 0;
+    } catch (error) {
+      if (fieldOf(error, "code") === FAILED_TRANSACTION) return false;
+      throw error;
+    }
   }
 
   /** The driver's status is out of date while a query is running, and just after one has failed. */

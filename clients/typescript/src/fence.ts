@@ -1,8 +1,10 @@
 /** SQL transactions that cannot overlap with those of a later holder of the lock. */
 import { FenceError, SupersededError } from "./errors.ts";
 import { type ConnectionOf, type Database, withConnection } from "./fence-connection.ts";
-import { type Dialect, type FenceRow, fieldOf, type Isolation, ISOLATION_LEVELS } from "./fence-dialect.ts";
+import type { Dialect, FenceRow, IdleLimit, Isolation } from "./fence-dialect.ts";
+import { fieldOf, ISOLATION_LEVELS } from "./fence-dialect.ts";
 import { ActiveHold, type Hold } from "./hold.ts";
+import { logOnce } from "./log.ts";
 import { type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { invalidArgument } from "./validation.ts";
 
@@ -14,11 +16,17 @@ const MAX_RESOURCE_BYTES = 1_024;
 const MAX_ATTEMPTS = 10;
 /** Bounds the memory of a long hold. A resource that was forgotten is claimed again. */
 const MAX_CLAIMS_PER_HOLD = 10_000;
+/** This is not an error, because a function may have no queries, or receive the connection in a rest parameter. */
+const UNUSED_CONNECTION =
+  "fence.transaction was given a pool and a function without a parameter. Only queries on the connection that the " +
+  "function receives are fenced, and not those of the pool or of an ORM. Use that connection, or on PostgreSQL call " +
+  "the SQL function tenure_fence in the ORM's own transaction";
 
 export interface FenceOptions {
   /**
    * The database closes a connection whose transaction is idle for this long, so that a frozen holder cannot block its
-   * successor. The default is 10 s. MySQL rounds it up to whole seconds.
+   * successor. The default is 10 s. MySQL rounds it up to whole seconds. A shorter timeout of the session stays in
+   * effect, unless this one is above the default.
    */
   readonly idleTimeoutMs?: number | undefined;
 }
@@ -36,7 +44,7 @@ const TRANSACTION_OPTIONS: OptionNames<TransactionOptions> = { resource: true, i
 /** Fences transactions in PostgreSQL, MySQL or MariaDB with the table `tenure_fence`, which you must create. */
 export class Fence {
   readonly #scope: string;
-  readonly #idleTimeoutMs: number;
+  readonly #limit: IdleLimit;
   /** The latest claim of each resource, which concurrent transactions share. These promises never reject. */
   readonly #claims = new WeakMap<Hold, Map<string, Promise<void>>>();
 
@@ -49,7 +57,7 @@ export class Fence {
       throw invalidArgument(`idleTimeoutMs is ${idleTimeoutMs}; expected above 0 and at most ${MAX_IDLE_TIMEOUT_MS}`);
     }
     this.#scope = scope;
-    this.#idleTimeoutMs = idleTimeoutMs;
+    this.#limit = { timeoutMs: idleTimeoutMs, keptUpToMs: idleTimeoutMs > DEFAULT_IDLE_TIMEOUT_MS ? 0 : idleTimeoutMs };
   }
 
   /**
@@ -72,12 +80,14 @@ export class Fence {
       throw invalidArgument(`isolation is "${isolation}"; expected one of: ${ISOLATION_LEVELS.join(", ")}`);
     }
     checkNotOver(hold);
-    return withConnection(database, this.#idleTimeoutMs, async (dialect) => {
+    return withConnection(database, this.#limit, async (dialect) => {
+      if (dialect.connection !== database && work.length === 0) logOnce(UNUSED_CONNECTION);
       await this.#begin(dialect, hold, { scope: this.#scope, resource, token: hold.token }, isolation);
       const result = await work(dialect.connection as ConnectionOf<Source>);
       if (await dialect.commit()) return result;
       throw new FenceError(
         "the transaction had failed or ended before the fence could commit it. " +
+          "Only what your own code has committed is saved. " +
           "Let database errors propagate from the function, and do not commit or roll back in it",
       );
     });

@@ -6,6 +6,7 @@ import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { missingProgram } from "../../support/example-worker.ts";
+import { prepareEndings } from "./endings.ts";
 
 /** Allows for the first compilation of the drivers with the race detector. */
 const TIMEOUT_MS = 600_000;
@@ -17,8 +18,9 @@ function missingGo(): string | null {
 }
 
 /** Returns all output of `go test`. */
-function testWith(driver: string, dsn: string): Promise<string> {
-  const env = { ...process.env, CGO_ENABLED: "1", CC: "gcc", FENCE_DRIVER: driver, FENCE_DSN: dsn };
+async function testWith(server: Postgres | MariaDb, driver: string, dsn: string): Promise<string> {
+  const endings = await prepareEndings(server);
+  const env = { ...process.env, ...endings, CGO_ENABLED: "1", CC: "gcc", FENCE_DRIVER: driver, FENCE_DSN: dsn };
   const options = { cwd: join(import.meta.dirname, "go"), env };
   return new Promise((resolve) => {
     execFile("go", ["test", "-race", "-count=1", "-failfast", "."], options, (_error, stdout, stderr) => {
@@ -37,18 +39,19 @@ describe("the Go client's fence", { timeout: TIMEOUT_MS }, () => {
   it("works on PostgreSQL", async (context) => {
     const missing = missingGo() ?? missingPostgres();
     context.skip(missing !== null, missing ?? "");
-    const { url } = await startPostgres();
-    expect(await testWith("pgx", `${url}?sslmode=disable`)).toMatch(PASSED);
+    const postgres = await startPostgres();
+    expect(await testWith(postgres, "pgx", `${postgres.url}?sslmode=disable`)).toMatch(PASSED);
   });
 
   it("works through PgBouncer in transaction mode", async (context) => {
     const missing = missingGo() ?? missingPostgres() ?? missingPgBouncer();
     context.skip(missing !== null, missing ?? "");
-    const pgBouncer = await startPgBouncer(await startPostgres());
+    const postgres = await startPostgres();
+    const pgBouncer = await startPgBouncer(postgres);
     onTestFinished(() => pgBouncer.stop());
     // By default, pgx names its prepared statements, which PgBouncer supports only from version 1.21.
     const dsn = `${pgBouncer.url}?sslmode=disable&default_query_exec_mode=exec`;
-    expect(await testWith("pgx", dsn)).toMatch(PASSED);
+    expect(await testWith(postgres, "pgx", dsn)).toMatch(PASSED);
   });
 
   it("works on MariaDB", async (context) => {
@@ -57,6 +60,8 @@ describe("the Go client's fence", { timeout: TIMEOUT_MS }, () => {
     const mariaDb = await MariaDb.start();
     onTestFinished(() => mariaDb.stop());
     const { user, host, port, database } = mariaDb;
-    expect(await testWith("mysql", `${user}@tcp(${host}:${port})/${database}?charset=utf8mb4`)).toMatch(PASSED);
+    expect(await testWith(mariaDb, "mysql", `${user}@tcp(${host}:${port})/${database}?charset=utf8mb4`)).toMatch(
+      PASSED,
+    );
   });
 });

@@ -9,6 +9,7 @@ import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbounce
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+import { prepareEndings } from "./endings.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const TIMEOUT_MS = 240_000;
@@ -28,8 +29,9 @@ const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 const missing = missingProgram(["javac", "mvn"]) ?? missingPostgres() ?? missingPgBouncer() ?? missingMariaDb();
 
-async function expectSuccess(program: string, args: readonly string[]): Promise<void> {
-  const result = await promisify(execFile)(program, args, { cwd: ROOT }).catch((error: unknown) => error);
+async function expectSuccess(program: string, args: readonly string[], env: object = {}): Promise<void> {
+  const options = { cwd: ROOT, env: { ...process.env, ...env } };
+  const result = await promisify(execFile)(program, args, options).catch((error: unknown) => error);
   const { stdout, stderr } = result as { stdout: string; stderr: string };
   expect(result instanceof Error, stdout + stderr).toBe(false);
 }
@@ -47,11 +49,19 @@ describe.skipIf(missing !== null)(
     let directory: TemporaryDirectory;
     let classPath = "";
 
-    function expectTestsToPass(url: string, classes: readonly string[]): Promise<void> {
+    async function expectTestsToPass(
+      server: Postgres | MariaDb,
+      url: string,
+      classes: readonly string[],
+    ): Promise<void> {
       const launcher = ["-cp", classPath, `-Ddatabase=${url}`, "org.junit.platform.console.ConsoleLauncher", "execute"];
       const options = ["--fail-if-no-tests", "--disable-ansi-colors", "--disable-banner"];
       const selection = classes.map((name) => `--select-class=${name}`);
-      return expectSuccess("java", [...JVM_OPTIONS, ...launcher, ...options, ...selection]);
+      await expectSuccess(
+        "java",
+        [...JVM_OPTIONS, ...launcher, ...options, ...selection],
+        await prepareEndings(server),
+      );
     }
 
     beforeAll(async () => {
@@ -75,23 +85,24 @@ describe.skipIf(missing !== null)(
     afterAll(() => directory.remove());
 
     it("works on PostgreSQL", async () => {
-      const { port } = await startPostgres();
-      const url = `jdbc:postgresql://127.0.0.1:${port}/postgres?user=postgres`;
-      await expectTestsToPass(url, ["FenceTest", "SpringFenceTest"]);
+      const postgres = await startPostgres();
+      const url = `jdbc:postgresql://127.0.0.1:${postgres.port}/postgres?user=postgres`;
+      await expectTestsToPass(postgres, url, ["FenceTest", "SpringFenceTest", "JpaFenceTest"]);
     });
 
     it("works through PgBouncer in transaction mode", async () => {
-      const pgBouncer = await startPgBouncer(await startPostgres());
+      const postgres = await startPostgres();
+      const pgBouncer = await startPgBouncer(postgres);
       onTestFinished(() => pgBouncer.stop());
       const url = `jdbc:postgresql://127.0.0.1:${pgBouncer.port}/postgres?user=postgres&prepareThreshold=0`;
-      await expectTestsToPass(url, ["FenceTest"]);
+      await expectTestsToPass(postgres, url, ["FenceTest"]);
     });
 
     it("works on MariaDB", async () => {
       const mariaDb = await MariaDb.start();
       onTestFinished(() => mariaDb.stop());
       const url = `jdbc:mariadb://${mariaDb.host}:${mariaDb.port}/${mariaDb.database}?user=${mariaDb.user}`;
-      await expectTestsToPass(url, ["FenceTest", "SpringFenceTest"]);
+      await expectTestsToPass(mariaDb, url, ["FenceTest", "SpringFenceTest", "JpaFenceTest"]);
     });
   },
 );

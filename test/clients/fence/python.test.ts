@@ -7,6 +7,7 @@ import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "../../process/support/python-packages.ts";
+import { prepareEndings } from "./endings.ts";
 
 const PYTHONPATH = join(import.meta.dirname, "..", "..", "..", "clients", "python", "src");
 const PACKAGES = [
@@ -36,7 +37,7 @@ const PASSED = /^Ran [1-9]\d+ tests .*\n\nOK$/mu;
 it("fences transactions in PostgreSQL", OPTIONS, async () => {
   const postgres = await Postgres.start();
   onTestFinished(() => postgres.stop());
-  expect(await runCases({ DATABASE_URL: postgres.url })).toMatch(PASSED);
+  expect(await runCases({ ...(await prepareEndings(postgres)), DATABASE_URL: postgres.url })).toMatch(PASSED);
 });
 
 it("fences transactions through PgBouncer", OPTIONS, async () => {
@@ -44,11 +45,12 @@ it("fences transactions through PgBouncer", OPTIONS, async () => {
   onTestFinished(() => postgres.stop());
   const pooler = await startPgBouncer(postgres);
   onTestFinished(() => pooler.stop());
-  expect(await runCases({ DATABASE_URL: pooler.url, POOLED: "true" })).toMatch(PASSED);
+  const endings = await prepareEndings(postgres);
+  expect(await runCases({ ...endings, DATABASE_URL: pooler.url, POOLED: "true" })).toMatch(PASSED);
 });
 
 it("fences transactions in MariaDB", OPTIONS, async () => {
   const mariaDb = await MariaDb.start();
   onTestFinished(() => mariaDb.stop());
-  expect(await runCases({ DATABASE_URL: mariaDb.url })).toMatch(PASSED);
+  expect(await runCases({ ...(await prepareEndings(mariaDb)), DATABASE_URL: mariaDb.url })).toMatch(PASSED);
 });

@@ -21,6 +21,7 @@ HAS_SESSIONS = not os.environ.get("POOLED")
 KINDS = mysql_kinds(URL) if IS_MYSQL else postgres_kinds(URL)
 ADMIN = KINDS["PyMySQL autocommit" if IS_MYSQL else "psycopg2 autocommit"]()
 DEPOSIT = "UPDATE account SET balance = balance + 1 WHERE id = 0"
+ENDINGS = [line.split("\t") for line in os.environ["FENCE_ENDINGS"].splitlines()]
 FENCE = tenure.Fence("billing")
 
 
@@ -135,23 +136,55 @@ class Cases:
             self.assertEqual(balance(), 0)
         self.assertEqual(balance(), 1)
 
-    def test_does_not_commit_unfenced_after_an_early_commit(self):
-        if "autocommit" in self.kind:
-            return  # The driver commits each later statement by itself.
-        with lock() as hold, self.assertRaises(Exception), self.db.fenced(FENCE, hold):  # noqa: B017
-            self.db.commit()
-            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
-            self.db.query(DEPOSIT)
-        self.assertEqual(balance(), 0)
+    def test_fails_if_the_transaction_ends_in_the_block(self):
+        for name, error, stored, *steps in ENDINGS:
+            ADMIN.query("UPDATE endings SET amount = 0")
+            with self.subTest(name):
+                expected = tenure.FenceError if error == "fence" else Exception
+                with lock() as hold, ThreadPoolExecutor(1) as rivals:
+                    with self.assertRaises(expected), self.db.fenced(FENCE, hold):
+                        while steps:
+                            self.play(*steps[0].split(" ", 1), rivals)
+                            del steps[0]
+                    self.assertEqual(steps, [])
+                self.assertEqual(ADMIN.query("SELECT SUM(amount) FROM endings"), int(stored))
 
-    def test_detects_that_mysql_has_ended_the_transaction(self):
-        if not IS_MYSQL:
-            return  # PostgreSQL rejects all statements of a failed transaction.
-        with lock() as hold, self.assertRaises(tenure.FenceError), self.db.fenced(FENCE, hold):
-            self.db.query("TRUNCATE journal")
-            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
+    def play(self, verb, sql, rivals):
+        if verb == "run":
+            self.db.query(sql)
+        elif verb == "fail":
+            self.assertRaises(Exception, self.db.query, sql)  # noqa: B017
+        elif verb == "try":
+            with suppress(Exception):
+                self.db.query(sql)
+        elif verb == "rival":
+            rivals.submit(ADMIN.query, sql)
+        elif "PyMySQL" in self.kind:
+            self.db.connection.ping(reconnect=True)
+        elif self.kind == "Django":
+            self.db.connection.close_if_unusable_or_obsolete()
+
+    def test_fails_after_a_commit_through_the_driver(self):
+        if self.kind == "psycopg2 autocommit":
+            return  # The driver ignores the call.
+        # psycopg and Django refuse the call themselves.
+        is_refused = self.kind in ("psycopg", "psycopg autocommit", "psycopg async", "Django")
+        with lock() as hold, self.assertRaises(Exception) as raised, self.db.fenced(FENCE, hold):
+            self.db.commit()
+        self.assertEqual(isinstance(raised.exception, tenure.FenceError), not is_refused)
+
+    def test_commits_an_open_savepoint_and_warns_of_a_second_bind(self):
+        if self.kind != "SQLAlchemy Session":
+            return
+        session = self.db.connection
+        other = sqlalchemy.create_engine(session.get_bind().url)
+        with lock() as hold, self.assertLogs("tenure") as logs, self.db.fenced(FENCE, hold):
+            session.begin_nested()
             self.db.query(DEPOSIT)
-        self.assertEqual(balance(), 0)
+            self.assertEqual(logs.output, [])
+            session.execute(sqlalchemy.text("SELECT 1"), bind_arguments={"bind": other})
+        self.assertIn("not fenced", logs.output[0])
+        self.assertEqual(balance(), 1)
 
     def test_does_not_report_success_for_a_failed_transaction(self):
         if IS_MYSQL:
@@ -195,6 +228,36 @@ class Cases:
         with lock() as hold, self.db.fenced(FENCE, hold):
             self.assertIn(self.db.query(read), [10, "10s"])
         self.assertEqual(self.db.query(read), ADMIN.query(read))
+
+    def test_keeps_a_shorter_idle_timeout_unless_its_own_is_raised(self):
+        if not HAS_SESSIONS:
+            return
+        name = "wait_timeout" if IS_MYSQL else "idle_in_transaction_session_timeout"
+        self.db.query(f"SET {name} = {7 if IS_MYSQL else 7000}")
+        self.db.commit()
+        for fence, seconds in (FENCE, 7), (tenure.Fence("billing", idle_timeout=20), 20):
+            with lock() as hold, self.db.fenced(fence, hold):
+                current = self.db.query(f"SELECT @@{name}" if IS_MYSQL else f"SHOW {name}")
+            self.assertIn(current, [seconds, f"{seconds}s"])
+
+    def test_ends_the_transaction_of_a_holder_that_freezes_during_a_result(self):
+        if self.kind not in ("psycopg", "PyMySQL") or not HAS_SESSIONS:
+            return
+        fence, connection = tenure.Fence("billing", idle_timeout=1), self.db.connection
+        large = f"SELECT REPEAT('x', 1000) FROM {'seq_1_to_50000' if IS_MYSQL else 'generate_series(1, 50000)'}"
+        waited = None
+        with lock() as frozen, suppress(Exception), self.db.fenced(fence, frozen):
+            # Neither call reads the rows.
+            connection.query(large, unbuffered=True) if IS_MYSQL else connection.pgconn.send_query(large.encode())
+            start = time.monotonic()
+            watchdog = threading.Timer(20, connection.close)
+            watchdog.start()
+            self.sidecar.revoke("account")
+            with lock() as successor, ADMIN.fenced(FENCE, successor):
+                waited = time.monotonic() - start
+            watchdog.cancel()
+            connection.close()
+        self.assertLess(waited, 15)
 
     def test_overlaps_the_transactions_of_one_holder(self):
         for level in ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] if HAS_SESSIONS else [None]:

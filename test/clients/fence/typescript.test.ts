@@ -15,6 +15,7 @@ import { FakeSidecar } from "../../../clients/typescript/src/testing.ts";
 import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
+import { CREATE_ENDINGS, endingsOf } from "./endings.ts";
 import { type Driver, type Handle, MYSQL2, OLDER_PG, PG, type Query } from "./typescript-drivers.ts";
 
 interface Server {
@@ -94,6 +95,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     pool = driver.pool(server.url, CONCURRENCY);
     await pool.query("CREATE TABLE accounts (id INT PRIMARY KEY, balance INT NOT NULL)");
     await pool.query("INSERT INTO accounts VALUES (0, 0), (1, 0)");
+    for (const sql of CREATE_ENDINGS) await pool.query(sql);
     const setup = FakeSidecar.install();
     await createFenceTable().finally(() => setup.uninstall());
   });
@@ -255,24 +257,38 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect(await pool.query(BALANCE)).toBe("1");
   });
 
-  it("does not report success if the function caught an error that ended the transaction", async () => {
-    const hold = await acquire();
-    const met = barrier(2);
-    const caught: unknown[] = [];
-    const deadlocking = [0, 1].map((id) =>
-      pool
-        .transaction(fence, hold, async (query) => {
-          await query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`);
-          await met();
-          await query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${1 - id}`).catch(async () => {
-            await deposit(query).catch(() => {});
-          });
-        })
-        .catch((error: unknown) => caught.push(error)),
-    );
-    await Promise.all(deadlocking);
-    expect(caught).toEqual([expect.any(FenceError)]);
-    expect(await pool.query(BALANCE)).toBe("1");
+  it.for(endingsOf(isMySql))("fails after $name in the function", async ({ error, stored, steps }) => {
+    await pool.query("UPDATE endings SET amount = 0");
+    const rivals: Promise<unknown>[] = [];
+    let hasPlayed = false;
+    const outcome = pool.transaction(fence, await acquire(), async (query) => {
+      for (const [verb, sql] of steps) {
+        if (verb === "rival") rivals.push(pool.query(sql));
+        if (verb === "run") await query(sql);
+        if (verb === "try") await query(sql).catch(() => {});
+        if (verb === "fail" && (await query(sql).then(Boolean, () => null)) !== null) return;
+      }
+      hasPlayed = true;
+    });
+    await expect(outcome).rejects.toThrow(error === "fence" ? FenceError : Error);
+    await Promise.all(rivals);
+    expect([hasPlayed, await pool.query("SELECT sum(amount) FROM endings")]).toEqual([true, stored]);
+  });
+
+  it("keeps a shorter idle timeout unless its own is raised, and limits the sending of a result", async () => {
+    const [database, hold] = [await connect(), await acquire()];
+    const idle = "idle_in_transaction_session_timeout";
+    const sql = isMySql
+      ? "SELECT CONCAT(@@wait_timeout, ' ', @@net_write_timeout)"
+      : `SELECT concat_ws(' ', current_setting('${idle}'), current_setting('tcp_user_timeout'))`;
+    await database.query(isMySql ? "SET wait_timeout = 7" : `SET ${idle} = '7s'`);
+    const before = await database.query(sql);
+    const within = (each: Fence): Promise<unknown> => database.transaction(each, hold, (query) => query(sql));
+    const seen = [await within(fence), await within(new Fence("billing", { idleTimeoutMs: 20_000 }))];
+    expect(await database.query(sql)).toBe(before);
+    // PgBouncer would pass the setting on to other tests.
+    if (!isMySql) await database.query(`RESET ${idle}`);
+    expect(seen).toEqual(isMySql ? ["7 10", "20 20"] : ["7s 10000", "20s 20000"]);
   });
 
   it.for(ISOLATION_LEVELS)("overlaps a holder's transactions at %s, and aborts none", async (isolation) => {
@@ -328,6 +344,24 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
 });
 
 describe("the fence's arguments", () => {
+  it("warns of a pool whose connection the function cannot receive", async () => {
+    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+    onTestFinished(() => logged.mockRestore());
+    const hold = await acquire();
+    const client = {
+      query: () => Promise.resolve({ command: "COMMIT", rows: [{ token: hold.token }] }),
+      escapeLiteral: String,
+      on: () => {},
+      removeListener: () => {},
+    };
+    const pool = { totalCount: 0, connect: () => Promise.resolve(client) };
+    await fence.transaction(client, hold, () => {});
+    await fence.transaction(pool, hold, (connection) => connection);
+    expect(logged).not.toHaveBeenCalled();
+    await fence.transaction(pool, hold, () => {});
+    expect(logged.mock.calls.join(" ")).toContain("a pool and a function without a parameter");
+  });
+
   it.for(["", "é".repeat(128), "a\0", "\ud800"])("rejects the scope %j", (scope) => {
     expect(() => new Fence(scope)).toThrow(RangeError);
   });

@@ -11,6 +11,7 @@ from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from math import ceil
 from types import TracebackType
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from . import _fence_sql as sql
@@ -20,6 +21,7 @@ from ._fence_drivers import Driver, complete, driver_for
 from ._hold import AsyncHold, Hold
 from ._names import describe_lock
 
+_DEFAULT_IDLE_TIMEOUT = 10
 _MAX_ATTEMPTS = 10
 _MAX_SCOPE_BYTES = 255
 _MAX_RESOURCE_BYTES = 1024
@@ -53,10 +55,11 @@ class Fence:
 
     :param scope: a name for this tenure group, which no other group uses in the same database
     :param idle_timeout: the database closes a connection that is idle in a fenced transaction for this long, so that
-        a frozen holder cannot block its successor
+        a frozen holder cannot block its successor. A shorter timeout of the session stays in effect, unless this one
+        is above the default.
     """
 
-    def __init__(self, scope: str, *, idle_timeout: Duration = 10) -> None:
+    def __init__(self, scope: str, *, idle_timeout: Duration = _DEFAULT_IDLE_TIMEOUT) -> None:
         self._scope = _check_text("scope", scope, _MAX_SCOPE_BYTES)
         if not scope:
             raise ValueError("scope must not be empty")
@@ -80,12 +83,15 @@ class Fence:
         if not isinstance(hold, Hold):
             raise TypeError(f"hold must be the Hold of a lock, not {hold!r}")
         name = (hold.name or "") if resource is None else resource
+        kept = 0 if self._idle_timeout > _DEFAULT_IDLE_TIMEOUT else self._idle_timeout
         values = {
             "scope": self._scope,
             "resource": _check_text("resource", name, _MAX_RESOURCE_BYTES),
             "token": hold.token,
-            "idle_ms": str(ceil(self._idle_timeout * 1000)),
+            "idle_ms": ceil(self._idle_timeout * 1000),
             "idle_seconds": ceil(self._idle_timeout),
+            "kept_ms": ceil(kept * 1000),
+            "kept_seconds": ceil(kept),
         }
         return _Transaction(driver_for(connection), hold, values, self._first_claims.setdefault(hold, _FirstClaim()))
 
@@ -132,18 +138,33 @@ class _Transaction:
         async with AsyncExitStack() as stack:
             await stack.enter_async_context(driver.connect())
             if driver.dialect is sql.MYSQL:
-                await driver.query(sql.MYSQL_LIMIT_IDLE_TIME, self._values)
+                await self._query(sql.MYSQL_LIMIT_IDLE_TIME)
                 stack.push_async_callback(self._restore_idle_time)
             await stack.enter_async_context(await self._begin())
             yield
-            if driver.has_failed():
+            if not await self._is_intact():
                 raise FenceError(
-                    "the transaction was rolled back, because one of its statements had failed; let the error leave "
-                    "the block, or run the statement in a savepoint"
+                    "the transaction was rolled back or committed inside the block, and only what your own code has "
+                    "committed is saved; do not commit or roll back in the block, and let errors leave it or run the "
+                    "statement in a savepoint"
                 )
-            # The row lock ends with its transaction, so the statements after that need their own check.
-            if driver.may_have_restarted() and await self._check() != self._hold.token:
-                raise FenceError("the transaction ended inside the block, and the holder was superseded after that")
+
+    async def _query(self, statement: str) -> Any:
+        return await self._driver.query(statement.format_map(self._values), self._values)
+
+    async def _is_intact(self) -> bool:
+        """Whether a commit would commit the transaction that has passed the check."""
+        if not await self._driver.prepare_commit():
+            return False
+        try:
+            if self._driver.dialect is sql.POSTGRESQL:
+                return await self._query(sql.POSTGRESQL_IS_MARKED) is not None
+            await self._query(sql.MYSQL_REQUIRE_MARK)
+        except Exception as error:
+            if sql.code_of(error) in sql.TRANSACTION_ENDED:
+                return False
+            raise
+        return True
 
     async def _restore_idle_time(self) -> None:
         with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.
@@ -158,6 +179,8 @@ class _Transaction:
                 async with AsyncExitStack() as stack:
                     await stack.enter_async_context(self._driver.transaction())
                     self._require_own(await self._check())
+                    if self._driver.dialect is sql.MYSQL:
+                        await self._query(sql.MYSQL_MARK)
                     return stack.pop_all()
             except _UnclaimedError:
                 is_unclaimed = True
@@ -187,10 +210,10 @@ class _Transaction:
         async with AsyncExitStack() as stack:
             if not self._driver.is_autocommit:
                 await stack.enter_async_context(self._driver.transaction())
-            await self._driver.query(self._driver.dialect.claim, self._values)
+            await self._query(self._driver.dialect.claim)
 
     async def _check(self) -> int | None:
-        stored = await self._driver.query(self._driver.dialect.check, self._values)
+        stored = await self._query(self._driver.dialect.check)
         return None if stored is None else int(stored)
 
     def _require_own(self, stored: int | None) -> None:

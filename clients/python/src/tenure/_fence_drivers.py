@@ -6,13 +6,15 @@ The interface is asynchronous. For a blocking connection its coroutines never su
 import re
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Coroutine, Mapping
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, suppress
+from functools import cache
 from importlib import import_module
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
 
 from ._errors import FenceError
 from ._fence_sql import MYSQL, POSTGRESQL, TRANSACTION_IN_PROGRESS, Dialect, code_of
+from ._reactor import logger
 
 T = TypeVar("T")
 Values = Mapping[str, object]
@@ -45,9 +47,14 @@ def _is_autocommit(connection: Any) -> bool:
     return bool(getter()) if getter else getattr(connection, "autocommit", None) is True
 
 
-def _is_aborted(connection: Any) -> bool:
-    """PostgreSQL answers the commit of such a transaction with a rollback, and its drivers report success."""
-    return getattr(getattr(connection, "info", None), "transaction_status", None) == _ABORTED
+@cache
+def _warn_of_other_bind(url: str) -> None:
+    """This is not an error, because the other bind may have data that the lock does not protect."""
+    logger.warning(
+        "a fenced session has used a second connection, to %s, whose statements are not fenced. "
+        "Give the protected tables the session's default bind.",
+        url,
+    )
 
 
 def _dialect_of(name: str) -> Dialect:
@@ -62,21 +69,14 @@ class Driver(ABC):
     #: Whether a statement outside `transaction` is committed immediately.
     is_autocommit = False
 
-    def may_have_restarted(self) -> bool:
-        """Whether the transaction could have ended and been replaced by another without an error.
-
-        That happens after an explicit commit, and in MySQL also after DDL, or a deadlock that the application catches.
-        """
+    async def prepare_commit(self) -> bool:
+        """Returns false if a framework knows that the transaction has failed or ended."""
         return True
 
     @asynccontextmanager
     async def connect(self) -> AsyncIterator[None]:
         """Keeps one connection for all statements."""
         yield
-
-    @abstractmethod
-    def has_failed(self) -> bool:
-        """Whether the transaction can only roll back, because of an error that the application has caught."""
 
     @abstractmethod
     async def in_transaction(self) -> bool: ...
@@ -96,9 +96,6 @@ class _DbApi(Driver):
         self.dialect = dialect
         self.is_async = iscoroutinefunction(connection.commit)
         self.is_autocommit = _is_autocommit(connection)
-
-    def has_failed(self) -> bool:
-        return _is_aborted(self._connection)
 
     async def in_transaction(self) -> bool:
         if self.dialect is POSTGRESQL:
@@ -127,7 +124,7 @@ class _DbApi(Driver):
     async def transaction(self) -> AsyncIterator[None]:
         if self.is_autocommit:
             # If MySQL ended a transaction that BEGIN had started, it would commit the remaining statements unfenced.
-            await self.query("SET autocommit = 0" if self.dialect is MYSQL else "BEGIN", {})
+            await (self._set_autocommit(False) if self.dialect is MYSQL else self.query("BEGIN", {}))
         try:
             yield
         except BaseException:
@@ -143,7 +140,12 @@ class _DbApi(Driver):
         finally:
             if self.is_autocommit and self.dialect is MYSQL:
                 with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.
-                    await self.query("SET autocommit = 1", {})
+                    await self._set_autocommit(True)
+
+    async def _set_autocommit(self, is_on: bool) -> None:
+        """A driver that reconnects restores the mode that was set through its own method."""
+        setter = self._connection.autocommit
+        await _resolve(setter(is_on) if callable(setter) else self.query(f"SET autocommit = {int(is_on)}", {}))
 
     def _cursor(self) -> Any:
         return self._connection.cursor()
@@ -153,9 +155,6 @@ class _DbApi(Driver):
 
 
 class _Psycopg(_DbApi):
-    def may_have_restarted(self) -> bool:
-        return False
-
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
         if self.is_async:
@@ -179,11 +178,8 @@ class _Django(_DbApi):
     def __init__(self, connection: Any) -> None:
         super().__init__(connection, _dialect_of(connection.vendor))
 
-    def may_have_restarted(self) -> bool:
-        return self.dialect is MYSQL
-
-    def has_failed(self) -> bool:
-        return self._connection.needs_rollback or _is_aborted(self._connection.connection)
+    async def prepare_commit(self) -> bool:
+        return not self._connection.needs_rollback
 
     async def in_transaction(self) -> bool:
         return not self.is_autocommit
@@ -205,15 +201,17 @@ class _SqlAlchemy(Driver):
         self._has_engine = hasattr(self._connection, "raw_connection")
         self._is_running = False
 
-    def may_have_restarted(self) -> bool:
-        # A driver that does not report an aborted transaction, such as asyncpg, fails the repeated check instead.
-        return self._connection.in_transaction() and (self.dialect is MYSQL or not hasattr(self._raw(), "info"))
+    async def prepare_commit(self) -> bool:
+        if not self._connection.in_transaction() or (self._is_session and not self._target.is_active):
+            return False
+        # In MySQL, releasing the fence's savepoint also removes later ones, which the commit would then miss.
+        while nested := self._target.get_nested_transaction():
+            nested.commit()
+        return True
 
-    def has_failed(self) -> bool:
-        return (self._is_session and not self._target.is_active) or _is_aborted(self._raw())
-
-    def _raw(self) -> Any:
-        return self._connection.connection.driver_connection
+    def _on_begin(self, _session: Any, _transaction: Any, connection: Any) -> None:
+        if connection is not self._connection:
+            _warn_of_other_bind(repr(connection.engine.url))
 
     @asynccontextmanager
     async def connect(self) -> AsyncIterator[None]:
@@ -242,7 +240,12 @@ class _SqlAlchemy(Driver):
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        with self._target.begin():
+        with ExitStack() as stack:
+            if self._is_session:
+                event = import_module("sqlalchemy.event")
+                event.listen(self._target, "after_begin", self._on_begin)
+                stack.callback(event.remove, self._target, "after_begin", self._on_begin)
+            stack.enter_context(self._target.begin())
             if self._is_session:
                 self._target.connection(bind_arguments={"bind": self._connection})
                 self._target.expire_all()  # Objects that were loaded earlier may predate the claim.
@@ -263,11 +266,8 @@ class _AsyncSqlAlchemy(Driver):
         self._inner = _SqlAlchemy(getattr(target, "sync_session", None) or target.sync_connection)
         self.dialect = self._inner.dialect
 
-    def may_have_restarted(self) -> bool:
-        return self._inner.may_have_restarted()
-
-    def has_failed(self) -> bool:
-        return self._inner.has_failed()
+    async def prepare_commit(self) -> bool:
+        return bool(await self._run(self._inner.prepare_commit()))
 
     def connect(self) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
         return self._enter(self._inner.connect())
@@ -308,5 +308,6 @@ def driver_for(connection: Any) -> Driver:
             return (_Psycopg if package == "psycopg" else _DbApi)(connection, _DIALECTS[package])
     raise TypeError(
         "the fence needs a connection of psycopg, psycopg2, PyMySQL, MySQLdb, aiomysql or Django, or a SQLAlchemy "
-        f"Connection or Session, not {type(connection).__module__}.{type(connection).__qualname__}"
+        f"Connection or Session, not {type(connection).__module__}.{type(connection).__qualname__}; with another "
+        "library on PostgreSQL, call the SQL function tenure_fence in that library's own transaction"
     )

@@ -3,16 +3,30 @@
 from dataclasses import dataclass
 
 _ROW = "scope = :scope AND resource = :resource"
-_LIMIT_IDLE_TIME = "set_config('idle_in_transaction_session_timeout', :idle_ms, true)"
+# A server that is blocked in sending a result is not idle, so that wait needs tcp_user_timeout, which is missing before
+# PostgreSQL 12.
+_LIMIT_IDLE_TIME = (
+    "CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval) "
+    "NOT BETWEEN '1ms' AND '{kept_ms}ms' "
+    "THEN set_config('idle_in_transaction_session_timeout', '{idle_ms}', true) END, "
+    "CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND {idle_ms} "
+    "THEN set_config('tcp_user_timeout', '{idle_ms}', true) END"
+)
+# The guard trigger tests the first setting. Other code may set that too, but not the second.
+_MARK = "set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true)"
 
 #: Serialization failures and deadlocks.
 CONFLICT = {"40001", "40P01", 1213}
 MISSING_TABLE = {"42P01", 1146}
 TRANSACTION_IN_PROGRESS = 1568
+#: PostgreSQL's failed transaction, and MySQL's missing savepoint.
+TRANSACTION_ENDED = {"25P02", 1305}
 
 
 @dataclass(frozen=True)
 class Dialect:
+    """A statement has parameters such as `:token`, and format fields for the timeouts, such as `{idle_ms}`."""
+
     create_table: str
     #: Raises the stored token, unless it is already higher.
     claim: str
@@ -27,8 +41,7 @@ POSTGRESQL = Dialect(
     claim=f"WITH raised AS (UPDATE tenure_fence SET token = :token WHERE {_ROW} AND token < :token), "
     "inserted AS (INSERT INTO tenure_fence (scope, resource, token) SELECT :scope, :resource, :token "
     f"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE {_ROW}) ON CONFLICT DO NOTHING) SELECT {_LIMIT_IDLE_TIME}",
-    check=f"SELECT token, {_LIMIT_IDLE_TIME}, set_config('tenure.fenced', 'on', true) "
-    f"FROM tenure_fence WHERE {_ROW} FOR SHARE",
+    check=f"SELECT token, {_MARK}, {_LIMIT_IDLE_TIME} FROM tenure_fence WHERE {_ROW} FOR SHARE",
 )
 
 MYSQL = Dialect(
@@ -40,8 +53,19 @@ MYSQL = Dialect(
 )
 
 # MySQL has no timeout that applies to one transaction, so the fence changes that of the session.
-MYSQL_LIMIT_IDLE_TIME = "SET @tenure_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = :idle_seconds"
-MYSQL_RESTORE_IDLE_TIME = "SET SESSION wait_timeout = @tenure_wait_timeout"
+MYSQL_LIMIT_IDLE_TIME = (
+    "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout, "
+    "SESSION wait_timeout = CAST(IF(@@wait_timeout <= {kept_seconds}, @@wait_timeout, {idle_seconds}) AS UNSIGNED), "
+    "SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, {idle_seconds}) AS UNSIGNED)"
+)
+MYSQL_RESTORE_IDLE_TIME = (
+    "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout"
+)
+
+# The savepoint and the setting exist only in the transaction that ran the check.
+MYSQL_MARK = "SAVEPOINT tenure_fence"
+MYSQL_REQUIRE_MARK = "RELEASE SAVEPOINT tenure_fence"
+POSTGRESQL_IS_MARKED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'"
 
 
 def code_of(error: BaseException | None) -> object:

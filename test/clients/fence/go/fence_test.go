@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -42,20 +44,113 @@ func TestCommitsOnlyIfTheFunctionSucceeds(t *testing.T) {
 	f.expectDeposits("1")
 }
 
-func TestReportsATransactionThatTheDatabaseHasEnded(t *testing.T) {
+func TestFailsIfTheTransactionEndsInTheFunction(t *testing.T) {
+	for _, line := range strings.Split(os.Getenv("FENCE_ENDINGS"), "\n") {
+		fields := strings.Split(line, "\t")
+		t.Run(fields[0], func(t *testing.T) {
+			f := setUp(t)
+			f.exec("UPDATE endings SET amount = 0")
+			hold, _ := f.holder(1)
+			var rivals sync.WaitGroup
+			err := f.transact(hold, func(tx *sql.Tx) error {
+				for _, step := range fields[3:] {
+					switch verb, statement, _ := strings.Cut(step, " "); verb {
+					case "rival":
+						rivals.Add(1)
+						go func() { defer rivals.Done(); _, _ = f.db.Exec(statement) }()
+					case "run", "fail", "try":
+						if _, err := tx.Exec(statement); verb != "try" && (err != nil) != (verb == "fail") {
+							t.Errorf("%s: got %v", step, err)
+						}
+					}
+				}
+				return nil
+			})
+			rivals.Wait()
+			if err == nil || fields[1] == "fence" && !errors.Is(err, tenure.ErrFence) {
+				t.Fatalf("got %v", err)
+			}
+			f.expectValue("SELECT sum(amount) FROM endings", fields[2])
+		})
+	}
+}
+
+func TestFailsIfTheFunctionEndsItsTx(t *testing.T) {
 	f := setUp(t)
 	hold, _ := f.holder(1)
-	err := f.transact(hold, func(tx *sql.Tx) error {
-		f.expect(write(tx), nil)
-		// In MySQL, ROLLBACK has the effect of a deadlock.
-		_, _ = tx.Exec(forDialect("SELECT 1/0", "ROLLBACK"))
-		_ = write(tx)
-		return nil
-	})
-	if err == nil || isMySQL && !errors.Is(err, tenure.ErrFence) {
-		t.Fatalf("got %v", err)
+	f.expect(f.transact(hold, (*sql.Tx).Commit), tenure.ErrFence)
+	f.expect(f.transact(hold, (*sql.Tx).Rollback), tenure.ErrFence)
+}
+
+func TestCommitsAlthoughRowsAreOpen(t *testing.T) {
+	if isMySQL {
+		return // Its driver cannot release the savepoint then.
 	}
-	f.expectDeposits("0")
+	f := setUp(t)
+	hold, _ := f.holder(1)
+	f.expect(f.transact(hold, write), nil) // The driver may now have cached the fence's statements.
+	f.expect(f.transact(hold, func(tx *sql.Tx) error {
+		_, err := tx.Query(deposit + " RETURNING amount")
+		return err
+	}), nil)
+	f.expectDeposits("2")
+}
+
+func TestACancellationDoesNotHideACommit(t *testing.T) {
+	if isMySQL {
+		return // Its driver never abandons a commit.
+	}
+	f := setUp(t)
+	f.exec("CREATE OR REPLACE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS " +
+		"'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END'; CREATE CONSTRAINT TRIGGER delay " +
+		"AFTER INSERT ON deposits INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay()")
+	hold, _ := f.holder(1)
+	// cancelInCommit returns while the commit is blocked.
+	cancelInCommit := func(fence *tenure.Fence) (result chan error, unblock func() error) {
+		gate, err := f.db.Begin()
+		f.expect(err, nil)
+		_, err = gate.Exec("SELECT pg_advisory_xact_lock(1)")
+		f.expect(err, nil)
+		ctx, cancel := context.WithCancel(f.ctx)
+		defer cancel()
+		result = make(chan error, 1)
+		go func() { result <- fence.Transaction(ctx, f.db, hold, write) }()
+		f.awaitBlocked()
+		return result, gate.Rollback
+	}
+	result, unblock := cancelInCommit(f.fence)
+	time.Sleep(100 * time.Millisecond) // The driver needs time to notice a cancellation.
+	f.expect(unblock(), nil)
+	f.expect(<-result, nil)
+	f.expectDeposits("1")
+
+	result, unblock = cancelInCommit(&tenure.Fence{Scope: "billing", IdleTimeout: time.Second})
+	f.expect(<-result, tenure.ErrFence, "may have been stored")
+	f.expect(unblock(), nil)
+}
+
+func TestKeepsAShorterIdleTimeoutUnlessItsOwnIsRaised(t *testing.T) {
+	f := setUp(t)
+	f.db.SetMaxOpenConns(1)
+	hold, _ := f.holder(1)
+	f.exec(forDialect("SET idle_in_transaction_session_timeout = '7s'", "SET wait_timeout = 7"))
+	// PgBouncer would pass the setting on to other tests.
+	defer f.exec(forDialect("RESET idle_in_transaction_session_timeout", "DO 0"))
+	query := forDialect(
+		"SELECT concat_ws(' ', current_setting('idle_in_transaction_session_timeout'), "+
+			"current_setting('tcp_user_timeout'), current_setting('tenure.fenced'))",
+		"SELECT concat(@@wait_timeout, ' ', @@net_write_timeout)",
+	)
+	for timeout, want := range map[time.Duration]string{
+		0: forDialect("7s 10000 on", "7 10"), 20 * time.Second: forDialect("20s 20000 on", "20 20"),
+	} {
+		f.fence = &tenure.Fence{Scope: "billing", IdleTimeout: timeout}
+		var got string
+		f.expect(f.transact(hold, func(tx *sql.Tx) error { return tx.QueryRow(query).Scan(&got) }), nil)
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 func TestNeverRepeatsTheFunction(t *testing.T) {

@@ -11,6 +11,7 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Savepoint;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,8 +23,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import tenure.Fence;
+import tenure.FenceException;
 import tenure.Hold;
 import tenure.SupersededException;
 import tenure.Tenure;
@@ -113,10 +116,44 @@ final class FenceTest extends DatabaseTest {
         assertEquals(1, deposits());
     }
 
+    static List<String> endings() {
+        return System.getenv("FENCE_ENDINGS").lines().toList();
+    }
+
+    @ParameterizedTest
+    @MethodSource("endings")
+    void failsIfTheTransactionEndsInTheBody(String ending) throws Exception {
+        List<String> fields = List.of(ending.split("\t"));
+        execute(observer, "UPDATE endings SET amount = 0");
+        List<Future<Boolean>> rivals = new ArrayList<>();
+        Class<? extends Exception> expected = fields.get(1).equals("fence") ? FenceException.class : Exception.class;
+        assertThrows(expected, () -> fence.transaction(connection, hold, () -> {
+            for (String step : fields.subList(3, fields.size())) {
+                String[] parts = step.split(" ", 2);
+                switch (parts[0]) {
+                    case "rival" -> rivals.add(start(() -> succeeds(observer, parts[1])));
+                    case "run", "fail" -> assertEquals(parts[0].equals("run"), succeeds(connection, parts[1]), step);
+                    case "try" -> succeeds(connection, parts[1]);
+                    default -> {} // These drivers do not reconnect.
+                }
+            }
+            return null;
+        }));
+        for (Future<Boolean> rival : rivals) assertTrue(rival.get());
+        assertEquals(fields.get(2), query(observer, "SELECT sum(amount) FROM endings"));
+    }
+
     @Test
-    void doesNotReportSuccessForATransactionThatHasEnded() throws Exception {
-        assertRefused("failed or ended", () -> fence.transaction(connection, hold, this::spoilTransaction));
-        assertEquals(0, deposits());
+    void keepsAShorterIdleTimeoutUnlessItsOwnIsRaised() throws Exception {
+        execute(connection, IS_POSTGRES ? "SET idle_in_transaction_session_timeout = '7s'" : "SET wait_timeout = 7");
+        String sending = IS_POSTGRES ? "SHOW tcp_user_timeout" : "SELECT @@net_write_timeout";
+        Fence.Body<String, RuntimeException> read =
+                () -> query(connection, IDLE_TIMEOUT) + " " + query(connection, sending);
+        String kept = fence.transaction(connection, hold, read);
+        String raised = new Fence("billing", Duration.ofSeconds(20)).transaction(connection, hold, read);
+        // PgBouncer would pass the setting on to other tests.
+        if (IS_POSTGRES) execute(connection, "RESET idle_in_transaction_session_timeout");
+        assertEquals(IS_POSTGRES ? "7s 10000, 20s 20000" : "7 10, 20 20", kept + ", " + raised);
     }
 
     @ParameterizedTest
@@ -260,6 +297,15 @@ final class FenceTest extends DatabaseTest {
             execute(connection, DEPOSIT);
         }
         return null;
+    }
+
+    private static boolean succeeds(Connection connection, String sql) {
+        try (Statement statement = connection.createStatement()) {
+            statement.execute(sql);
+            return true;
+        } catch (SQLException error) {
+            return false;
+        }
     }
 
     private static <T> Future<T> start(Callable<T> work) {

@@ -34,7 +34,7 @@ public final class Fence {
 
     private static final int MAX_SCOPE_BYTES = 255;
     private static final int MAX_RESOURCE_BYTES = 1024;
-    private static final Duration DEFAULT_IDLE_TIMEOUT = Duration.ofSeconds(10);
+    static final Duration DEFAULT_IDLE_TIMEOUT = Duration.ofSeconds(10);
     /** PostgreSQL stores the timeout as a 32-bit number of milliseconds. */
     private static final Duration MAX_IDLE_TIMEOUT = Duration.ofDays(24);
 
@@ -51,7 +51,8 @@ public final class Fence {
      *
      * @param scope a name that is the same in all pods of a group, and differs between groups that share a database
      * @param idleTimeout the database ends a transaction that is idle for this long, so that a frozen holder cannot
-     *     block its successor. MySQL rounds it up to whole seconds
+     *     block its successor. MySQL rounds it up to whole seconds. A shorter timeout of the session stays in
+     *     effect, unless this one is above 10 s
      */
     public Fence(String scope, Duration idleTimeout) {
         if (scope.isEmpty()) throw new IllegalArgumentException("tenure: the scope of a fence must not be empty");
@@ -79,6 +80,7 @@ public final class Fence {
      */
     public <T, E extends Exception> T transaction(Connection connection, Hold hold, String resource, Body<T, E> body)
             throws SQLException, E {
+        if (!connection.getAutoCommit()) PersistenceContexts.warnInsideDoWork();
         try (FencedTransaction transaction = begin(connection, hold, resource)) {
             T result = body.run();
             transaction.verify();
@@ -95,7 +97,8 @@ public final class Fence {
     /**
      * Fences the transaction that Spring has begun in this thread. Call it before the transaction's first statement.
      * Repeating the call in the same transaction has no effect. If it throws, Spring cannot commit the transaction.
-     * Errors of the driver are thrown as Spring's {@code DataAccessException}.
+     * Errors of the driver are thrown as Spring's {@code DataAccessException}. Entities that Hibernate has loaded
+     * earlier are refreshed.
      *
      * @param dataSource the data source of the transaction manager
      * @param resource what the lock protects, or null for the name of the lock

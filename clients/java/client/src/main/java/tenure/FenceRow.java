@@ -39,6 +39,14 @@ abstract class FenceRow {
         return SERIALIZATION_FAILURE.equals(error.getSQLState()) || DEADLOCK.equals(error.getSQLState());
     }
 
+    /**
+     * Returns the longest idle timeout of the session that stays in effect. A timeout above the default is a request
+     * for more time, so it replaces any other.
+     */
+    static Duration keptUpTo(Duration idleTimeout) {
+        return idleTimeout.compareTo(Fence.DEFAULT_IDLE_TIMEOUT) > 0 ? Duration.ZERO : idleTimeout;
+    }
+
     /** Returns the statement that creates the table. */
     abstract String definition();
 

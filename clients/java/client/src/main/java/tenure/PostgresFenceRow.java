@@ -15,11 +15,20 @@ final class PostgresFenceRow extends FenceRow {
             WITH raised AS (UPDATE tenure_fence SET token = ? WHERE scope = ? AND resource = ? AND token < ?)
             INSERT INTO tenure_fence (scope, resource, token) SELECT ?, ?, ?
             WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = ? AND resource = ?) ON CONFLICT DO NOTHING""";
+    /**
+     * The guard trigger tests {@code tenure.fenced}. A server that is blocked in sending a result is not idle, so that
+     * wait needs {@code tcp_user_timeout}, which is missing before PostgreSQL 12.
+     */
     private static final String LOCK = """
-            SELECT token, set_config('idle_in_transaction_session_timeout', ?, true),
-                set_config('tenure.fenced', 'on', true)
+            SELECT token, set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true),
+                CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval)
+                    NOT BETWEEN '1ms' AND '%2$sms'
+                    THEN set_config('idle_in_transaction_session_timeout', '%1$s', true) END,
+                CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND %1$s
+                    THEN set_config('tcp_user_timeout', '%1$s', true) END
             FROM tenure_fence WHERE scope = ? AND resource = ? FOR SHARE""";
-    private static final String IS_FENCED = "SELECT 1 WHERE current_setting('tenure.fenced', true) = 'on'";
+    /** Other code may set {@code tenure.fenced}, but not this setting. */
+    private static final String IS_FENCED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'";
     /** The driver's own interface, or null if this class cannot see it. */
     private static final Class<?> DRIVER_CONNECTION = findDriverConnection();
 
@@ -55,7 +64,7 @@ final class PostgresFenceRow extends FenceRow {
 
     @Override
     long lock() throws SQLException {
-        return queryToken(LOCK, Long.toString(idleTimeout.toMillis()), scope, resource);
+        return queryToken(LOCK.formatted(idleTimeout.toMillis(), keptUpTo(idleTimeout).toMillis()), scope, resource);
     }
 
     /**

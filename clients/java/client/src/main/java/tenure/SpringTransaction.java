@@ -7,6 +7,7 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Map;
 import javax.sql.DataSource;
 
 /**
@@ -24,6 +25,8 @@ final class SpringTransaction implements InvocationHandler {
     private final Object key;
     /** Null if the fence has refused the transaction. */
     private FencedTransaction transaction;
+    /** Whether {@link #join} has returned normally. */
+    private boolean isJoined;
 
     private SpringTransaction(Object key) {
         this.key = key;
@@ -46,6 +49,8 @@ final class SpringTransaction implements InvocationHandler {
         } catch (SQLException error) {
             throw translate(error);
         }
+        PersistenceContexts.refresh(((Map<?, ?>) call(MANAGER, "getResourceMap")).values(), key);
+        joined.isJoined = true;
     }
 
     @Override
@@ -70,7 +75,7 @@ final class SpringTransaction implements InvocationHandler {
     }
 
     private void verify() {
-        if (transaction == null) {
+        if (!isJoined) {
             throw new FenceException("the transaction cannot commit, because join failed. Let its exception propagate");
         }
         try {
@@ -84,7 +89,7 @@ final class SpringTransaction implements InvocationHandler {
         return ((List<?>) call(MANAGER, "getSynchronizations")).stream()
                 .anyMatch(each -> Proxy.isProxyClass(each.getClass())
                         && Proxy.getInvocationHandler(each) instanceof SpringTransaction joined
-                        && joined.transaction != null
+                        && joined.isJoined
                         && joined.key.equals(key));
     }
 

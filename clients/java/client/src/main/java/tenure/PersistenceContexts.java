@@ -1,0 +1,120 @@
+package tenure;
+
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Map;
+import java.util.WeakHashMap;
+import java.util.stream.IntStream;
+
+/**
+ * Keeps JPA from serving entities that predate a {@link Fence}'s lock. With Spring's open-in-view, a persistence
+ * context outlives its transactions, and answers reads without the database. Clearing it would detach the caller's
+ * objects, so they are refreshed instead. JPA cannot list them, so this class calls Hibernate, by reflection.
+ */
+final class PersistenceContexts {
+    private static final String HOLDER = "org.springframework.orm.jpa.EntityManagerHolder";
+    private static final String REMEDY =
+            "Load entities only after join, and set spring.jpa.open-in-view=false or clear the EntityManager before it";
+    /** Covers a few helper methods between {@code doWork} and the fence. */
+    private static final int MAX_FRAMES = 16;
+    /** The key of each session's latest join. No other holder can have written since, if that key joins again. */
+    private static final Map<Object, Object> REFRESHED = Collections.synchronizedMap(new WeakHashMap<>());
+
+    private PersistenceContexts() {}
+
+    /**
+     * Refreshes the entities of a transaction that has just passed the fence.
+     *
+     * @param resources what Spring has bound to this thread
+     * @param key identifies the hold and the fence's row
+     */
+    static void refresh(Collection<?> resources, Object key) {
+        for (Object resource : resources.toArray()) {
+            if (!isHolder(resource.getClass())) continue;
+            // Spring's proxy of the entity manager does not report a transaction that its manager has begun.
+            Object session = call(call(resource, "getEntityManager"), "getDelegate");
+            if (!session.getClass().getName().startsWith("org.hibernate.")) {
+                Log.warnOnce("provider", "join can refresh only the entities of Hibernate. " + REMEDY);
+            } else if ((boolean) call(session, "isJoinedToTransaction") && !key.equals(REFRESHED.get(session))) {
+                refreshSession(session);
+                REFRESHED.put(session, key);
+            }
+        }
+    }
+
+    /** This is not an error, because a function that uses only JDBC, or flushes, is correct. */
+    static void warnInsideDoWork() {
+        boolean isInside = StackWalker.getInstance().walk(frames ->
+                frames.limit(MAX_FRAMES).anyMatch(frame -> frame.getClassName().startsWith("org.hibernate.jdbc.")));
+        if (!isInside) return;
+        Log.warnOnce("doWork", "Fence.transaction was called in Hibernate's doWork. It cannot fence entities that are "
+                + "loaded before its function, or flushed after it. Use Fence.join under Spring, or on PostgreSQL "
+                + "call the SQL function tenure_fence in Hibernate's own transaction");
+    }
+
+    private static boolean isHolder(Class<?> type) {
+        return type != null && (type.getName().equals(HOLDER) || isHolder(type.getSuperclass()));
+    }
+
+    private static void refreshSession(Object session) {
+        Map.Entry<?, ?>[] entities = entitiesOf(session);
+        if (entities.length == 0) return;
+        for (Map.Entry<?, ?> each : entities) refuseLostUpdate(session, each.getKey(), each.getValue());
+        // Refreshing would discard pending changes.
+        call(session, "flush");
+        entities = entitiesOf(session);
+        for (Map.Entry<?, ?> each : entities) {
+            if (readRow(session, each.getValue()) == null) call(session, "detach", each.getKey());
+        }
+        for (Map.Entry<?, ?> each : entities) {
+            if ((boolean) call(session, "contains", each.getKey())) call(session, "refresh", each.getKey());
+        }
+    }
+
+    /** Returns each entity with its {@code EntityEntry}. */
+    private static Map.Entry<?, ?>[] entitiesOf(Object session) {
+        return ((Map.Entry<?, ?>[]) call(call(session, "getPersistenceContext"), "reentrantSafeEntityEntries")).clone();
+    }
+
+    /** A pending change is safe only if its row is still as Hibernate loaded it. */
+    private static void refuseLostUpdate(Object session, Object entity, Object entry) {
+        Object loaded = call(entry, "getLoadedState");
+        if (loaded == null || !(boolean) call(entry, "isExistsInDatabase")) return;
+        Object persister = call(entry, "getPersister");
+        Object current = call(persister, "getPropertyValues", entity);
+        if (call(persister, "findDirty", current, loaded, entity, session) == null) return;
+        Object row = readRow(session, entry);
+        if (row != null && call(persister, "findModified", row, loaded, entity, session) == null) return;
+        throw new FenceException("an entity " + call(entry, "getEntityName") + " was modified before join, and its row "
+                + "has changed since it was loaded. " + REMEDY);
+    }
+
+    /** Returns null if the row has been deleted. */
+    private static Object readRow(Object session, Object entry) {
+        return call(call(entry, "getPersister"), "getDatabaseSnapshot", call(entry, "getId"), session);
+    }
+
+    /** Finds the method by its arguments, because the declared types differ between versions of Hibernate. */
+    private static Object call(Object target, String name, Object... arguments) {
+        try {
+            for (Method method : target.getClass().getMethods()) {
+                if (method.getName().equals(name) && accepts(method, arguments)) {
+                    method.trySetAccessible(); // The method is public, but its class may not be.
+                    return method.invoke(target, arguments);
+                }
+            }
+            throw new NoSuchMethodException(target.getClass().getName() + "." + name);
+        } catch (ReflectiveOperationException failure) {
+            Throwable cause = failure instanceof InvocationTargetException ? failure.getCause() : failure;
+            throw new FenceException("could not refresh the entities in join: " + cause + ". " + REMEDY, cause);
+        }
+    }
+
+    private static boolean accepts(Method method, Object[] arguments) {
+        Class<?>[] types = method.getParameterTypes();
+        return types.length == arguments.length
+                && IntStream.range(0, types.length).allMatch(i -> types[i].isInstance(arguments[i]));
+    }
+}

@@ -1,0 +1,142 @@
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import jakarta.persistence.CascadeType;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.Id;
+import jakarta.persistence.ManyToOne;
+import jakarta.persistence.OneToMany;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.logging.Logger;
+import javax.sql.DataSource;
+import org.hibernate.Session;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+import tenure.Hold;
+
+/** Tests the fence with a persistence context that outlives its transactions, as under Spring's open-in-view. */
+final class JpaFenceTest extends DatabaseTest {
+    @Entity(name = "account")
+    public static class Account {
+        @Id int id;
+        int balance;
+        @ManyToOne Account parent;
+        @OneToMany(mappedBy = "parent", cascade = CascadeType.ALL) List<Account> children = new ArrayList<>();
+    }
+
+    private static final DataSource SOURCE = new DriverManagerDataSource(URL);
+    private static EntityManagerFactory factory;
+
+    private EntityManager entities;
+
+    @BeforeAll
+    static void createFactory() {
+        LocalContainerEntityManagerFactoryBean bean = new LocalContainerEntityManagerFactoryBean();
+        bean.setDataSource(SOURCE);
+        bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
+        bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName()));
+        bean.afterPropertiesSet();
+        factory = bean.getObject();
+    }
+
+    @AfterAll
+    static void closeFactory() {
+        factory.close();
+    }
+
+    @BeforeEach
+    void createAccounts() throws Exception {
+        execute(observer, "DROP TABLE IF EXISTS account");
+        execute(observer, "CREATE TABLE account (id INT PRIMARY KEY, balance INT, parent_id INT)");
+        execute(observer, "INSERT INTO account VALUES (1, 0, NULL), (2, 0, NULL), (3, 0, 2)");
+        entities = factory.createEntityManager();
+    }
+
+    @Test
+    void refreshesEntitiesFromBeforeEachHoldAndKeepsThemManaged() throws Exception {
+        try (EntityManager view = entities) {
+            Account early = view.find(Account.class, 1);
+            for (int i = 0; i < 2; i++) {
+                execute(observer, "UPDATE account SET balance = balance + 10 WHERE id = 1");
+                fenced(() -> early.balance++);
+            }
+        }
+        assertEquals("22", balanceOf(1));
+    }
+
+    @Test
+    void refreshesCollectionsAndForgetsDeletedRows() throws Exception {
+        try (EntityManager view = entities) {
+            view.find(Account.class, 1);
+            assertEquals(1, view.find(Account.class, 2).children.size());
+            execute(observer, "DELETE FROM account WHERE id = 1");
+            execute(observer, "INSERT INTO account VALUES (4, 0, 2)");
+            fenced(() -> {
+                assertNull(view.find(Account.class, 1));
+                assertEquals(2, view.find(Account.class, 2).children.size());
+            });
+            // Hibernate cannot cascade a refresh to a row that is gone.
+            execute(observer, "DELETE FROM account WHERE id = 3");
+            assertRefused("open-in-view=false", () -> fenced(() -> {}));
+        }
+    }
+
+    @Test
+    void savesAnEarlierChangeOnlyIfItsRowIsUnchanged() throws Exception {
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 3);
+            account.balance = 1;
+            fenced(() -> {});
+            assertEquals("1", balanceOf(3));
+            account.balance++;
+            execute(observer, "UPDATE account SET balance = 10 WHERE id = 3");
+            assertRefused("open-in-view=false", () -> fenced(() -> {}));
+        }
+        assertEquals("10", balanceOf(3));
+    }
+
+    @Test
+    void warnsInsideDoWork() throws Exception {
+        List<String> messages = new ArrayList<>();
+        Logger logger = Logger.getLogger("tenure");
+        logger.setFilter(record -> !messages.add(record.getMessage()));
+        try (EntityManager view = entities; Hold hold = acquire(LOCK)) {
+            view.getTransaction().begin();
+            view.unwrap(Session.class).doWork(connection -> fence.transaction(connection, hold, () -> null));
+            view.getTransaction().commit();
+        } finally {
+            logger.setFilter(null);
+        }
+        assertTrue(messages.toString().contains("doWork"), messages.toString());
+    }
+
+    private void fenced(Runnable work) throws InterruptedException {
+        TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(entities));
+        try (Hold hold = acquire(LOCK)) {
+            new TransactionTemplate(new JpaTransactionManager(factory)).executeWithoutResult(status -> {
+                fence.join(SOURCE, hold);
+                work.run();
+            });
+        } finally {
+            TransactionSynchronizationManager.unbindResource(factory);
+        }
+    }
+
+    private String balanceOf(int id) throws Exception {
+        return query(observer, "SELECT balance FROM account WHERE id = " + id);
+    }
+}
