@@ -7,8 +7,6 @@ import { appendFileSync, closeSync, constants, fstatSync, openSync, readFileSync
 
 /** Allows for a wrapper script with a pipeline, and for a launcher such as npx. */
 const MAX_ANCESTORS = 5;
-/** Exceeds the length of the error that Helm prints when its post-renderer fails. */
-const HELM_ERROR_BYTES = 1024;
 
 /** Returns the ID of the process's parent, followed by the process's name. */
 function describeProcess(pid: number): string {
@@ -52,10 +50,4 @@ export function showThroughHelm(helm: number, text: string): boolean {
     return (Number.parseInt(flags, 8) & constants.O_APPEND) !== 0;
   };
   return append(`/proc/${helm}/fd/2`, text, helmAppends) || append("/dev/tty", text, () => false);
-}
-
-/** After a failure, Helm writes only its error, so any file can take the text if that leaves room for the error. */
-export function showFailureThroughHelm(helm: number, text: string): boolean {
-  const padded = `${" ".repeat(HELM_ERROR_BYTES)}\n${text}`;
-  return showThroughHelm(helm, text) || append(`/proc/${helm}/fd/2`, padded, () => true);
 }

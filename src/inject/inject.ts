@@ -10,7 +10,7 @@ import { printable } from "../cli/format.ts";
 import type { Environment } from "../config/environment.ts";
 import { renderGroup } from "./chart.ts";
 import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
-import { findHelm, showFailureThroughHelm, showThroughHelm } from "./helm-report.ts";
+import { findHelm, showThroughHelm } from "./helm-report.ts";
 import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
 import { essentialWarningsIn, Report } from "./report.ts";
@@ -85,7 +85,7 @@ const UNSEEN_WARNINGS =
 /** Returns what is left for this process to write. A warning that cannot reach the user becomes a refusal. */
 function reportThroughHelm(helm: number, result: Result): Result {
   const { status, stderr } = result;
-  if (status !== EXIT.ok) return showFailureThroughHelm(helm, stderr) ? { ...result, stderr: "" } : result;
+  if (status !== EXIT.ok) return showThroughHelm(helm, stderr) ? { ...result, stderr: "" } : result;
   const warnings = essentialWarningsIn(stderr);
   if (showThroughHelm(helm, stderr) || warnings.length === 0) return result;
   return reportThroughHelm(helm, { status: EXIT.refused, stdout: "", stderr: warnings.join("") + UNSEEN_WARNINGS });

@@ -10,6 +10,7 @@ import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
 import { GROUP, service, SINGLETON, workload } from "../unit/inject/support.ts";
 import { at, needs, Rendering, ROOT } from "./support/helm.ts";
+import { installCommand } from "./support/recipes.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "tenure-post-renderer-"));
 const chart = join(directory, "chart");
@@ -21,9 +22,7 @@ beforeAll(() => {
   for (const [name, object] of Object.entries(objects)) {
     writeFileSync(join(chart, "templates", `${name}.yaml`), JSON.stringify(object));
   }
-  // Without `exec`, Helm is not the command's parent, as with a user's wrapper script.
-  const script = `#!/bin/sh\n"${process.execPath}" "${join(ROOT, "src", "main.ts")}" "$@"\nexit\n`;
-  writeFileSync(join(directory, "tenure"), script, { mode: 0o755 });
+  installCommand(directory);
 });
 
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -63,13 +62,19 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
     expect(refusal).not.toContain("apiVersion");
   });
 
-  it("loses no warning if Helm writes to a file", async () => {
-    const toFile = (operator: string): string => `${operator} ${tool}.log 2>&1; /bin/cat ${tool}.log`;
-    expect(await template([], toFile(">>"))).toMatch(/\[local-data\]\n---\n.*replicas"?: 3/su);
-    expect(await template([], toFile(">"))).toMatch(
-      /^Error: .*\nwarning: .*\[local-data\]\nerror: Helm would discard/su,
-    );
-    expect(await template(["--ignore=local-data"], toFile(">"))).toMatch(/^---\n.*replicas"?: 3/su);
+  const toFile = (operator: string): string => `${operator} ${tool}.log 2>&1; echo "status $?"; /bin/cat ${tool}.log`;
+
+  it("shows warnings in a file to which Helm appends", async () => {
+    expect(await template([], toFile(">>"))).toMatch(/^status 0\n.*\[local-data\]\n---\n.*replicas"?: 3/su);
+  });
+
+  it("writes nothing to a file that Helm would overwrite, and fails until the warning is ignored", async () => {
+    const refusal = await template([], toFile(">"));
+    expect(refusal).toMatch(/^status 1\nError: /u);
+    expect(refusal).not.toContain("   ");
+    // Only Helm 3 repeats the messages of a failed post-renderer.
+    expect(refusal.includes("[local-data]\nerror: Helm would discard")).toBe(tool === "helm3");
+    expect(await template(["--ignore=local-data"], toFile(">"))).toMatch(/^status 0\n---\n.*replicas"?: 3/su);
   });
 });
 
