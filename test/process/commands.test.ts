@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
 import { runMain } from "./support/command.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
@@ -73,10 +74,11 @@ describe("status", () => {
 
 describe("a command", () => {
   it("names the required Node version when Node is too old", async () => {
+    const { engines } = manifest;
     const old = { NODE_OPTIONS: "--import=data:text/javascript,delete%20Promise.withResolvers" };
     const { status, stderr } = await runMain(["status"], { ...old, TENURE_HTTP_PORT: String(await reserveDeadPort()) });
     expect(stderr).toBe(
-      `tenure: commands require Node.js 22 or later; found ${process.versions.node}. ` +
+      `tenure: commands require Node.js ${engines.node.replace(">=", "")} or later; found ${process.versions.node}. ` +
         "In a clone, run node_modules/.bin/node dist/main.js\n",
     );
     expect(status).toBe(1);
