@@ -4,9 +4,9 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - ../base
+  - account
 components:
-  - ../sidecar
+  - ../workload
   - ../cert-manager
 # Creates the components' objects in the application's namespace.
 namespace: worker

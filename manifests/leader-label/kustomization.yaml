@@ -1,7 +1,7 @@
-# Gives the leader's pod the label tenure/leader=true and a pod deletion cost. List this component after the sidecar or
+# Gives the leader's pod the label tenure/leader=true and a pod deletion cost. List this component after the workload or
 # group component.
 #
-#   components: [../sidecar, ../leader-label]
+#   components: [../workload, ../leader-label]
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

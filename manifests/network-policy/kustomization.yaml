@@ -1,8 +1,8 @@
 # Allows the pods of the group to reach each other's peer port. The policy also blocks every port of these pods that no
 # other policy allows, including your application's ports, so use it only in default-deny namespaces. List this component
-# after the sidecar or group component.
+# after the workload or group component.
 #
-#   components: [../sidecar, ../network-policy]
+#   components: [../workload, ../network-policy]
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

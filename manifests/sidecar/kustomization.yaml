@@ -1,12 +1,5 @@
-# Adds the sidecar and its supporting objects to a kustomization that contains exactly one StatefulSet or Deployment:
-#
-#   components: [../sidecar]
-#
-# Objects are named after the workload: the Service <name>-peers, the ServiceAccount <name> and the Secret
-# <name>-peers-tls. Create the Secret yourself or with the cert-manager component. For several workloads, use ../group.
-#
-# Apply any namePrefix or nameSuffix in a base of the kustomization that uses this component. If the Service is renamed
-# afterwards, its name no longer matches TENURE_SERVICE.
+# Like ../workload, but creates a ServiceAccount with the workload's name, and replaces the account of the pods with it.
+# The pods lose the permissions and the cloud identity of their previous account, so new kustomizations use ../workload.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:

@@ -1,7 +1,7 @@
-# Turns on verified rollouts for the group's Deployments and StatefulSets. List this component after the sidecar or group
-# component.
+# Turns on verified rollouts for the group's Deployments and StatefulSets. List this component after the workload or
+# group component.
 #
-#   components: [../sidecar, ../verified-rollouts]
+#   components: [../workload, ../verified-rollouts]
 #
 # To exempt a workload, give it the label tenure/verify-rollouts=false in its own metadata.
 apiVersion: kustomize.config.k8s.io/v1alpha1

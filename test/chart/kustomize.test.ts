@@ -7,15 +7,19 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { pathOf } from "../../scripts/tools.ts";
+import * as input from "../unit/inject/support.ts";
 import { conform } from "./support/conform.ts";
 import { at, CHART, environmentOf, needs, podSpecOf, render, Rendering, ROOT, sidecarOf } from "./support/helm.ts";
+import { installCommand, recipe } from "./support/recipes.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 
 const MANIFESTS = join(ROOT, "manifests");
 
 /** Throws kustomize's error if the build fails. */
-function build(directory: string): Rendering {
-  const { status, stdout, stderr } = spawnSync(pathOf("kustomize"), ["build", directory], { encoding: "utf8" });
+function build(directory: string, ...flags: readonly string[]): Rendering {
+  // A function runs from the kustomization's directory, and finds no image tool there.
+  const options = { encoding: "utf8", env: { PATH: directory } } as const;
+  const { status, stdout, stderr } = spawnSync(pathOf("kustomize"), ["build", directory, ...flags], options);
   if (status !== 0) throw new Error(stderr);
   return new Rendering(stdout);
 }
@@ -113,7 +117,7 @@ describe("the components", () => {
   function kustomization(
     name: string,
     objects: readonly object[],
-    components: readonly string[] = ["../manifests/sidecar"],
+    components: readonly string[] = ["../manifests/workload"],
     more: object = {},
   ): string {
     const path = join(directory, name);
@@ -126,7 +130,7 @@ describe("the components", () => {
     return path;
   }
 
-  const workload = (kind: string, name: string): object => ({
+  const workload = (kind: string, name: string, account: object = { serviceAccountName: "default" }): object => ({
     apiVersion: "apps/v1",
     kind,
     metadata: { name },
@@ -136,6 +140,7 @@ describe("the components", () => {
       template: {
         metadata: { labels: { app: name } },
         spec: {
+          ...account,
           initContainers: [{ name: "migrate", image: "migrate:1" }],
           containers: [{ name: "web", image: "web:1" }],
           volumes: [{ name: "cache", emptyDir: {} }],
@@ -170,8 +175,52 @@ describe("the components", () => {
     expect(rendering.all("NetworkPolicy")).toEqual([]);
   });
 
+  const accountsIn = (rendering: Rendering): object => ({
+    pods: at(podSpecOf(rendering.get("Deployment")), "serviceAccountName"),
+    bound: (at(rendering.get("RoleBinding"), "subjects") as readonly object[]).map((subject) => at(subject, "name")),
+    declared: rendering.all("ServiceAccount").map(({ metadata }) => metadata.name),
+  });
+
+  it("keep the workload's service account, or fail if it names none", () => {
+    const writer = workload("Deployment", "web", { serviceAccountName: "writer" });
+    const kept = build(kustomization("account", [writer]));
+    expect(accountsIn(kept)).toEqual({ pods: "writer", bound: ["writer"], declared: [] });
+    const none = kustomization("no-account", [workload("Deployment", "web", {})]);
+    expect(() => build(none)).toThrow("`spec.template.spec.serviceAccountName` is missing");
+  });
+
+  it("follow a service account that has the workload's name, and that a base renames", () => {
+    const account = { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "web" } };
+    const objects = [account, workload("Deployment", "web", { serviceAccountName: "web" })];
+    kustomization("renamed-base", objects, [], { namePrefix: "eu-", namespace: "shop" });
+    const rendering = build(
+      kustomization("renamed", [], undefined, { resources: ["../renamed-base"], namespace: "shop" }),
+    );
+    expect(accountsIn(rendering)).toEqual({ pods: "eu-web", bound: ["eu-web"], declared: ["eu-web"] });
+  });
+
+  it("still replace the service account in a kustomization that uses the sidecar component", () => {
+    const writer = workload("Deployment", "web", { serviceAccountName: "writer" });
+    const rendering = build(kustomization("replaced", [writer], ["../manifests/sidecar"]));
+    expect(accountsIn(rendering)).toEqual({ pods: "web", bound: ["web"], declared: ["web"] });
+    expect(sidecarOf(rendering.get("Deployment"))).toBeDefined();
+  });
+
+  it("can be replaced with the documented function, which runs tenure inject", () => {
+    const objects = [input.workload({ pod: { serviceAccountName: "writer" } }), input.service({ targetPort: 8080 })];
+    const path = kustomization("function", objects, [], { namespace: "shop", transformers: ["tenure.yaml"] });
+    writeFileSync(join(path, "tenure.yaml"), recipe("function"));
+    installCommand(path);
+    const rendering = build(path, "--enable-alpha-plugins", "--enable-exec");
+    expect(sidecarOf(rendering.get("Deployment"))).toBeDefined();
+    expect(at(rendering.get("Service", "wiki"), "spec", "ports", 0, "targetPort")).toBe(17400);
+    expect(at(rendering.get("RoleBinding", "wiki-lock"), "subjects")).toMatchObject([{ name: "writer" }]);
+    expect(rendering.get("Service", "wiki-lock-peers").metadata.namespace).toBe("shop");
+    expect(rendering.text).not.toMatch(/ResourceList|config\.kubernetes\.io/u);
+  });
+
   it("can be combined with a NetworkPolicy that opens only the peer port to the group", () => {
-    const components = ["../manifests/sidecar", "../manifests/network-policy"];
+    const components = ["../manifests/workload", "../manifests/network-policy"];
     const rendering = build(kustomization("policy", [workload("StatefulSet", "web-shop")], components));
     const group = { podSelector: { matchLabels: { "tenure/group": "web-shop" } } };
     expect(at(rendering.get("NetworkPolicy", "web-shop-peers"), "spec")).toEqual({
@@ -190,7 +239,7 @@ describe("the components", () => {
   });
 
   it("turn on verified rollouts, as the chart does", () => {
-    const components = ["../manifests/sidecar", "../manifests/verified-rollouts"];
+    const components = ["../manifests/workload", "../manifests/verified-rollouts"];
     const rendering = build(kustomization("verified", [workload("Deployment", "web")], components));
     const environment = environmentOf(rendering.get("Deployment"), "web-1", { "pod-template-hash": "abc" });
     expect(environment).toMatchObject({ TENURE_VERIFY_ROLLOUTS: "true", POD_TEMPLATE_HASH: "abc" });
@@ -239,7 +288,7 @@ describe("the components", () => {
     expect(rendering.all("TenureGroup")).toEqual([]);
   });
 
-  it("fail unless the sidecar component has exactly one workload to name the group after", () => {
+  it("fail unless the workload component has exactly one workload to name the group after", () => {
     const two = kustomization("two", [workload("StatefulSet", "a"), workload("StatefulSet", "b")]);
     expect(() => build(two)).toThrow("multiple matches");
     const none = kustomization("none", [{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "a" } }]);
