@@ -1,5 +1,5 @@
 /**
- * Runs the recipes of docs/install/sidecar-injection.md with Helm against a real API server, on a chart that generates a
+ * Runs the recipes of docs/install/sidecar-injection.md with Helm against a real API server. The chart generates a
  * password and has a hook. test/cluster/adoption.test.ts covers the pods.
  */
 import { spawn } from "node:child_process";
@@ -31,16 +31,16 @@ async function read(path: string): Promise<KubeObject> {
   return JSON.parse((await api.request("GET", path)).body) as KubeObject;
 }
 
-/** A user's shell with one version of Helm, in a namespace of the same name. Its PATH has no image tool. */
+/** A user's shell with one version of Helm and its own namespace. Its PATH has no image tool. */
 class Shell {
   /** The pod spec of each hook Job that has run. */
   readonly hooks: unknown[] = [];
-  readonly #tool: string;
+  readonly #namespace: string;
   readonly #home: string;
 
-  constructor(tool: "helm3" | "helm") {
-    this.#tool = tool;
-    this.#home = join(api.directory, tool);
+  constructor(tool: "helm3" | "helm", namespace: string) {
+    this.#namespace = namespace;
+    this.#home = join(api.directory, namespace);
     mkdirSync(join(this.#home, "vendor"), { recursive: true });
     for (const name of ["wiki", "shop"]) {
       symlinkSync(join(import.meta.dirname, "fixtures", "wiki"), join(this.#home, "vendor", name));
@@ -55,23 +55,23 @@ class Shell {
   }
 
   deployment(name = "wiki"): Promise<KubeObject> {
-    return read(`/apis/apps/v1/namespaces/${this.#tool}/deployments/${name}`);
+    return read(`/apis/apps/v1/namespaces/${this.#namespace}/deployments/${name}`);
   }
 
   async password(): Promise<unknown> {
-    return at(await read(`/api/v1/namespaces/${this.#tool}/secrets/wiki`), "data", "password");
+    return at(await read(`/api/v1/namespaces/${this.#namespace}/secrets/wiki`), "data", "password");
   }
 
   /** Resolves to the output, which ends with the exit status of the last command. */
   async run(script: string): Promise<string> {
     // The server has no garbage collector, for which a real deletion in the foreground would wait forever.
-    const url = `https://127.0.0.1:${api.port}/apis/apps/v1/namespaces/${this.#tool}/deployments`;
+    const url = `https://127.0.0.1:${api.port}/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
     const standIns = `npm() { echo "$HOME/vendor"; }
       kubectl() {
         [[ $1 == delete ]] && /usr/bin/curl -fsS -o /dev/null -X DELETE -H "Authorization: Bearer ${TOKEN}" \\
           --cacert "${join(api.directory, "certificates", "apiserver.crt")}" "${url}/\${2#deployment/}"
       }`;
-    const env = { PATH: this.#home, HOME: this.#home, KUBECONFIG: api.kubeconfig, HELM_NAMESPACE: this.#tool };
+    const env = { PATH: this.#home, HOME: this.#home, KUBECONFIG: api.kubeconfig, HELM_NAMESPACE: this.#namespace };
     // The shell creates the pipe, because the command cannot report through the socket that Node.js would create.
     const whole = `${standIns}\n{ ${script}\necho "status $?"; } 2>&1 | /bin/cat`;
     const child = spawn("/bin/bash", ["-c", whole], { env, cwd: this.#home, stdio: ["ignore", "pipe", "ignore"] });
@@ -81,7 +81,7 @@ class Shell {
 
   /** Stands in for the Job controller. */
   async #completeHooks(child: { readonly exitCode: number | null }): Promise<void> {
-    const path = `/apis/batch/v1/namespaces/${this.#tool}/jobs/migrate`;
+    const path = `/apis/batch/v1/namespaces/${this.#namespace}/jobs/migrate`;
     for (; child.exitCode === null; await delay(POLL_MS)) {
       const job = await read(path);
       if (job.kind !== "Job" || at(job, "status", "succeeded") === 1) continue;
@@ -96,9 +96,44 @@ class Shell {
 
 /** The definitions of the first step, without its call of the check. */
 const DEFINITIONS = recipe("check").replace(/check\s*$/u, "");
+const INSTALL = "helm install wiki vendor/wiki --create-namespace";
 const SUCCESS = /status 0$/u;
 const hookOf = (image: string): unknown =>
   expect.objectContaining({ containers: [expect.objectContaining({ image })] });
+
+describe("a documented recipe leaves the program running", () => {
+  needs("helm", ...SERVER);
+  let shell: Shell;
+  let original: KubeObject;
+
+  beforeAll(async () => {
+    if (toolSkipReason("helm", ...SERVER) !== null) return;
+    shell = new Shell("helm", "refusals");
+    expect(await shell.run(INSTALL)).toMatch(SUCCESS);
+    original = await shell.deployment();
+  });
+
+  it("if the check fails", async () => {
+    shell.write("values.yaml", { accessMode: "ReadWriteOnce" });
+    shell.write("wiki.yaml", { ...original, spec: {} });
+    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/\[read-write-once\].*status 1$/su);
+    expect(await shell.run(DEFINITIONS + recipe("plain"))).toMatch(/manifest_invalid.*status 1$/su);
+    expect(await shell.deployment()).toEqual(original);
+  });
+
+  it("if Helm's plugin is missing", async () => {
+    shell.write("values.yaml", {});
+    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/no errors.*Error: .*plugin.*status 1$/su);
+    expect(await shell.deployment()).toEqual(original);
+  });
+
+  it("if the check of the admission policy's labels fails", async () => {
+    expect(await shell.run("helm install web vendor/shop --set accessMode=ReadWriteOnce")).toMatch(SUCCESS);
+    shell.write("tenure.yaml", { podLabels: { "tenure/inject": "lock", "tenure/singleton": "yes" } });
+    expect(await shell.run(recipe("policy"))).toMatch(/\[read-write-once\].*status 1$/su);
+    expect(at(await shell.deployment("web"), "spec", "replicas")).toBe(1);
+  });
+});
 
 describe.each(["helm3", "helm"] as const)("with %s, the documented recipe", (tool) => {
   needs(tool, ...SERVER);
@@ -108,35 +143,11 @@ describe.each(["helm3", "helm"] as const)("with %s, the documented recipe", (too
 
   beforeAll(async () => {
     if (toolSkipReason(tool, ...SERVER) !== null) return;
-    shell = new Shell(tool);
-    expect(await shell.run("helm install wiki vendor/wiki --create-namespace")).toMatch(SUCCESS);
+    shell = new Shell(tool, tool);
+    expect(await shell.run((tool === "helm" ? recipe("plugin") : "") + INSTALL)).toMatch(SUCCESS);
     [original, password] = await Promise.all([shell.deployment(), shell.password()]);
     expect(password).toHaveLength(24);
   });
-
-  if (tool === "helm") {
-    it("leaves the program running if the check fails", async () => {
-      shell.write("values.yaml", { accessMode: "ReadWriteOnce" });
-      shell.write("wiki.yaml", { ...original, spec: {} });
-      expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/\[read-write-once\].*status 1$/su);
-      expect(await shell.run(DEFINITIONS + recipe("plain"))).toMatch(/manifest_invalid.*status 1$/su);
-      expect(await shell.deployment()).toEqual(original);
-    });
-
-    it("leaves the program running if the plugin is missing", async () => {
-      shell.write("values.yaml", {});
-      expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/no errors.*Error: .*plugin.*status 1$/su);
-      expect(await shell.deployment()).toEqual(original);
-      expect(await shell.run(recipe("plugin"))).toMatch(SUCCESS);
-    });
-
-    it("for the admission policy leaves the program running if the check fails", async () => {
-      expect(await shell.run("helm install web vendor/shop --set accessMode=ReadWriteOnce")).toMatch(SUCCESS);
-      shell.write("tenure.yaml", { podLabels: { "tenure/inject": "lock", "tenure/singleton": "yes" } });
-      expect(await shell.run(recipe("policy"))).toMatch(/\[read-write-once\].*status 1$/su);
-      expect(at(await shell.deployment("web"), "spec", "replicas")).toBe(1);
-    });
-  }
 
   it("adopts and upgrades the program, keeps its password, and runs its hook once in each step", async () => {
     shell.write("values.yaml", {});

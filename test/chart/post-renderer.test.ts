@@ -18,7 +18,16 @@ const chart = join(directory, "chart");
 beforeAll(() => {
   mkdirSync(join(chart, "templates"), { recursive: true });
   writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: wiki\nversion: 1.0.0\n");
-  const objects = { workload: workload({ container: { volumeMounts: [] } }), service: service({ targetPort: 8080 }) };
+  // The emptyDir causes a warning that stops the command if Helm would discard it. The ConfigMap's warning does not.
+  const volumes = [
+    { name: "data", emptyDir: {} },
+    { name: "settings", configMap: { name: "settings" } },
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
+  const objects = {
+    workload: workload({ container: { volumeMounts }, pod: { volumes } }),
+    service: service({ targetPort: 8080 }),
+  };
   for (const [name, object] of Object.entries(objects)) {
     writeFileSync(join(chart, "templates", `${name}.yaml`), JSON.stringify(object));
   }
@@ -65,7 +74,9 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
   const toFile = (operator: string): string => `${operator} ${tool}.log 2>&1; echo "status $?"; /bin/cat ${tool}.log`;
 
   it("shows warnings in a file to which Helm appends", async () => {
-    expect(await template([], toFile(">>"))).toMatch(/^status 0\n.*\[local-data\]\n---\n.*replicas"?: 3/su);
+    expect(await template([], toFile(">>"))).toMatch(
+      /^status 0\n.*\[local-data\].*\[mutable-config\]\n---\n.*replicas"?: 3/su,
+    );
   });
 
   it("writes nothing to a file that Helm would overwrite, and fails until the warning is ignored", async () => {
