@@ -1,0 +1,7 @@
+# The application of the quick start. It writes to the Service named postgres.
+FROM debian:12-slim
+RUN apt-get update && apt-get install --yes --no-install-recommends curl jq postgresql-client \
+  && rm -r /var/lib/apt/lists
+COPY poller.sh write.sh /app/
+ENV PGHOST=postgres PGUSER=postgres
+CMD ["/app/poller.sh", "/app/write.sh"]
