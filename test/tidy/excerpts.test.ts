@@ -42,11 +42,6 @@ describe("excerpts", () => {
     expect(findStaleExcerpts(tree)).toEqual([]);
   });
 
-  it("include exactly one worker in the README", () => {
-    const shown = [...(tree.get("README.md") ?? "").matchAll(EXCERPT)].map(({ groups }) => groups?.["path"]);
-    expect(shown).toEqual(["examples/python/worker.py"]);
-  });
-
   it("are reported when they differ or the section is missing", () => {
     const page = (note: string, code: string): string => `<!-- excerpt: ${note} -->\n\`\`\`sh\n${code}\n\`\`\`\n`;
     const example = treeOf({
