@@ -15,7 +15,7 @@ export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
   ["released", "even if the current version ran before"],
   // A connection flood does not lock out a peer.
   ["bad-peers", "with a thousand idle connections"],
-  // The README's worker, through a drain, a crash and a step that outlasts its deadline.
+  // The example worker, through a drain, a crash and a step that outlasts its deadline.
   ["examples", "in python"],
 ];
 

@@ -1,6 +1,5 @@
 # Values for the JupyterHub chart that make the hub a singleton in the group `hub-lock`; see
 # examples/kubernetes/README.md.
-# [values]
 hub:
   labels: { tenure/inject: hub-lock, tenure/singleton: "yes", tenure/verify-rollouts: "true" }
   annotations:
@@ -19,4 +18,3 @@ proxy:
 singleuser:
   networkPolicy:
     egress: *hub
-# [/values]

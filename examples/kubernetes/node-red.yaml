@@ -17,7 +17,6 @@ spec:
   replicas: 3
   minReadySeconds: 5 # gives each new pod time to become a voter
   selector: { matchLabels: { app: node-red } }
-  # [pod]
   template:
     metadata:
       labels:
@@ -46,7 +45,6 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             terminationGracePeriodSeconds: 1 # a hung Node-RED cannot handle SIGTERM
-          # [/pod]
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /config, readOnly: true }

@@ -1,5 +1,4 @@
 # Chart values that run examples/typescript/server.ts from a ConfigMap. The Service app-leader uses the same ports.
-# [values]
 workload:
   image: tenure:0.9.0 # used only for its Node.js runtime
   command: [node, /opt/code/server.ts]
@@ -9,4 +8,3 @@ workload:
     - { name: code, configMap: { name: server } }
   volumeMounts:
     - { name: code, mountPath: /opt/code, readOnly: true }
-# [/values]

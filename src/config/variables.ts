@@ -81,9 +81,8 @@ export const VARIABLES = {
     type: serviceName,
     default: { display: "required; localhost for a group in a directory" },
     description:
-      "The fully qualified name of the group's headless Service; DNS search domains are not applied. A pod that has " +
-      "no contact with a Raft leader probes the addresses that this name resolves to. With localhost, DNS is not " +
-      "used, and members discover each other through the group lease directory.",
+      "The Service whose addresses a pod probes for peers. DNS search domains are not applied. With localhost, " +
+      "members discover each other through the group lease directory instead.",
   }),
   name: setting({
     name: "TENURE_NAME",
@@ -95,7 +94,7 @@ export const VARIABLES = {
     name: "TENURE_GROUP",
     type: dnsName,
     default: derived("the service's name up to its first dot", ({ service }) => service && firstLabel(service)),
-    description: "The name of the group. Peers with a different group name are rejected during the handshake.",
+    description: "The name of the group. Peers with a different one are rejected.",
   }),
   groupLease: setting<GroupLeaseLocation>({
     name: "TENURE_GROUP_LEASE",
@@ -104,8 +103,8 @@ export const VARIABLES = {
       service === undefined ? undefined : { kind: "object", name: firstLabel(service) },
     ),
     description:
-      "The location of the group lease, which determines which group may have a leader. This is either a Lease in " +
-      "the pod's namespace, which is created if it does not exist, or a directory for a group on a single machine.",
+      "The group lease: a Lease in the pod's namespace, which is created if it does not exist, or a directory for " +
+      "a group on a single machine.",
   }),
   groupLeaseDurationMs: setting<number | null>({
     name: "TENURE_GROUP_LEASE_DURATION",
@@ -121,25 +120,23 @@ export const VARIABLES = {
     type: booleanType,
     default: text("true"),
     description:
-      "Whether a surviving voter bootstraps a new group about 10 s after a loss of quorum, instead of waiting for " +
-      "the group lease. In return, losing a voter just as an API server outage begins stops all locks until the " +
-      "outage ends. Set it to false if voters share nodes with the control plane. It has no effect on two voters.",
+      "Whether a surviving voter bootstraps a new group soon after a loss of quorum. Set it to false if voters " +
+      "share nodes with the control plane, because losing a voter just as an API server outage begins " +
+      "otherwise stops all locks.",
   }),
   podUid: setting<string | null>({
     name: "TENURE_POD_UID",
     type: uid,
     default: none,
-    description:
-      "The pod's UID, from the downward API (metadata.uid). A pod with a different UID becomes a new member, " +
-      "regardless of the contents of its data directory.",
+    description: "The pod's metadata.uid. A pod with a different UID becomes a new member, even with old data.",
   }),
   leaderService: setting<string | null>({
     name: "TENURE_LEADER_SERVICE",
     type: dnsName,
     default: none,
     description:
-      "The name of a Service in the pod's namespace, created without a selector. The leader sets the selector so " +
-      "that the Service routes to its own pod. Requires TENURE_NAME to be the pod's name.",
+      "A Service without a selector in the pod's namespace, which the leader points at its own pod. Requires " +
+      "TENURE_NAME to be the pod's name.",
   }),
   leaderLabel: setting({
     name: "TENURE_LEADER_LABEL",
@@ -170,9 +167,7 @@ export const VARIABLES = {
     type: duration(limits.MIN_LEASE_DURATION_MS, limits.MAX_LEASE_DURATION_MS),
     default: text("2s"),
     description:
-      "The duration of the leader lease, which determines the failover time after the leader crashes. With the " +
-      "default clock drift and heartbeat interval, a leader that uses a client library keeps working through a " +
-      "sudden pause of up to 30% of this duration. Named locks fail over after 2.5 times this duration.",
+      "The duration of the leader lease. A shorter lease fails over sooner, and a longer one tolerates longer pauses.",
   }),
   maxLeaseStretch: setting({
     name: "TENURE_MAX_LEASE_STRETCH",
@@ -212,9 +207,7 @@ export const VARIABLES = {
     name: "TENURE_PRIORITY_MAP",
     type: byLabelValue(integer(0, limits.MAX_PRIORITY)),
     default: none,
-    description:
-      "The priority for each value of TENURE_PRIORITY_KEY, so that pods with the same spec can have different " +
-      "priorities.",
+    description: "The priority for each value of TENURE_PRIORITY_KEY.",
   }),
   priority: setting({
     name: "TENURE_PRIORITY",
@@ -261,9 +254,7 @@ export const VARIABLES = {
     name: "TENURE_JOB_NAME",
     type: labelValue,
     default: none,
-    description:
-      "The name of the Kubernetes Job that owns the pod, from the downward API (the label " +
-      "batch.kubernetes.io/job-name).",
+    description: "The Job that owns the pod, from the label batch.kubernetes.io/job-name.",
   }),
   locksOnly: setting({
     name: "TENURE_LOCKS_ONLY",
@@ -319,8 +310,8 @@ export const VARIABLES = {
     type: duration(0, limits.MAX_DRAIN_TIMEOUT_MS),
     default: text("10s"),
     description:
-      "How long the application has to finish its work and confirm, before the lock moves without confirmation. Even " +
-      "with a shorter timeout, the sidecar waits for confirmation until the application's last deadline.",
+      "How long the application has to finish its work and confirm. Without confirmation, the lock moves after " +
+      "both this timeout and the application's last deadline.",
   }),
   httpHost: setting({
     name: "TENURE_HTTP_HOST",

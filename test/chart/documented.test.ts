@@ -8,9 +8,8 @@ import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { filesOf, readTree } from "../tidy/support/tree.ts";
 import { conform } from "./support/conform.ts";
-import { needs, podSpecOf, render, ROOT, runHelm } from "./support/helm.ts";
+import { needs, ROOT, runHelm } from "./support/helm.ts";
 
-const EXAMPLES = join(ROOT, "examples", "kubernetes");
 const COMMAND =
   /\bhelm (?:install|upgrade(?: --install)?) (?<release>[\w-]+) charts\/(?<chart>tenure[\w-]*)(?<options>[^\n`]*)/gu;
 /** Flags that `helm template` does not support. */
@@ -52,23 +51,14 @@ describe("a documented command", () => {
   });
 });
 
-describe("an example", () => {
-  needs("helm", "kubeconform", "schemas");
+describe("the Prometheus of the quick start", () => {
+  needs("kubeconform", "schemas");
 
-  it("store matches the Kubernetes schemas", () => {
-    const text = readFileSync(join(EXAMPLES, "store.yaml"), "utf8");
+  it("matches the Kubernetes schemas", () => {
+    const text = readFileSync(join(ROOT, "examples", "poller", "prometheus.yaml"), "utf8");
     for (const version of KUBERNETES_VERSIONS) {
       const { status, stdout } = conform(version, text);
       expect({ status, stdout }, version).toMatchObject({ status: 0 });
     }
-  });
-
-  it("values file replaces the chart's example worker", () => {
-    const rendering = render({ args: ["-f", join(EXAMPLES, "worker-values.yaml")] });
-    expect(rendering.objects.filter(({ metadata }) => metadata.name === "app-worker")).toEqual([]);
-    expect(podSpecOf(rendering.get("StatefulSet"))).toMatchObject({
-      containers: [{ command: ["/opt/tenure/tenure-run", "--", "node", "/opt/code/writer.ts"] }],
-    });
-    for (const version of KUBERNETES_VERSIONS) expect(conform(version, rendering.text).status).toBe(0);
   });
 });

@@ -29,16 +29,16 @@ function healthyGroup(pods: number): World {
   return world;
 }
 
+it.each(conditions)("the longest time without a leader is documented for this condition: %s", (condition) => {
+  const rows = [...Object.values(BOUNDS.larger), ...Object.values(BOUNDS.pair)];
+  const seconds = Math.max(...rows.map((row) => row[conditions.indexOf(condition)] ?? 0));
+  expect(readFileSync(PAGE, "utf8")).toContain(`| ${condition} | ${seconds} s |\n`);
+});
+
 describe.each([
   { pods: 3, bounds: BOUNDS.larger },
   { pods: 2, bounds: BOUNDS.pair },
 ])("the times under slow conditions for $pods pods", ({ pods, bounds }) => {
-  it("are documented", () => {
-    const rows = Object.entries(bounds).map(([failure, seconds]) => [failure, ...seconds.map((each) => `${each} s`)]);
-    const table = [["Failure", ...conditions], ["---", ...conditions.map(() => "---:")], ...rows];
-    expect(readFileSync(PAGE, "utf8")).toContain(table.map((cells) => `| ${cells.join(" | ")} |\n`).join(""));
-  });
-
   it.each([1_000, 3_500, 5_000, 8_000, 15_000])(
     "include no outage if one follower's syncs take %i ms",
     async (syncMs) => {

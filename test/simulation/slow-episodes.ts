@@ -1,6 +1,6 @@
 /**
- * Measures the time without a leader while the disks, the API server or the nodes are slow. The bounds are those of
- * docs/concepts/failure-modes.md, and apply to the default settings.
+ * Measures the time without a leader while the disks, the API server or the nodes are slow. The bounds apply to
+ * the default settings, and docs/concepts/failure-modes.md gives the highest for each condition.
  */
 import { isVoter } from "./disturbances.ts";
 import type { Environment } from "./environment.ts";
@@ -27,7 +27,7 @@ function slowDisks({ machines, prng }: Environment, syncMs: number): Undo {
   return slowDownDisks(machines, () => syncMs * prng.between(0.8, 1));
 }
 
-/** Keyed by the column headings of the documented table. */
+/** Keyed by the rows of the documented table. */
 export const CONDITIONS = {
   "Disk syncs take 0.9 s": (env) => slowDisks(env, 900),
   "Disk syncs take 1.5 s": (env) => slowDisks(env, 1_500),
@@ -43,7 +43,6 @@ interface Victims {
   readonly follower: Machine;
 }
 
-/** Keyed by the row headings of the documented table. */
 export const FAILURES = {
   None: () => undefined,
   "A follower pauses for 1 s": ({ follower }: Pick<Victims, "follower">, { scheduler }) => {
