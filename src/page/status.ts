@@ -113,19 +113,27 @@ function drawGroupLease({ groupLease: { leftMs, wholeMs, bootstrap } }: ClusterR
   return { name: bootstrap ? "new group" : "group lease", note: "", detail, tone, lease: 0, promise: fraction };
 }
 
-function memberRow(member: ClusterMember, { holder, members }: ClusterResponse): HTMLElement {
+/** A revision lists only some of its pods, but all of them report a negative priority, which no user can set. */
+function hasFailedRevision({ name, priority }: ClusterMember, { revisions = [] }: ClusterResponse): boolean {
+  return (priority ?? 0) < 0 || revisions.some(({ verdict, pods }) => verdict === "failed" && pods.includes(name));
+}
+
+function memberRow(member: ClusterMember, cluster: ClusterResponse): HTMLElement {
+  const { holder, members } = cluster;
   const { self, connected, lastContactMs, voter, version, eligible } = member;
   const lost = lastContactMs === null ? "never connected" : `disconnected for ${formatElapsed(lastContactMs)}`;
   const role = ROLE_LABELS[member.role] ?? "unknown";
   const isMissing = !connected && expectsConnection(member, members);
+  const [priority, hasFailed] = [member.priority ?? 0, hasFailedRevision(member, cluster)];
+  const rank = hasFailed ? ", revision failed" : priority === 0 ? "" : `, priority ${priority}`;
   const cells = [
     member.name,
     member.name === holder ? `${role}, holds the lock` : eligible === false ? `${role}, ineligible` : role,
     self ? "this pod" : connected ? "connected" : isMissing ? lost : "",
-    `${voter ? "voter" : "learner"}${(member.priority ?? 0) === 0 ? "" : `, priority ${member.priority}`}`,
+    `${voter ? "voter" : "learner"}${rank}`,
     version ?? "",
   ];
-  return element("tr", isMissing ? "trouble" : "", ...cells.map((text) => element("td", "", text)));
+  return element("tr", isMissing || hasFailed ? "trouble" : "", ...cells.map((text) => element("td", "", text)));
 }
 
 /** Called on every animation frame, so that the leases count down between polls. */
@@ -144,16 +152,17 @@ function drawLeases({ cluster, atMs }: Snapshot): void {
   const voters = members.filter(({ voter }) => voter).slice(0, MAX_IN_RING);
   if (ring?.pods.length !== voters.length) ring = new Ring(byId("ring"), voters.length);
   const holderTone = isProgramDown(cluster) ? "trouble" : "acts";
-  const dials = voters.map(({ name, role, self, connected, lastContactMs }): Dial => {
-    const isHolder = name === holder;
+  const dials = voters.map((member): Dial => {
+    const { name, role, self, connected, lastContactMs } = member;
+    const [isHolder, hasFailed] = [name === holder, hasFailedRevision(member, cluster)];
     // The Raft leader knows every member's promise. A follower knows only its own.
     const contactAgoMs = leader?.self === true ? lastContactMs : self ? leader?.lastContactMs : null;
     return {
       // Generated pod names differ only in their suffix.
       name: name.length > 14 ? `…${name.slice(name.lastIndexOf("-"))}` : name,
-      note: connected ? (ROLE_LABELS[role] ?? "unknown") : "not connected",
+      note: connected ? (hasFailed ? "revision failed" : (ROLE_LABELS[role] ?? "unknown")) : "not connected",
       detail: isHolder ? "holder" : self ? "this pod" : "",
-      tone: isHolder ? holderTone : connected ? "calm" : "off",
+      tone: hasFailed ? "trouble" : isHolder ? holderTone : connected ? "calm" : "off",
       lease: isHolder ? lockFraction : 0,
       promise: promiseLeftMs(contactAgoMs) / leaseDurationMs,
     };

@@ -9,9 +9,13 @@ import { element } from "./dom.ts";
 
 const MAX_ROWS = 16;
 
-/** The sidecar also releases the lock of an application that has crashed, so a release alone proves no handover. */
-function endOf({ end, lapsed, program }: PastTenure): string {
-  if (end !== "released" || lapsed === true) return "ended";
+/**
+ * The sidecar also releases the lock of an application that has crashed, so a release alone proves no handover. Only
+ * the holder's own pod knows of a lapse directly. The others learn of it as the cause of the next tenure.
+ */
+function endOf({ end, lapsed, program }: PastTenure, next: PastTenure | undefined): string {
+  if (lapsed === true || next?.cause === "expiry") return "lost its lease";
+  if (end !== "released") return "ended";
   return program?.exit?.cause === "stop" ? "handed over" : "released";
 }
 
@@ -20,10 +24,10 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
   const shown = tenures.slice(0, MAX_ROWS);
   const oldest = shown.findLast(({ firstSeenMs }) => firstSeenMs !== null);
   const timelineMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + elapsedMs);
-  return shown.map((tenure) => {
+  return shown.map((tenure, index) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
     const isCurrent = isHeld && end === "current";
-    const outcome = outcomeOf(tenure) ?? endOf(tenure);
+    const outcome = outcomeOf(tenure) ?? endOf(tenure, shown[index - 1]);
     const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
     const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
     const bar = element("i");

@@ -36,6 +36,7 @@ describe.skipIf(needs !== "")(`a verified rollout on the status page${needs}`, (
     await failure.waitFor();
     expect(await failure.textContent()).toMatch(/exited with status 3.*tenure transfer --to app-1/su);
     await page.getByText(/^ready in app-0/u).waitFor();
+    await page.locator("#members tr.trouble", { hasText: /app-1.*revision failed/u }).waitFor();
 
     const run = startTenureRun(urlOf(next), ["sleep", "1000"]);
     await waitForOutput(run, "waiting for the lock");
