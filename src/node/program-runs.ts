@@ -59,10 +59,11 @@ export class ProgramRuns {
     return this.#toRun(this.#runs[0] ?? null);
   }
 
-  /** The number of runs in all pods that have failed in the last ten minutes. */
-  get recentFailures(): number {
+  /** The number of runs that have failed in the last ten minutes, in the pods that still exist. */
+  recentFailures(pods: readonly { readonly name: string }[]): number {
     const oldestMs = this.#clock.monotonic() - RECENT_FAILURE_MS;
-    return this.#runs.filter(({ report, sinceMs }) => hasFailed(report) && sinceMs > oldestMs).length;
+    const failed = this.#runs.filter(({ report, sinceMs }) => hasFailed(report) && sinceMs > oldestMs);
+    return failed.filter(({ pod }) => pods.some(({ name }) => name === pod)).length;
   }
 
   /** The runs to send to a peer that has connected. Only its own pod reports a running program, to keep the order. */

@@ -116,7 +116,10 @@ groups:
           (
             sum by (namespace, group) (
               max by (namespace, group, pod) (increase(tenure_program_failures_total{group!=""}[10m]))
+              and on (namespace, group, pod) tenure_program_failures_total{group!=""}
             ) > 2.5
+            and on (namespace, group)
+              tenure_program_failures_total{group!=""} > tenure_program_failures_total{group!=""} offset 1m
             and group:tenure_is_leader:sum{group!=""}
           )
         for: 2m
@@ -137,8 +140,8 @@ groups:
           summary: The revision of pod {{ $labels.pod }} failed as the leader.
           description: >-
             The rollout of {{ $labels.namespace }}/{{ $labels.group }} has stalled, because the revision of pod
-            {{ $labels.pod }} failed as the leader. The command "tenure status" shows the reason. Roll back, retry with
-            "tenure transfer --to {{ $labels.pod }}", or let the revision through by turning verified rollouts off.
+            {{ $labels.pod }} failed as the leader. The command "tenure status" shows the reason, and whether a
+            rollback will help. To retry the revision, run "tenure transfer --to {{ $labels.pod }}".
 
       # Detects an old token reported after a newer one, or the same token on two pods. Handovers cause neither, however
       # frequent they are, because the old leader stops reporting its token before the new leader starts.

@@ -218,7 +218,7 @@ function leaderProgramOf(
   members: readonly ClusterMember[],
   leaseDurationMs: number,
 ): LeaderProgram | null {
-  const { latest, recentFailures } = programs;
+  const [{ latest }, recentFailures] = [programs, programs.recentFailures(members)];
   if (latest === null) return null;
   const token = current?.token ?? null;
   // While every container waits for its restart, a sidecar holds the lock without an application.

@@ -174,6 +174,22 @@ tests:
       - eval_time: 10m
         alertname: TenureProgramDown
         exp_alerts: []
+  - name: does not begin to fire after a short crash loop has been repaired
+    interval: 30s
+    input_series:
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-0"}'
+        values: 1x20
+      - series: 'tenure_program_state{namespace="shop",group="app",pod="app-0",state="ready"}'
+        values: 1 0 0 1x17
+      - series: 'tenure_program_failures_total{namespace="shop",group="app",pod="app-0"}'
+        values: 0 3 5x18
+    alert_rule_test:
+      - eval_time: 2m30s
+        alertname: TenureProgramDown
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: TenureProgramDown
+        exp_alerts: []
   - name: does not fire after a single crash and a failover
     interval: 30s
     input_series:

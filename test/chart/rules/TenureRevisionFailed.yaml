@@ -24,8 +24,8 @@ tests:
               summary: The revision of pod app-2 failed as the leader.
               description: >-
                 The rollout of shop/app has stalled, because the revision of pod app-2 failed as the leader. The command
-                "tenure status" shows the reason. Roll back, retry with "tenure transfer --to app-2", or let the revision
-                through by turning verified rollouts off.
+                "tenure status" shows the reason, and whether a rollback will help. To retry the revision, run "tenure
+                transfer --to app-2".
       - eval_time: 12m
         alertname: TenureRevisionFailed
         exp_alerts: []
