@@ -1770,7 +1770,7 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: The number of runs in all pods that have failed in the last ten minutes.
+          description: The number of runs that have failed in the last ten minutes, in the pods that still exist.
     Revision:
       type: object
       additionalProperties: false
@@ -1779,7 +1779,9 @@ components:
         revision: { type: string }
         workload: { type: string }
         verdict: { type: string, enum: [untried, proven, failed] }
-        reason: { type: [string, "null"], description: Why the revision failed. }
+        reason:
+          type: [string, "null"]
+          description: Why the revision failed. A proven revision has a reason while it fails too, after a failed release.
         pod: { type: [string, "null"], description: The pod that reached the verdict. }
         trials: { type: integer, format: int64, minimum: 0, description: The number of trials that leaders have started. }
         pods:

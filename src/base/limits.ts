@@ -415,8 +415,6 @@ export const SECRET_PROPAGATION_MS = 180_000;
 export const MIN_TRIAL_DURATION_MS = 1_000;
 /** The default progress deadline of a Deployment, after which Kubernetes reports the rollout as failed. */
 export const MAX_TRIAL_DURATION_MS = 600_000;
-/** Every interrupted trial costs up to two changes of leader, so a revision fails after this many. */
-export const MAX_TRIALS = 3;
 /** The verdicts that a member remembers: the default history of a Deployment, for three workloads. */
 export const MAX_REVISIONS = 32;
 /** The pods that are named for each revision, as examples for an operator. */

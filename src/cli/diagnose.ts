@@ -5,6 +5,7 @@
  * A healthy group of several voters produces no diagnosis. Every hint can be run as it is.
  */
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
+import { SHARED_CAUSE } from "../ports/rollout.ts";
 import { describeProgramProblem } from "./program.ts";
 import { formatElapsed, inNamespace } from "./format.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";
@@ -78,32 +79,54 @@ function checkPeers({ faults = [] }: ClusterResponse): Diagnosis | null {
 function checkProgram({ program }: ClusterResponse): Diagnosis | null {
   const text = program ? describeProgramProblem(program) : null;
   if (!program || text === null) return null;
-  const hints = [`kubectl logs ${program.pod} --all-containers --tail=20`, `kubectl describe pod ${program.pod}`];
+  // If the current run is ready, the failures may have been in other pods.
+  const hints =
+    program.state === "ready"
+      ? ["kubectl events --types=Warning"]
+      : [`kubectl logs ${program.pod} --all-containers --tail=20`, `kubectl describe pod ${program.pod}`];
   return { kind: "trouble", text, hints };
 }
 
 /** A failed revision without pods is history, and a revision that is on trial again has no verdict yet. */
 function checkRevisions({ revisions = [], trial }: ClusterResponse): Diagnosis[] {
-  return revisions.flatMap(({ revision, workload, verdict, reason, pod, pods }): Diagnosis[] => {
-    const subject = `revision ${revision} of ${workload}`;
+  const failingToo = revisions.filter(
+    ({ verdict, reason, pods }) => verdict === "proven" && reason !== null && pods.length > 0,
+  );
+  return revisions.flatMap((status): Diagnosis[] => {
+    const { revision, workload, verdict, reason, pod, pods, trials } = status;
+    const [subject, place] = [`revision ${revision} of ${workload}`, pod === null ? "" : ` in ${pod}`];
     if (trial?.revision === revision) {
       return [{ kind: "note", text: `${subject} is on trial as the leader in ${trial.pod}`, hints: [] }];
     }
     const [first] = pods;
-    if (first === undefined || verdict === "proven") return [];
-    if (verdict === "untried") {
-      const text = `${subject} has not led yet. Its trial begins when its application requests leadership`;
-      return [{ kind: "note", text, hints: [] }];
-    }
-    const text =
-      `${subject} failed as the leader${pod === null ? "" : ` in ${pod}`}: ${reason ?? "the reason is unknown"}. ` +
-      "Roll back, or deploy a fix. To let it through, deploy it with verified rollouts turned off. " +
-      "The last command retries it, which interrupts the current leader:";
     const hasLog = pod !== null && pods.includes(pod);
     const logs = hasLog ? [`kubectl logs ${pod} --tail=20`, `kubectl logs ${pod} --tail=20 --previous`] : [];
+    if (failingToo.includes(status)) {
+      const text = `${subject} worked before the failed release, but now fails too${place}: ${reason}. ${SHARED_CAUSE}`;
+      return [{ kind: "trouble", text, hints: logs }];
+    }
+    if (first === undefined || verdict === "proven") return [];
     const retry = `kubectl exec ${first} -c tenure -- tenure transfer --to ${first}`;
+    if (verdict === "untried") return [describeUntried(subject, trials, retry)];
+    const remedies = failingToo.some((other) => other.workload === workload)
+      ? ""
+      : "Roll back, or deploy a fix. To let it through, deploy it with verified rollouts turned off. ";
+    const text =
+      `${subject} failed as the leader${place}: ${reason ?? "the reason is unknown"}. ` +
+      `${remedies}The last command retries it, which interrupts the current leader:`;
     return [{ kind: "trouble", text, hints: [...logs, retry] }];
   });
+}
+
+function describeUntried(subject: string, trials: number, retry: string): Diagnosis {
+  if (trials < 2) {
+    const text = `${subject} has not led yet. Its trial begins when its application requests leadership`;
+    return { kind: "note", text: `${text} and its disk keeps up`, hints: [] };
+  }
+  const text =
+    `the trial of ${subject} was interrupted ${trials} times, and the pause before the next one doubles each time. ` +
+    "Its pod may be short of CPU, or its application may be resigning. The command retries it now:";
+  return { kind: "trouble", text, hints: [retry] };
 }
 
 function checkWorkloads({ members }: ClusterResponse): Diagnosis | null {

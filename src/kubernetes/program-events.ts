@@ -2,6 +2,7 @@
 import { TenureError } from "../base/errors.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import { describeProgram } from "../ports/program.ts";
+import { SHARED_CAUSE } from "../ports/rollout.ts";
 import type { KubernetesApi } from "./api.ts";
 import { createEvent, leaseSubject, type NewEvent } from "./create-event.ts";
 
@@ -24,10 +25,12 @@ export class ProgramEvents {
 
   /** Returns whether the event is a problem, which the next `update` announces. */
   record(event: NodeEvent): boolean {
-    if (event.kind === "revisionJudged" && event.verdict === "failed") {
+    if (event.kind === "revisionJudged" && event.reason !== null) {
       const message =
-        `Revision ${event.revision} failed: ${event.reason}. To retry it, run "tenure transfer --to ${event.pod}". ` +
-        "To let it through, deploy it with verified rollouts turned off.";
+        event.verdict === "failed"
+          ? `Revision ${event.revision} failed: ${event.reason}. To retry it, run "tenure transfer --to ${event.pod}". ` +
+            "To let it through, deploy it with verified rollouts turned off."
+          : `Revision ${event.revision} worked before the failed release, but now fails too: ${event.reason}. ${SHARED_CAUSE}.`;
       this.#pending.set("revision", { reason: "RevisionFailed", message });
       return true;
     }

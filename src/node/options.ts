@@ -84,8 +84,6 @@ export interface NodeOptions {
   readonly locksOnly?: boolean;
   /** The hash of this pod's template, from its labels. */
   readonly podRevision?: string | null;
-  /** The pod's workload. By default, it is derived from the pod's name. */
-  readonly podWorkload?: string;
   /** The pod stays unready until its revision has led, and been healthy, for `trialDurationMs`. */
   readonly verifyRollouts?: boolean;
   readonly trialDurationMs?: number;

@@ -15,9 +15,11 @@ import { ProgramRuns } from "./program-runs.ts";
 import type { Revisions } from "./rollout/revisions.ts";
 import { Workloads } from "./workloads.ts";
 
-interface Failure {
+export interface Failure {
   readonly token: FencingToken;
   readonly at: MonotonicMs;
+  /** The owner, if it has only timed out and is still connected. */
+  readonly silentClient: string | null;
 }
 
 interface PodStateOptions extends Omit<LocalLocksOptions, "jobs"> {
@@ -75,8 +77,8 @@ export class PodState {
     return this.#failure;
   }
 
-  recordFailure(token: FencingToken): void {
-    if (token > (this.#failure?.token ?? 0)) this.#failure = { token, at: this.#clock.monotonic() };
+  recordFailure(token: FencingToken, silentClient: string | null = null): void {
+    if (token > (this.#failure?.token ?? 0)) this.#failure = { token, at: this.#clock.monotonic(), silentClient };
   }
 
   setEligible(eligible: boolean, drainTimeoutMs: number): void {

@@ -110,6 +110,8 @@ function describeFailure(event: NodeEvent): string | null {
     return "the leader's program has failed or is not ready";
   if (event.kind === "revisionJudged" && event.verdict === "failed")
     return "a revision has failed; to retry it, transfer leadership to one of its pods";
+  if (event.kind === "revisionJudged" && event.reason !== null)
+    return "the previous revision fails too; check the configuration and data that it shares with the failed one";
   return null;
 }
 

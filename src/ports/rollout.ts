@@ -11,7 +11,7 @@ export interface RevisionStatus {
   readonly revision: string;
   readonly workload: string;
   readonly verdict: Verdict;
-  /** Why the revision failed, such as "the program exited with status 2". Null unless it has. */
+  /** Why the revision failed, such as "the program exited with status 2". See `Judgement`. */
   readonly reason: string | null;
   /** The pod that reached the verdict. */
   readonly pod: string | null;
@@ -20,6 +20,10 @@ export interface RevisionStatus {
   /** Some of the revision's pods. Empty if it has none left. */
   readonly pods: readonly string[];
 }
+
+/** The advice for a proven revision that has a reason. */
+export const SHARED_CAUSE =
+  "A rollback will not help. Repair what the revisions share, such as a mounted ConfigMap or Secret, or migrated data";
 
 /** The leader, while its revision is on trial. */
 export interface TrialStatus {
@@ -42,17 +46,13 @@ export interface VerdictsMessage {
 
 /** The first protocol revision that supports this message. */
 export const MIN_REVISION_VERDICTS = 6;
-
-export interface StoredVerdicts {
-  readonly records: VerdictList;
-  /** The pod's revision, if that was waiting for its proof. */
-  readonly heldRevision: string | null;
-}
+/** From this protocol revision on, a leader starts a trial even if no proven revision has pods. */
+export const MIN_REVISION_EVERY_TRIAL = 7;
 
 /** Outlives the pod's membership in a group, unlike `Storage`. Errors are reported, but are not fatal. */
 export interface VerdictStore {
   /** Resolves to null if nothing has been saved. */
-  load(): Promise<StoredVerdicts | null>;
+  load(): Promise<VerdictList | null>;
   /** Calls must not overlap. */
-  save(verdicts: StoredVerdicts): Promise<void>;
+  save(records: VerdictList): Promise<void>;
 }

@@ -4,18 +4,14 @@
  */
 import * as v from "valibot";
 import type { VerdictStore } from "../ports/rollout.ts";
-import { podRevision, verdictList } from "../schemas/verdicts.ts";
+import { verdictList } from "../schemas/verdicts.ts";
 import { corrupt } from "./failures.ts";
 import { replaceFile } from "./files.ts";
 import { createNodeFiles } from "./node-files.ts";
 
 export const VERDICT_FILE = ".verdicts";
 
-const Stored = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({ records: verdictList, heldRevision: v.nullable(podRevision) }),
-);
+const Stored = v.pipe(v.string(), v.parseJson(), v.object({ records: verdictList }));
 
 /** The caller must hold the directory's lock. */
 export function openVerdictFile(directory: string): VerdictStore {
@@ -25,11 +21,13 @@ export function openVerdictFile(directory: string): VerdictStore {
       const bytes = await files.read(VERDICT_FILE);
       if (bytes === null) return null;
       const parsed = v.safeParse(Stored, bytes.toString("utf8"));
-      if (parsed.success) return parsed.output;
+      if (parsed.success) return parsed.output.records;
       throw corrupt(files.pathOf(VERDICT_FILE), null, "the verdicts on revisions are not valid");
     },
-    async save(verdicts) {
-      const file = await replaceFile(files, VERDICT_FILE, Buffer.from(JSON.stringify(verdicts)));
+    async save(records) {
+      // 0.8.0 requires `heldRevision`.
+      const text = JSON.stringify({ records, heldRevision: null });
+      const file = await replaceFile(files, VERDICT_FILE, Buffer.from(text));
       await file.close();
     },
   };

@@ -42,7 +42,7 @@ export const CAUSES: Readonly<Record<HandoverCause, CauseRules>> = {
   ineligible: { precedence: 2 },
   api_access: { precedence: 1, isAutomatic: true, seat: "required", log: "awaited" },
   priority: { precedence: 1, isAutomatic: true, seat: "required", log: "awaited" },
-  trial: { precedence: 1, isAutomatic: true, seat: "required", log: "awaited" },
+  trial: { precedence: 1, isAutomatic: true, seat: "required", log: "required" },
   trial_failed: { precedence: 1, isAutomatic: true, seat: "required", log: "awaited" },
   idle: { precedence: 1, isAutomatic: true, log: "awaited", isTargetAdvisory: true },
   failure: { precedence: 0, mayStayInPod: true },

@@ -9,8 +9,6 @@ const DEFAULT_TIMEOUT_MS = 60_000;
  * SIGTERM within this time.
  */
 export const STOP_SIGNAL_WAIT_MS = 5_000;
-/** A request within this time after a resignation may be the end of an earlier long poll. */
-const LAST_POLL_MS = 1_000;
 /** Without a client ID, a restart shows only as a pause between requests. One this short goes unnoticed. */
 const UNNOTICED_PAUSE_MS = 3_000;
 /** The kubelet's backoff doubles, so a pause that exceeds the earlier ones by this factor may be another restart. */
@@ -25,8 +23,6 @@ export interface Conduct {
   readonly isPodStopping: boolean;
   /** Whether these requests would get a revision its trial. Sporadic ones do not, so they must not prove it either. */
   readonly wantsLock: boolean;
-  /** When any process in the pod last requested the lock. */
-  readonly requestedAtMs: number;
   /** When the application last showed that it is running as the leader. Null if it has not used the tenure. */
   readonly activeAtMs: number | null;
   readonly hasClientId: boolean;
@@ -37,14 +33,12 @@ export interface Conduct {
     /** Describes an exit that was a failure. */
     readonly failure: string | null;
   } | null;
-  /** How the application has ended the tenure, if it did so of its own accord and reported no exit status. */
-  readonly ending: "crashed" | "resigned" | null;
+  /** Whether the application has failed without an exit status. */
+  readonly hasFailed: boolean;
 }
 
-/** `crashed` and `resigned` end the tenure. After `timedOut`, the application can still become `healthy`. */
-export type Finding =
-  | { readonly kind: "healthy" }
-  | { readonly kind: "crashed" | "resigned" | "timedOut"; readonly reason: string };
+/** `crashed` ends the tenure. After `timedOut`, the application can still become `healthy`. */
+export type Finding = { readonly kind: "healthy" } | { readonly kind: "crashed" | "timedOut"; readonly reason: string };
 
 export class Trial {
   readonly token: FencingToken;
@@ -71,37 +65,33 @@ export class Trial {
     return nowMs - (this.#endedAtMs ?? Infinity) >= STOP_SIGNAL_WAIT_MS;
   }
 
-  /** Returns each kind of finding at most once. An interrupted tenure has none. */
+  /** Returns each kind of failure once, but health repeatedly, because another pod's verdict can arrive late. */
   update(conduct: Conduct, nowMs: number): Finding | null {
     if (conduct.isPodStopping) return null;
     if (!conduct.isLeading) this.#endedAtMs ??= nowMs;
     const finding = this.#failureOf(conduct, nowMs) ?? (conduct.isLeading ? this.#healthOf(conduct, nowMs) : null);
-    if (finding === null || this.#reported.has(finding.kind)) return null;
+    if (finding === null || (finding.kind !== "healthy" && this.#reported.has(finding.kind))) return null;
     this.#reported.add(finding.kind);
     return finding;
   }
 
-  #failureOf({ program, ending, wantsLock, requestedAtMs }: Conduct, nowMs: number): Finding | null {
+  #failureOf({ program, hasFailed }: Conduct, nowMs: number): Finding | null {
     if (program !== null && program.failure !== null) return { kind: "crashed", reason: program.failure };
-    if (!this.isOver(nowMs)) return null;
-    if (ending === "crashed") return { kind: "crashed", reason: "the application exited or stopped responding" };
-    // An application that is shutting down resigns too, but does not request the lock again.
-    const hasRequested = wantsLock && requestedAtMs - (this.#endedAtMs ?? Infinity) > LAST_POLL_MS;
-    const reason = "the application resigned, or its leader callback failed";
-    return ending === "resigned" && hasRequested ? { kind: "resigned", reason } : null;
+    const reason = "the application failed, exited or stopped responding";
+    return hasFailed && this.isOver(nowMs) ? { kind: "crashed", reason } : null;
   }
 
   #healthOf(conduct: Conduct, nowMs: number): Finding | null {
     const { wantsLock, activeAtMs, program } = conduct;
     if (wantsLock) this.#startedAtMs ??= nowMs;
     this.#recordActivity(conduct);
-    if (this.#startedAtMs === null || this.#reported.has("healthy")) return null;
+    if (this.#startedAtMs === null) return null;
     const sinceMs = program === null ? this.#firstActiveAtMs : program.readySinceMs;
     const requiredMs = this.#requiredMs(conduct);
     if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= requiredMs) return { kind: "healthy" };
     const timeoutMs = program?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     const waitingSinceMs = sinceMs === null ? this.#startedAtMs : (activeAtMs ?? this.#startedAtMs);
-    if (nowMs - waitingSinceMs < timeoutMs) return null;
+    if (nowMs - waitingSinceMs < timeoutMs || this.#reported.has("healthy")) return null;
     const problem = program === null ? "the application did not use its leadership" : "the program was not ready";
     return { kind: "timedOut", reason: `${problem} within ${timeoutMs / 1_000} s` };
   }

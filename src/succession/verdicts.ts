@@ -11,7 +11,7 @@ export type Verdict = (typeof VERDICTS)[number];
 
 export interface Judgement {
   readonly verdict: Verdict;
-  /** Why the revision failed, or null. */
+  /** Why the revision failed, or null. A proven one has a reason while it fails after a failed release. */
   readonly reason: string | null;
   /** The pod that reached the verdict, and the token of its tenure. Null and 0 for the initial verdict. */
   readonly pod: string | null;
@@ -68,24 +68,15 @@ export function withRevision(
   return mergeLists(list, [{ ...(list[position] ?? initial), recency: (list[0]?.recency ?? 0) + 1 }]);
 }
 
-/** The other proven revisions of the workload that have pods, which an unproven revision must not replace. */
-export function protectedBy(record: RevisionRecord, list: VerdictList, presence: readonly Presence[]): VerdictList {
-  return list.filter(
-    ({ revision, workload, verdict }) =>
-      verdict === "proven" &&
-      workload === record.workload &&
-      revision !== record.revision &&
-      presence.some((each) => each.revision === revision),
-  );
+/** The revisions of the record's workload that have this verdict. */
+export function siblingsOf(record: RevisionRecord, list: VerdictList, verdict: Verdict): VerdictList {
+  return list.filter((other) => other.verdict === verdict && other.workload === record.workload);
 }
 
-/**
- * How a revision ranks as a successor. A revision that replaces no proven pod needs no trial, so it ranks like a proven
- * one, and like a revision that is not listed: at 0.
- */
-export function standingOf(record: RevisionRecord, list: VerdictList, presence: readonly Presence[]): number {
+/** How a revision ranks as a successor. One that needs no trial ranks at 0, like a proven or an unlisted one. */
+export function standingOf(record: RevisionRecord, list: VerdictList): number {
   if (record.verdict === "failed") return -2;
-  return record.verdict === "untried" && protectedBy(record, list, presence).length > 0 ? -1 : 0;
+  return record.verdict === "untried" && siblingsOf(record, list, "proven").length > 0 ? -1 : 0;
 }
 
 function mergeRecords(a: RevisionRecord, b: RevisionRecord): RevisionRecord {

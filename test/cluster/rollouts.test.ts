@@ -1,4 +1,5 @@
 /** Rolls out good and broken releases of a singleton with `verifyRollouts`, while clients send requests to it. */
+import { hash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse, HistoryResponse } from "../../src/ports/application.ts";
 import { CHART } from "../chart/support/helm.ts";
@@ -9,6 +10,7 @@ import { clusterSkipReason, CODE, IMAGE, Namespace } from "./support/kubernetes.
 retryTimeouts();
 
 const reason = clusterSkipReason();
+const SETTINGS = "{}";
 const TIMEOUT_MS = 120_000;
 const POLL_MS = 1_000;
 const TRIAL_MS = 4_000;
@@ -34,14 +36,19 @@ interface Change {
 class Installation {
   readonly kind: string;
   readonly namespace: Namespace;
+  readonly #configMaps = new Set<string>();
 
   constructor(kind: string, namespace: Namespace) {
     this.kind = kind;
     this.namespace = namespace;
   }
 
-  /** `args` are those of release.mjs. */
-  deploy(args: readonly string[], ...flags: readonly string[]): Promise<string> {
+  /** `args` are those of release.mjs. Each version of the settings has its own ConfigMap, as the guide advises. */
+  async deploy(args: readonly string[], settings: string, ...flags: readonly string[]): Promise<string> {
+    const name = `settings-${hash("sha256", settings).slice(0, 8)}`;
+    if (!this.#configMaps.has(name))
+      await this.namespace.kubectl("create", "configmap", name, `--from-literal=settings.json=${settings}`);
+    this.#configMaps.add(name);
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const values = {
       verifyRollouts: true,
@@ -57,8 +64,14 @@ class Installation {
         command: ["node", `${CODE}/release.mjs`, ...args],
         ports: [{ name: "http", containerPort: 8080 }],
         readinessProbe: { httpGet: { port: "http", path: "/ready" }, periodSeconds: 1, failureThreshold: 10 },
-        volumes: [{ name: "code", configMap: { name: "code" } }],
-        volumeMounts: [{ name: "code", mountPath: CODE }],
+        volumes: [
+          { name: "code", configMap: { name: "code" } },
+          { name: "settings", configMap: { name } },
+        ],
+        volumeMounts: [
+          { name: "code", mountPath: CODE },
+          { name: "settings", mountPath: "/settings" },
+        ],
         minReadySeconds: 0,
       },
     };
@@ -167,7 +180,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       new Installation(kind, await Namespace.create(`tenure-rollouts-${kind.toLowerCase()}`));
     installations = await Promise.all(["Deployment", "StatefulSet"].map(create));
     await forBoth(async (app) => {
-      await app.deploy(["1"], "--wait");
+      await app.deploy(["1"], SETTINGS, "--wait");
       await Promise.all([
         app.namespace.start("writer", ["app-relay", "1", "8080"]),
         app.namespace.start("client", ["http://app-leader:8080/"]),
@@ -186,7 +199,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
   it("completes a good release with no more changes of leader than an ordinary rollout", () =>
     forBoth(async (app) => {
       const [sinceMs, before] = [Date.now(), await app.state()];
-      await app.deploy(["2"], "--wait");
+      await app.deploy(["2"], SETTINGS, "--wait");
       await app.expectNoFailedRequest("good release", sinceMs, 2);
       const causes = await app.causesAfter(before);
       // A StatefulSet stops its last pod before a new one exists.
@@ -199,10 +212,10 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       expectWithin("the leader Service's change", servedMs - firstMs, TRIAL_MS);
     }));
 
-  it("returns to the old version when a release crashes, and lets Helm roll back", () =>
+  it("returns to the old version when a release crashes on a typo in its settings, and lets Helm roll back", () =>
     forBoth(async (app) => {
       const [sinceMs, before] = [Date.now(), await app.state()];
-      await expect(app.deploy(["3", "crashes"], "--wait", "--timeout=15s")).rejects.toThrow("UPGRADE FAILED");
+      await expect(app.deploy(["3"], "{typo", "--wait", "--timeout=15s")).rejects.toThrow("UPGRADE FAILED");
       const { reason: why, pod } = await app.failure();
       expect(why).toContain("status 3");
       await waitFor(
@@ -225,7 +238,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
   it("returns to the old version when a release never becomes ready, and does not repeat the trial", () =>
     forBoth(async (app) => {
       const sinceMs = Date.now();
-      await expect(app.deploy(["4", "unready"], "--wait", "--timeout=20s")).rejects.toThrow("UPGRADE FAILED");
+      await expect(app.deploy(["4", "unready"], SETTINGS, "--wait", "--timeout=20s")).rejects.toThrow("UPGRADE FAILED");
       const { reason: why, pod } = await app.failure();
       expect(why).toContain("not ready");
       await app.expectNoFailedRequest("never ready", sinceMs, 2);
@@ -258,7 +271,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
   it("completes a fixed release without manual steps", () =>
     forBoth(async (app) => {
       const [sinceMs, before] = [Date.now(), await app.state()];
-      await app.deploy(["5"], "--wait");
+      await app.deploy(["5"], SETTINGS, "--wait");
       await app.expectNoFailedRequest("fixed release", sinceMs, 5);
       // This would also show a late repetition of the failed trial.
       expect(await app.causesAfter(before)).toEqual(["trial"]);

@@ -1,15 +1,19 @@
 /** Verified rollouts of simulated workloads (docs/internals/rollouts.md). */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { PROTECTION_GRACE_MS } from "../../src/node/rollout/revisions.ts";
+import { diagnose } from "../../src/cli/diagnose.ts";
+import { START_TIMEOUT_MS, TRIAL_MS } from "../simulation/rollouts/application.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
-import { START_TIMEOUT_MS, type Template, TRIAL_MS } from "../simulation/rollouts/pod.ts";
+import { CurrentHosts } from "../simulation/rollouts/hosts.ts";
+import type { RolloutPod, Template } from "../simulation/rollouts/pod.ts";
 import { withLease } from "./support/lock-clients.ts";
 
 const V1: Template = { revision: "v1", behavior: "works" };
 const V2: Template = { revision: "v2", behavior: "works" };
 const V3: Template = { revision: "v3", behavior: "works" };
 const CRASHING: Template = { revision: "v2", behavior: "crashes" };
+const CRASHING_LATER: Template = { ...CRASHING, failsAfterMs: TRIAL_MS + 3_000 };
+const FAILED = "the application failed, exited or stopped responding";
 const SILENT: Template = { revision: "v2", behavior: "neverRequests" };
 
 async function failedRollout(replicas: number, template = CRASHING, first = V1): Promise<RolloutCluster> {
@@ -126,14 +130,14 @@ describe("an application without tenure-run", () => {
   });
 
   it.each([
-    ["library", "crashes", "the application exited or stopped responding"],
-    ["library", "resigns", "the application resigned, or its leader callback failed"],
-    ["poller", "crashes", "the application exited or stopped responding"],
-  ] as const)("fails as a %s that %s", async (kind, behavior, reason) => {
+    ["library", "crashes"],
+    ["library", "throws"],
+    ["poller", "crashes"],
+  ] as const)("fails as a %s that %s", async (kind, behavior) => {
     const cluster = await failedRollout(2, { revision: "v2", behavior, kind }, { ...V1, kind });
     await cluster.run(30_000);
     expectStalled(cluster);
-    expect(cluster.statusIn(cluster.leader, "v2")?.reason).toBe(reason);
+    expect(cluster.statusIn(cluster.leader, "v2")?.reason).toBe(FAILED);
   });
 
   it.each([20_000, 0])("fails as a poller in a crash loop, with a timeout of %i ms", async (applicationTimeoutMs) => {
@@ -148,7 +152,7 @@ describe("an application without tenure-run", () => {
     const options = { applicationTimeoutMs: 20_000, trialDurationMs: 2 * TRIAL_MS };
     const cluster = await RolloutCluster.of(2, { ...V1, kind: "poller", options });
     await cluster.run(30_000);
-    cluster.workload.template = { revision: "v2", behavior: "crashesLater", kind: "poller", options };
+    cluster.workload.template = { ...CRASHING_LATER, kind: "poller", options };
     await cluster.run(150_000);
     expectStalled(cluster);
   });
@@ -161,8 +165,8 @@ describe("an application without tenure-run", () => {
     expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 1]);
   });
 
-  it("fails if it keeps resigning and leading again", async () => {
-    const cluster = await RolloutCluster.of(2, { revision: "v1", behavior: "resigns", kind: "library" });
+  it("fails if it keeps throwing and leading again", async () => {
+    const cluster = await RolloutCluster.of(1, { revision: "v1", behavior: "throws", kind: "library" });
     expect(cluster.verdicts("v1")).toEqual(["failed"]);
   });
 
@@ -206,11 +210,12 @@ describe("a failed revision", () => {
     expectStalled(cluster);
   });
 
-  it("stays unready while a node drain moves the only old pod", async () => {
-    const cluster = await failedRollout(1);
+  it("leads, but stays unready, while the only old pod waits for a new node", async () => {
+    const cluster = await failedRollout(1, { revision: "v2", behavior: "hangs" });
     cluster.isPaused = true;
     cluster.podOf("v1").terminate();
-    await cluster.run(30_000);
+    await cluster.run(120_000);
+    expect(cluster.leader.template.revision).toBe("v2");
     cluster.isPaused = false;
     await cluster.run(20_000);
     expectStalled(cluster);
@@ -222,16 +227,8 @@ describe("a failed revision", () => {
     cluster.isPaused = true;
     await cluster.run(5_000);
     cluster.world.isolate(cluster.podOf("v2").slot);
-    await cluster.run(PROTECTION_GRACE_MS + 5_000);
+    await cluster.run(30_000);
     expectStalled(cluster);
-  });
-
-  it("leads, and in the end is ready, if no other pod is left", async () => {
-    const cluster = await failedRollout(1, { revision: "v2", behavior: "hangs" });
-    cluster.isPaused = true;
-    cluster.podOf("v1").terminate();
-    await cluster.run(70_000);
-    expect([cluster.leader.template.revision, cluster.leader.isReady]).toEqual(["v2", true]);
   });
 
   it("does not take over by priority", async () => {
@@ -297,14 +294,49 @@ describe("a trial", () => {
     expectStalled(cluster);
   });
 
-  it("is started three times at most", async () => {
-    const cluster = await runningTrial();
-    for (let seconds = 0; seconds < 70; seconds += 1) {
-      if (cluster.serving === "v2") void cluster.leader.api?.transfer(null);
-      await cluster.run(1_000);
+  it("is repeated ever more rarely if the application keeps resigning, and the status says so", async () => {
+    const cluster = await runningTrial({ revision: "v2", behavior: "resigns", kind: "library", failsAfterMs: 1_000 });
+    await cluster.run(120_000);
+    expect([cluster.drains("trial"), [...cluster.everReady]]).toEqual([4, ["v1"]]);
+    expect(diagnose(cluster.overviewIn(cluster.leader))[0]?.text).toContain("v2 of app was interrupted 4 times");
+  });
+
+  const stallSidecar = ({ world }: RolloutCluster, { slot }: RolloutPod): void => {
+    world.pause(slot);
+    world.after(6_000, () => world.resume(slot));
+  };
+  const stallApplication = (durationMs: number) => (_: RolloutCluster, pod: RolloutPod) =>
+    pod.freezeApplication(durationMs);
+
+  it.each([
+    ["its whole pod", { kind: "tenure-run" }, stallSidecar],
+    ["tenure-run", { kind: "tenure-run" }, stallApplication(6_000)],
+    ["a library", { kind: "library" }, stallApplication(6_000)],
+  ] as const)("does not fail if a saturated node keeps stalling %s", async (_, changes, stall) => {
+    const cluster = await runningTrial({ ...V2, ...changes });
+    for (let stalls = 0; stalls < 6 && cluster.drains("trial") < 4; stalls += 1) {
+      stall(cluster, cluster.leader);
+      await cluster.run(7_000);
+      await cluster.until("the next trial", () => cluster.serving === "v2");
     }
-    expect(cluster.drains("trial")).toBe(3);
-    expect(cluster.podOf("v2").api?.objection()).toBe("revision v2 failed: its trial was interrupted 3 times");
+    expect(cluster.drains("trial")).toBe(4);
+    await cluster.untilComplete();
+    expect(cluster.judgements.filter(({ verdict }) => verdict === "failed")).toEqual([]);
+  });
+
+  it("does not fail if a controller exits after losing its lease, while its pod has the next tenure", async () => {
+    const cluster = await runningTrial({ ...V2, kind: "library", exitsOnLoss: true });
+    const pod = cluster.leader;
+    cluster.isPaused = true;
+    for (const old of cluster.podsOf("v1")) old.behavior = "neverRequests";
+    await cluster.until(
+      "an idle old revision",
+      () => !cluster.overviewIn(pod).members.some((each) => !each.self && each.wantsLeadership === true),
+    );
+    pod.freezeApplication(1_500);
+    await cluster.run(15_000);
+    expect([cluster.world.node(pod.slot).pod.failure === null, cluster.verdicts("v2")]).toEqual([false, ["proven"]]);
+    expect(cluster.judgements.filter(({ verdict }) => verdict === "failed")).toEqual([]);
   });
 
   it("is interrupted neither by a takeover nor by the trial of an overlapping rollout", async () => {
@@ -341,7 +373,7 @@ describe("a trial", () => {
     await cluster.world.until("the join", () => pod.api?.ready() === true);
     cluster.world.isolate(pod.slot);
     await cluster.run(10_000);
-    expect([cluster.world.node(pod.slot).pod.revisions.view, pod.isReady]).toEqual([null, false]);
+    expect([cluster.world.node(pod.slot).pod.revisions.view, pod.passesProbe]).toEqual([null, false]);
   });
 
   it("protects pods without the setting", async () => {
@@ -369,13 +401,45 @@ describe("a proven revision", () => {
     expect([cluster.serving, cluster.drains("trial")]).toEqual(["v2", 1]);
   });
 
-  it("fails if it crashes while the previous revision has pods", async () => {
-    const cluster = await runningTrial({ revision: "v2", behavior: "crashesLater" });
+  it.each([
+    ["tenure-run", "crashes"],
+    ["library", "throws"],
+  ] as const)("fails under %s if it %s while the previous revision has pods", async (kind, behavior) => {
+    const cluster = await runningTrial({ ...CRASHING_LATER, kind, behavior });
     cluster.isPaused = true;
     await cluster.until("the proof", () => cluster.verdicts("v2").join() === "proven");
     await cluster.run(30_000);
     expect([cluster.verdicts("v2"), cluster.serving]).toEqual([["failed"], "v1"]);
     expect(cluster.podsOf("v2").map(({ isReady, starts }) => [isReady, starts])).toEqual([[false, 1]]);
+  });
+
+  it("regains its proof from a leader that was healthy before the verdict arrived", async () => {
+    const template: Template = { ...V2, kind: "library", options: { trialDurationMs: 3_000 } };
+    const cluster = await runningTrial(template);
+    cluster.isPaused = true;
+    await cluster.addPod(cluster.workload, template);
+    for (const pod of cluster.podsOf("v1")) pod.behavior = "neverRequests";
+    await cluster.run(25_000);
+    cluster.leader.application?.crash("crashes");
+    await cluster.run(10_000);
+    expect(cluster.judgements.slice(-2).map(({ verdict }) => verdict)).toEqual(["failed", "proven"]);
+  });
+
+  it("reports that it fails too after a failed release, until it works again", async () => {
+    const cluster = await runningTrial({ ...CRASHING, failsAfterMs: 2_000 });
+    const advice = (): string =>
+      diagnose(cluster.overviewIn(cluster.podOf("v1")))
+        .map(({ text }) => text)
+        .join("\n");
+    for (const pod of cluster.podsOf("v1")) pod.behavior = "crashes";
+    await cluster.run(10_000);
+    expect(advice()).toContain("revision v1 of app worked before the failed release, but now fails too");
+    expect(advice()).not.toContain("Roll back");
+    for (const pod of cluster.podsOf("v1")) pod.behavior = "works";
+    await cluster.run(40_000);
+    expect(advice()).not.toContain("fails too");
+    expect(advice()).toContain("Roll back");
+    expectStalled(cluster);
   });
 
   it("keeps its proof if only a later revision has pods, so that a rollback stays possible", async () => {
@@ -392,7 +456,7 @@ describe("a proven revision", () => {
 
 describe("no trial is awaited", () => {
   it.each(["hangs", "neverRequests"] as const)("by a first installation that %s", async (behavior) => {
-    const cluster = new RolloutCluster();
+    const cluster = new RolloutCluster(new CurrentHosts());
     cluster.workloads.push({ name: "app", kind: "StatefulSet", replicas: 3, template: { revision: "v1", behavior } });
     await cluster.untilComplete(15_000);
     expect(cluster.drains("trial")).toBe(0);
@@ -416,12 +480,10 @@ describe("no trial is awaited", () => {
   it("by another workload that never requests leadership, or by a locks-only pod", async () => {
     const cluster = await RolloutCluster.of(2, V1);
     const template: Template = { revision: "web1", behavior: "neverRequests", options: { verifyRollouts: false } };
-    const web = { name: "web", kind: "Deployment", replicas: 2, template } as const;
+    const web = { name: "web", kind: "Deployment" as const, replicas: 2, template };
+    cluster.workloads.push(web);
     for (const revision of ["web1", "web2", "web3"]) {
-      cluster.workloads[1] = {
-        ...web,
-        template: revision === "web1" ? template : { ...template, revision, options: {} },
-      };
+      web.template = revision === "web1" ? template : { ...template, revision, options: {} };
       await cluster.untilComplete(20_000);
     }
     cluster.isPaused = true;

@@ -1,8 +1,9 @@
 /** The rows of handover-triggers.test.ts for the two triggers that need pods of several revisions. */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { START_TIMEOUT_MS } from "../simulation/rollouts/application.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
-import { type RolloutPod, START_TIMEOUT_MS } from "../simulation/rollouts/pod.ts";
+import type { RolloutPod } from "../simulation/rollouts/pod.ts";
 import { holdersSince } from "./support/candidates.ts";
 
 type Cause = "trial" | "trial_failed";
@@ -11,7 +12,8 @@ type Seat = "voters" | "learners";
 /** A group in which only the leader requests leadership. The trigger fires once the target requests it too. */
 async function sceneOf(cause: Cause, seat: Seat) {
   // There are five seats, which the old pods fill first.
-  const cluster = await RolloutCluster.of(seat === "voters" ? 4 : 6, { revision: "v1", behavior: "works" });
+  const first = { revision: "v1", behavior: "works", options: { applicationTimeoutMs: 10_000 } } as const;
+  const cluster = await RolloutCluster.of(seat === "voters" ? 4 : 6, first);
   const { world } = cluster;
   cluster.isPaused = true;
   for (const pod of cluster.pods) if (pod !== cluster.leader) pod.behavior = "neverRequests";
@@ -77,4 +79,16 @@ describe.each(["trial", "trial_failed"] as const)("the trigger %s", (cause) => {
     await cluster.until("a new leader", () => holders().length > 0, 15_000);
     expect([holders().length, cluster.drains(other), cluster.drains(cause)]).toEqual([1, 1, 0]);
   });
+});
+
+it("a trial waits for a pod that cannot catch up, and logs why", async () => {
+  const { cluster, leader, target, lag } = await sceneOf("trial", "voters");
+  for (let seconds = 0; seconds < 25; seconds += 1) {
+    lag();
+    await cluster.run(1_000);
+    target.behavior = "works";
+  }
+  const faults = cluster.world.events.flatMap(({ event }) => (event.kind === "fault" ? [event.message] : []));
+  expect([cluster.drains("trial"), cluster.leader.name]).toEqual([0, leader.name]);
+  expect(faults.join()).toContain("has not caught up with the leader's log");
 });

@@ -29,7 +29,8 @@ export type PodRole = "worker" | "web" | "job";
 
 export class Machine {
   readonly position: number;
-  readonly name: string;
+  /** A test may rename the slot between two pods. */
+  name: string;
   readonly clock: MachineClock;
   readonly #processes: ApplicationProcesses;
   readonly requests: Requests;

@@ -13,13 +13,14 @@ import type { Configuration } from "../../src/raft/entry.ts";
 import { TIMING } from "../support/timing.ts";
 import type { SimulatedDns } from "./dns.ts";
 import type { Environment } from "./environment.ts";
+import { FaultInjector } from "./faults.ts";
 import { faultless } from "./faultless.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { LinkFaults } from "./link-faults.ts";
 import type { Machine } from "./machine.ts";
 import { type RequestTiming, type MemoryGroupLease, IMMEDIATE } from "./ports/memory-group-lease.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
-import type { NodeSettings } from "./swarm.ts";
+import type { NodeSettings, Swarm } from "./swarm.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import { World } from "./world.ts";
 
@@ -50,17 +51,21 @@ export class NodeWorld {
   /** The undo actions of the active cuts. */
   readonly #cuts: (() => void)[] = [];
 
-  /** @param slots the number of ordinals that pods can have */
-  constructor(slots = DEFAULT_SLOTS) {
+  /**
+   * @param slots the number of ordinals that pods can have
+   * @param faultsOf the settings for random faults, which a test takes from those that the seed has drawn
+   */
+  constructor(slots = DEFAULT_SLOTS, seed = SEED, faultsOf: (drawn: Swarm) => Partial<Swarm> = () => ({})) {
     const nodes = Array.from({ length: slots }, () => ({ timing: TIMING, priority: 0 }));
     const onNodeEvent = ({ name }: Machine, event: NodeEvent): void => void this.events.push({ name, event });
     this.#world = new World(
-      SEED,
-      (drawn) => ({ ...faultless(drawn, nodes, LATENCY_MS), start: "empty", replicas: 0 }),
+      seed,
+      (drawn) => ({ ...faultless(drawn, nodes, LATENCY_MS), ...faultsOf(drawn), start: "empty", replicas: 0 }),
       { ...WIRE_CHECKS, onNodeEvent },
     );
     const { env } = this.#world;
     env.isFaultPhase = false;
+    env.network.settings = env.swarm.healthyLink;
     this.directory = env.directory;
     this.groupLease = env.groupLease;
     this.#links = new LinkFaults({ ...env, undoLater: (undo) => this.#cuts.push(undo) > 0 });
@@ -76,6 +81,19 @@ export class NodeWorld {
 
   get env(): Environment {
     return this.#world.env;
+  }
+
+  /** Injects the random faults of the default simulation for this long. Each is undone after its own duration. */
+  injectFaults(durationMs: number): void {
+    const { env } = this;
+    env.isFaultPhase = true;
+    env.network.settings = env.swarm.link;
+    this.#world.faults ??= new FaultInjector(env);
+    this.#world.faults.begin();
+    this.after(durationMs, () => {
+      env.isFaultPhase = false;
+      env.network.settings = env.swarm.healthyLink;
+    });
   }
 
   /** Starts pods 0 to size − 1 and waits until they form one group with a holder. */
@@ -94,6 +112,12 @@ export class NodeWorld {
 
   /** @param before called with the node before it reads its disk */
   async add(ordinal: number, options: PodOptions = {}, before?: (node: TenureNode) => void): Promise<void> {
+    this.prepare(ordinal, options);
+    await this.start(ordinal, before);
+  }
+
+  /** Creates the pod without starting its sidecar. */
+  prepare(ordinal: number, options: PodOptions): void {
     const machine = this.machine(ordinal);
     assert(!machine.present, "the pod must not have been added before");
     const { timing = TIMING, ...overrides } = options;
@@ -101,7 +125,6 @@ export class NodeWorld {
     machine.present = true;
     machine.apiTiming = IMMEDIATE;
     machine.syncMs = () => this.syncMs(ordinal);
-    await this.start(ordinal, before);
   }
 
   async start(ordinal: number, before: (node: TenureNode) => void = () => undefined): Promise<void> {

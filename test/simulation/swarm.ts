@@ -210,7 +210,6 @@ export interface NodeSettings {
       | "drainTimeoutMs"
       | "applicationTimeoutMs"
       | "podRevision"
-      | "podWorkload"
       | "trialDurationMs"
       | "verdictStore"
       | "verifyRollouts"

@@ -48,7 +48,6 @@ export class DefaultLock {
   readonly #issued: DeadlineIssuer;
   readonly drainer: Drainer;
   #preemptedToken: FencingToken | null = null;
-  #resignedToken: FencingToken | null = null;
 
   constructor(options: DefaultLockOptions) {
     this.#options = options;
@@ -128,15 +127,9 @@ export class DefaultLock {
   }
 
   /** @param isExpiring The application stopped because its deadline was not renewed in time. */
-  noteResignation(token: FencingToken, isExpiring: boolean, isByApplication: boolean, now: Now): void {
+  noteResignation(token: FencingToken, isExpiring: boolean, now: Now): void {
     const isLeaseEnding = this.status(now).remainingMs < EXPIRING_FRACTION * this.#options.usableMs;
     if (!this.draining && (isExpiring || isLeaseEnding)) this.#preemptedToken = token;
-    else if (!this.draining && isByApplication) this.#resignedToken = token;
-  }
-
-  /** Whether the application gave this token up of its own accord. */
-  wasResigned(token: FencingToken): boolean {
-    return token === this.#resignedToken;
   }
 
   /** Whether the application gave this token up only because it was about to expire. */

@@ -62,7 +62,7 @@ export class HandoverDriver {
     if (token !== null && token !== current) throw wrongTokenError(token);
     const error = to === null ? null : targetError(core, to, false, now);
     if (error !== null) throw error;
-    lock.noteResignation(current, isExpiring, token !== null && to === null, now);
+    lock.noteResignation(current, isExpiring, now);
     if (hasFailed && !isExpiring && !lock.draining) pod.recordFailure(current);
     const cause = pod.failure?.token === current ? "failure" : lock.wasPreempted(current) ? "expiry" : "resign";
     lock.drainer.drain?.confirm();
@@ -106,8 +106,9 @@ export class HandoverDriver {
     const token = lock.abandonedToken(now);
     if (token === null) return;
     const { client } = lock.status(now);
-    const isOwnerLate = client !== null && pod.activity.sessions.isLate(client, now.monotonicMs);
-    pod.recordFailure(token);
+    const { sessions } = pod.activity;
+    const isOwnerLate = client !== null && sessions.isLate(client, now.monotonicMs);
+    pod.recordFailure(token, client !== null && sessions.isConnected(client) ? client : null);
     this.submit({ cause: "failure", target: null, drainTimeoutMs: 0, isOwnerLate }, undefined, now);
   }
 

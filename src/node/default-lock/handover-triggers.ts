@@ -75,7 +75,7 @@ export class HandoverTriggers {
     handovers.submit(intent, (error) => {
       this.#submitted = null;
       this.#takeover = null;
-      trials.onSettled(error !== null, node.clock.monotonic());
+      trials.onSettled(error, node.clock.monotonic());
       if (intent.cause !== "idle") this.#takeovers?.policy.onAttempt(intent.target);
       // An intent that failed has interrupted nothing, so another successor can be tried at once.
       else if (error === null) this.#lastIdleAttemptAtMs = node.clock.monotonic();

@@ -2,7 +2,7 @@
  * Verified rollouts as a trigger of handovers (docs/internals/rollouts.md). The holder judges its own application,
  * starts the trial of an untried revision, and yields if its own revision has failed.
  */
-import { MAX_TRIALS } from "../../base/limits.ts";
+import type { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
 import type { ChangeCause } from "../../ports/application.ts";
 import { describeProgram, hasCompleted, hasFailed } from "../../ports/program.ts";
@@ -20,12 +20,12 @@ import {
 } from "../../succession/trial.ts";
 import { findRecord, type RevisionRecord } from "../../succession/verdicts.ts";
 import type { NodeOptions } from "../options.ts";
-import type { PodState } from "../pod-state.ts";
+import type { Failure, PodState } from "../pod-state.ts";
 import type { VerdictExchange } from "../rollout/exchange.ts";
 import type { DefaultLock } from "./default-lock.ts";
 
 const DEFAULT_TRIAL_DURATION_MS = 10_000;
-/** The pause after a trial, in which its verdict reaches the next leader. */
+/** The pause after a trial, in which its verdict reaches the next leader. It doubles with each interrupted trial. */
 const PAUSE_MS = 2 * STOP_SIGNAL_WAIT_MS;
 
 export interface TrialsOptions {
@@ -45,8 +45,10 @@ interface Tenure {
   readonly sinceMs: number;
   /** An operator has made this pod the leader, which gives a failed revision another trial. */
   readonly isRetry: boolean;
-  /** Kept here, because the pod remembers only how its latest tenure ended. */
-  ending: Conduct["ending"];
+  /** Many applications exit when they lose a tenure, and their pod may already have the next one. */
+  readonly followsLoss: boolean;
+  /** Kept here, because the pod remembers only its latest failure. */
+  failure: Failure | null;
 }
 
 export class Trials {
@@ -115,22 +117,23 @@ export class Trials {
   }
 
   /** An attempt that has failed is not repeated at once. */
-  onSettled(hasFailedAttempt: boolean, nowMs: number): void {
+  onSettled(error: TenureError | null, nowMs: number): void {
+    if (error !== null && this.#intent?.cause === "trial") this.#options.pod.revisions.report(error, "a trial");
+    if (error !== null) this.#nextAttemptAtMs = nowMs + this.#options.node.timing.leaseDurationMs;
     this.#intent = null;
-    if (hasFailedAttempt) this.#nextAttemptAtMs = nowMs + this.#options.node.timing.leaseDurationMs;
   }
 
   #judge(token: FencingToken | null, now: Now): void {
-    const { node, pod, lock, cause } = this.#options;
+    const { node, pod, cause } = this.#options;
     const nowMs = now.monotonicMs;
     if (!pod.revisions.isVerified) return;
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);
-      this.#tenures = [{ trial, sinceMs: nowMs, isRetry: cause() === "transfer", ending: null }, ...this.#tenures];
+      const [isRetry, followsLoss] = [cause() === "transfer", this.#tenures[0]?.failure === null];
+      this.#tenures = [{ trial, sinceMs: nowMs, isRetry, followsLoss, failure: null }, ...this.#tenures];
     }
     for (const tenure of this.#tenures) {
-      if (lock.wasResigned(tenure.trial.token)) tenure.ending ??= "resigned";
-      else if (pod.failure?.token === tenure.trial.token) tenure.ending ??= "crashed";
+      if (pod.failure?.token === tenure.trial.token) tenure.failure = pod.failure;
       const finding = tenure.trial.update(this.#conductIn(tenure, now), nowMs);
       if (finding !== null) this.#record(finding, tenure);
     }
@@ -140,7 +143,8 @@ export class Trials {
     this.#isOnTrial = isUndecided && current?.trial.token === token && current.trial.isOpen;
   }
 
-  #conductIn({ trial: { token }, sinceMs, ending }: Tenure, now: Now): Conduct {
+  #conductIn(tenure: Tenure, now: Now): Conduct {
+    const [{ token }, { sinceMs }] = [tenure.trial, tenure];
     const { pod, lock } = this.#options;
     const { activity, programs } = pod;
     const nowMs = now.monotonicMs;
@@ -156,7 +160,6 @@ export class Trials {
       isLeading: status.token === token,
       isPodStopping: pod.stopping,
       wantsLock: activity.wantsLock(nowMs) || activity.isPollingWithoutTimeout,
-      requestedAtMs: nowMs - activity.idleMs(nowMs),
       activeAtMs: nowMs - idleMs >= sinceMs ? nowMs - idleMs : null,
       hasClientId: status.client !== null,
       program: run && {
@@ -164,8 +167,17 @@ export class Trials {
         timeoutMs: programs.startTimeoutMs,
         failure: isCrash ? `the program ${describeProgram(run)}` : null,
       },
-      ending: hasExitStatus ? null : ending,
+      hasFailed: !hasExitStatus && this.#isToBlame(tenure, now),
     };
+  }
+
+  /** A saturated node can cost any release its lease, or keep its client from responding for a while. */
+  #isToBlame({ failure, followsLoss, sinceMs }: Tenure, { monotonicMs }: Now): boolean {
+    if (failure === null || (followsLoss && failure.at - sinceMs < STOP_SIGNAL_WAIT_MS)) return false;
+    const { sessions } = this.#options.pod.activity;
+    return (
+      failure.silentClient === null || monotonicMs - sessions.idleMs(failure.silentClient, monotonicMs) < failure.at
+    );
   }
 
   #record(finding: Finding, { trial: { token }, isRetry }: Tenure): void {
@@ -173,13 +185,18 @@ export class Trials {
     const { own } = revisions;
     if (own === undefined) return;
     if (finding.kind === "healthy") {
-      if (own.verdict !== "proven") revisions.judge(own, { verdict: "proven", reason: null, token });
-    } else if (own.verdict !== "proven") {
-      if (own.verdict === "untried" || isRetry)
-        revisions.judge(own, { verdict: "failed", reason: finding.reason, token });
-    } else if (finding.kind === "crashed" && revisions.protectedBy(own).some((other) => other.token < own.token)) {
+      if (own.verdict !== "proven" || own.reason !== null)
+        revisions.judge(own, { verdict: "proven", reason: null, token });
+      return;
+    }
+    const { reason } = finding;
+    if (own.verdict !== "proven") {
+      if (own.verdict === "untried" || isRetry) revisions.judge(own, { verdict: "failed", reason, token });
+    } else if (finding.kind === "crashed" && revisions.running(own, "proven").some((old) => old.token < own.token)) {
       // An old pod usually takes over, and leads until the rollout removes it. A second crash would come too late.
-      revisions.judge(own, { verdict: "failed", reason: `${finding.reason} after a successful trial`, token });
+      revisions.judge(own, { verdict: "failed", reason: `${reason} after a successful trial`, token });
+    } else if (own.reason === null && revisions.running(own, "failed").some((release) => release.token < token)) {
+      revisions.judge(own, { verdict: "proven", reason, token });
     }
   }
 
@@ -211,18 +228,18 @@ export class Trials {
     if (nowMs < this.#nextAttemptAtMs) return null;
     if (revisions.own?.verdict === "failed") {
       const target = replacementOf(this.#candidates, this.#standingOf(revisions.revision))?.member.name;
-      return target === undefined ? null : { cause: "trial_failed", target, drainTimeoutMs };
+      // A program that is not ready has no work to finish, and may hang.
+      const isWorking = (pod.programs.runOf(token)?.state ?? "ready") === "ready";
+      return target === undefined
+        ? null
+        : { cause: "trial_failed", target, drainTimeoutMs: isWorking ? drainTimeoutMs : 0 };
     }
-    if (nowMs - (this.#trialSeenAtMs ?? nowMs) < PAUSE_MS) return null;
     for (const { member, revision, standing, hasClientId } of this.#candidates) {
       const record = findRecord(revisions.records, revision);
-      if (standing === 0 || record?.verdict !== "untried") continue;
-      if (!hasClientId && this.#replacesClients(record)) continue;
-      if (record.trials < MAX_TRIALS) {
-        this.#uncounted = record.revision;
-        return { cause: "trial", target: member.name, drainTimeoutMs };
-      }
-      revisions.judge(record, { verdict: "failed", reason: `its trial was interrupted ${record.trials} times`, token });
+      if (standing === 0 || record?.verdict !== "untried" || (!hasClientId && this.#replacesClients(record))) continue;
+      if (nowMs - (this.#trialSeenAtMs ?? nowMs) < PAUSE_MS * 2 ** Math.max(0, record.trials - 1)) continue;
+      this.#uncounted = record.revision;
+      return { cause: "trial", target: member.name, drainTimeoutMs };
     }
     return null;
   }
@@ -231,7 +248,7 @@ export class Trials {
   #replacesClients(record: RevisionRecord): boolean {
     const { revisions, activity } = this.#options.pod;
     const self = { revision: revisions.revision, hasClientId: activity.sessions.hasSeenClient };
-    const proven = revisions.protectedBy(record);
+    const proven = revisions.running(record, "proven");
     return [self, ...this.#candidates].some((pod) => pod.hasClientId && findRecord(proven, pod.revision) !== undefined);
   }
 

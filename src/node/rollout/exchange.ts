@@ -12,7 +12,7 @@ import type { CoreView } from "../../raft/view.ts";
 import { findRecord, mergeLists, type Presence } from "../../succession/verdicts.ts";
 import type { Revisions } from "./revisions.ts";
 
-/** The leader repeats an unchanged message, which replaces a lost one and renews the hold on an unproven pod. */
+/** The leader repeats an unchanged message, which replaces a lost one. */
 const REPEAT_INTERVAL_MS = 10_000;
 
 export interface VerdictExchangeOptions {

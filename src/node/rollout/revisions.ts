@@ -5,29 +5,24 @@
  * Invariant: the list stays empty, and nothing is sent or saved, until some pod of the group verifies its rollouts.
  */
 import { TenureError } from "../../base/errors.ts";
-import type { RevisionStatus, RolloutView, StoredVerdicts } from "../../ports/rollout.ts";
+import type { RevisionStatus, RolloutView } from "../../ports/rollout.ts";
 import {
   findRecord,
   type Judgement,
   mergeLists,
-  protectedBy,
   type RevisionRecord,
+  siblingsOf,
   standingOf,
+  type Verdict,
   type VerdictList,
   withRevision,
 } from "../../succession/verdicts.ts";
 import type { NodeOptions } from "../options.ts";
 import { revisionInName, workloadInName } from "../revision.ts";
 
-/**
- * A pod stays unready for this long after the last proven pod has left the group. That pod may only be restarting, or
- * moving to another node, or the group may have been replaced.
- */
-export const PROTECTION_GRACE_MS = 60_000;
-
 export type RevisionsOptions = Pick<
   NodeOptions,
-  "clock" | "locksOnly" | "name" | "observer" | "podRevision" | "podWorkload" | "verdictStore" | "verifyRollouts"
+  "locksOnly" | "name" | "observer" | "podRevision" | "verdictStore" | "verifyRollouts"
 >;
 
 export class Revisions {
@@ -38,7 +33,7 @@ export class Revisions {
   readonly #options: RevisionsOptions;
   #records: VerdictList = [];
   #view: RolloutView | null = null;
-  #protectedAtMs = -Infinity;
+  #wasProven = false;
   /** The JSON that was last saved, or is being saved. */
   #saved = "";
   #saving: Promise<void> = Promise.resolve();
@@ -67,44 +62,44 @@ export class Revisions {
 
   get statuses(): readonly RevisionStatus[] {
     return this.#records.map(({ revision, workload, verdict, reason, pod, trials }) => {
-      const pods = this.#view?.presence.find((each) => each.revision === revision)?.pods ?? [];
-      return { revision, workload, verdict, reason, pod, trials, pods };
+      return { revision, workload, verdict, reason, pod, trials, pods: this.#podsOf(revision) };
     });
   }
 
   /** The revisions that rank below the others as successors. */
   get standings(): ReadonlyMap<string, number> {
-    const [records, presence] = [this.#records, this.#view?.presence ?? []];
-    const all = records.map((record) => [record.revision, standingOf(record, records, presence)] as const);
+    const all = this.#records.map((record) => [record.revision, standingOf(record, this.#records)] as const);
     return new Map(all.filter(([, standing]) => standing < 0));
   }
 
-  protectedBy(record: RevisionRecord): VerdictList {
-    return protectedBy(record, this.#records, this.#view?.presence ?? []);
+  /** The revisions of the record's workload that have this verdict, and pods in the group. */
+  running(record: RevisionRecord, verdict: Verdict): VerdictList {
+    return siblingsOf(record, this.#records, verdict).filter(({ revision }) => this.#podsOf(revision).length > 0);
   }
 
   /**
    * Why the pod must not be ready, or null.
    *
-   * @param expectsView A Raft leader is about to describe the group, if it has not yet.
-   * @param isCutOff The group may be running without this pod, so proven pods may exist.
+   * @param expectsView A Raft leader may yet describe the group, and list proven revisions.
+   * @param isLeaderOlder The Raft leader starts a trial only beside proven pods, if at all.
    */
-  objection(expectsView: boolean, isCutOff: boolean): string | null {
+  objection(expectsView: boolean, isLeaderOlder: boolean): string | null {
     const { own } = this;
-    if (own === undefined || own.verdict === "proven") return null;
-    const mayProtect = this.#view === null || this.protectedBy(own).length > 0;
-    if (!this.#isHeld && !(isCutOff && mayProtect) && !(expectsView && this.#view === null)) return null;
+    // A revoked proof stops the rollout, but takes only the pod that crashed out of service.
+    if (own === undefined || own.verdict === "proven" || (this.#wasProven && own.pod !== this.#options.name))
+      return null;
+    const isTrialDue = !isLeaderOlder || (expectsView && this.running(own, "proven").length > 0);
+    const isHeld = siblingsOf(own, this.#records, "proven").length > 0 && (own.verdict === "failed" || isTrialDue);
+    if (!isHeld && !(expectsView && this.#view === null)) return null;
     const problem = own.verdict === "failed" ? `failed: ${own.reason}` : "has not led successfully yet";
     return `revision ${own.revision} ${problem}`;
   }
 
   async restore(): Promise<void> {
-    const { verdictStore, clock, verifyRollouts = false, observer } = this.#options;
+    const { verdictStore, verifyRollouts = false, observer } = this.#options;
     if (verifyRollouts && this.revision === null) observer.observe({ kind: "revisionUnknown" });
-    const stored = (await verdictStore?.load().catch((error: unknown) => this.#report(error))) ?? null;
-    if (stored === null) return;
-    if (stored.heldRevision === this.revision) this.#protectedAtMs = clock.monotonic();
-    this.merge(stored.records);
+    const stored = (await verdictStore?.load().catch((error: unknown) => this.report(error))) ?? null;
+    if (stored !== null) this.merge(stored);
   }
 
   /** Resolves once everything has been saved. */
@@ -119,65 +114,46 @@ export class Revisions {
   }
 
   merge(records: VerdictList, view?: RolloutView): void {
-    const nowMs = this.#options.clock.monotonic();
     const own = findRecord(this.#records, this.revision);
     const merged = mergeLists(this.#records, records);
     this.#view = view ?? this.#view;
-    this.#records = own === undefined ? merged : this.#withOwn(merged);
-    const record = this.own;
-    if (view !== undefined && record !== undefined && this.protectedBy(record).length > 0) this.#protectedAtMs = nowMs;
-    this.#set(this.#records);
+    this.#set(own === undefined ? merged : this.#withOwn(merged));
   }
 
-  /** Records a verdict of this pod, unless a later tenure has reached another. */
-  judge(record: RevisionRecord, judgement: Omit<Judgement, "pod">): void {
-    if (judgement.token < record.token) return;
+  /** Records a verdict on this pod's revision, unless a later tenure has reached another. */
+  judge(own: RevisionRecord, { verdict, reason, token }: Omit<Judgement, "pod">): void {
+    if (token < own.token) return;
     const { name: pod, observer } = this.#options;
-    this.merge([{ ...record, ...judgement, pod, serial: record.serial + 1 }]);
-    const example = this.#view?.presence.find(({ revision }) => revision === record.revision)?.pods[0];
-    const { revision } = record;
-    const subject = revision === this.revision ? pod : (example ?? pod);
-    observer.observe({
-      kind: "revisionJudged",
-      revision,
-      verdict: judgement.verdict,
-      reason: judgement.reason,
-      pod: subject,
-    });
+    this.merge([{ ...own, verdict, reason, token, pod, serial: own.serial + 1 }]);
+    observer.observe({ kind: "revisionJudged", revision: own.revision, verdict, reason, pod });
   }
 
-  get #isHeld(): boolean {
-    return this.#options.clock.monotonic() - this.#protectedAtMs < PROTECTION_GRACE_MS;
+  /** No error is fatal. In particular, the other members have the verdicts too. */
+  report(error: unknown, where = "the verdicts on revisions"): void {
+    if (!(error instanceof TenureError)) throw error;
+    this.#options.observer.observe({ kind: "fault", code: error.code, where, message: error.message });
+  }
+
+  #podsOf(revision: string): readonly string[] {
+    return this.#view?.presence.find((each) => each.revision === revision)?.pods ?? [];
   }
 
   #withOwn(records: VerdictList): VerdictList {
     const { revision, isVerified } = this;
     if (revision === null) return records;
-    const workload = this.#options.podWorkload ?? workloadInName(this.#options.name, revision);
+    const workload = workloadInName(this.#options.name, revision);
     return withRevision(records, revision, workload, isVerified ? "untried" : "proven", this.#view?.presence);
   }
 
   #set(records: VerdictList): void {
     const { verdictStore } = this.#options;
     this.#records = records;
-    const isWaiting = this.#isHeld && this.own?.verdict !== "proven";
-    const stored: StoredVerdicts = { records, heldRevision: isWaiting ? this.revision : null };
-    const text = JSON.stringify(stored);
+    this.#wasProven ||= this.own?.verdict === "proven";
+    const text = JSON.stringify(records);
     if (verdictStore === undefined || text === this.#saved) return;
     this.#saved = text;
     this.#saving = this.#saving.then(async () => {
-      if (text === this.#saved) await verdictStore.save(stored).catch((error: unknown) => this.#report(error));
-    });
-  }
-
-  /** The other members have the verdicts too, so the pod keeps running without its own copy. */
-  #report(error: unknown): void {
-    if (!(error instanceof TenureError)) throw error;
-    this.#options.observer.observe({
-      kind: "fault",
-      code: error.code,
-      where: "the verdicts on revisions",
-      message: error.message,
+      if (text === this.#saved) await verdictStore.save(records).catch((error: unknown) => this.report(error));
     });
   }
 }

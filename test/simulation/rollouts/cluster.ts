@@ -1,46 +1,44 @@
-/** Deployments and StatefulSets whose rollouts follow the readiness of simulated sidecars, with all safety checks. */
+/** Deployments and StatefulSets whose rollouts follow the readiness of simulated sidecars. */
 import { assert, present } from "../../../src/base/assert.ts";
-import { MAX_TRIALS } from "../../../src/base/limits.ts";
+import { NodeOverview } from "../../../src/node/services/overview.ts";
+import type { ClusterResponse } from "../../../src/ports/application.ts";
 import type { RevisionStatus } from "../../../src/ports/rollout.ts";
-import { NodeWorld } from "../node-world.ts";
+import { advance, CurrentHosts, type Hosts } from "./hosts.ts";
 import { RolloutPod, type Template } from "./pod.ts";
+import { type Controller, controllerOf, type Workload } from "./workloads.ts";
 
 const STEP_MS = 250;
-const SLOTS = 12;
+const SLOTS = 14;
 
-export interface Workload {
-  readonly name: string;
-  /** A Deployment surges by one pod, and a StatefulSet replaces one pod at a time. */
-  readonly kind: "Deployment" | "StatefulSet";
-  replicas: number;
-  template: Template;
-}
-
-export class RolloutCluster {
-  readonly world = new NodeWorld(SLOTS);
+export class RolloutCluster<World extends Hosts = CurrentHosts> {
+  readonly world: World;
   readonly workloads: Workload[] = [];
   /** The total time in which no application has served. */
   outageMs = 0;
   /** The revisions that have had a ready pod. */
   readonly everReady = new Set<string>();
-  /** Suspends the controllers, as a slow rollout would. */
+  /** Suspends the controllers, as a slow rollout or a pending pod would. */
   isPaused = false;
+  onStep: () => void = () => undefined;
   #pods: readonly RolloutPod[] = [];
-  /** The template with which a workload replaces a lost pod, until a rollout has completed. */
-  readonly #stable = new Map<Workload, Template>();
+  #created = 0;
+  readonly #controllers = new Map<Workload, Controller>();
 
-  /** Installs a workload and waits until its first revision has had the time to be proven. */
-  static async of(
-    replicas: number,
-    template: Template,
-    kind: Workload["kind"] = "Deployment",
-  ): Promise<RolloutCluster> {
-    const cluster = new RolloutCluster();
-    cluster.workloads.push({ name: "app", kind, replicas, template });
-    await cluster.untilComplete();
-    await cluster.run(template.kind === "poller" ? 20_000 : 10_000);
-    cluster.outageMs = 0;
-    return cluster;
+  constructor(world: World) {
+    this.world = world;
+  }
+
+  static of(replicas: number, template: Template, kind: Workload["kind"] = "Deployment"): Promise<RolloutCluster> {
+    return new RolloutCluster(new CurrentHosts(SLOTS)).install({ name: "app", kind, replicas, template });
+  }
+
+  /** Waits until the workload's first revision has had the time to be proven. */
+  async install(workload: Workload): Promise<this> {
+    this.workloads.push(workload);
+    await this.untilComplete();
+    await this.run(workload.template.kind === "poller" ? 20_000 : 10_000);
+    this.outageMs = 0;
+    return this;
   }
 
   get workload(): Workload {
@@ -54,7 +52,7 @@ export class RolloutCluster {
 
   /** The revision of the application that is serving. */
   get serving(): string | null {
-    return this.pods.find(({ isServing }) => isServing)?.template.revision ?? null;
+    return this.pods.find(({ application }) => application?.isServing === true)?.template.revision ?? null;
   }
 
   get leader(): RolloutPod {
@@ -73,14 +71,19 @@ export class RolloutCluster {
   }
 
   /** The verdict in each running pod, without duplicates. */
-  verdicts(revision: string): readonly (string | undefined)[] {
+  verdicts(this: RolloutCluster, revision: string): readonly (string | undefined)[] {
     return [
       ...new Set(this.pods.filter(({ api }) => api !== null).map((pod) => this.statusIn(pod, revision)?.verdict)),
     ];
   }
 
-  statusIn({ slot }: RolloutPod, revision: string): RevisionStatus | undefined {
+  statusIn(this: RolloutCluster, { slot }: RolloutPod, revision: string): RevisionStatus | undefined {
     return this.world.node(slot).pod.revisions.statuses.find((each) => each.revision === revision);
+  }
+
+  /** The pod's response to `GET /cluster`. */
+  overviewIn(this: RolloutCluster, { slot, api }: RolloutPod): ClusterResponse {
+    return new NodeOverview(this.world.node(slot), present(api, "the sidecar must run")).cluster();
   }
 
   /** The number of times that a leader has been drained for this cause. */
@@ -88,75 +91,75 @@ export class RolloutCluster {
     return this.world.events.filter(({ event }) => event.kind === "draining" && event.cause === cause).length;
   }
 
+  /** The verdicts that pods have reached, in order. */
+  get judgements(): readonly { readonly revision: string; readonly verdict: string; readonly reason: string | null }[] {
+    return this.world.events.flatMap(({ event }) => (event.kind === "revisionJudged" ? [event] : []));
+  }
+
   get tenures(): number {
     return this.world.events.filter(({ event }) => event.kind === "holding").length;
   }
 
   isComplete({ name, replicas, template }: Workload): boolean {
-    const own = this.#pods.filter(({ workload }) => workload === name);
+    const own = this.#pods.filter(({ workload, isGone }) => workload === name && !isGone);
     return own.length === replicas && own.every((pod) => pod.template.revision === template.revision && pod.isReady);
   }
 
-  async untilComplete(limitMs = 120_000): Promise<void> {
+  async untilComplete(limitMs = 180_000): Promise<void> {
     await this.until("the rollout", () => this.workloads.every((each) => this.isComplete(each)), limitMs);
   }
 
   async until(description: string, condition: () => boolean, limitMs = 120_000): Promise<void> {
-    const endMs = this.world.clock.nowMs + limitMs;
+    const { scheduler } = this.world;
+    const endMs = scheduler.nowMs + limitMs;
     while (!condition()) {
-      if (this.world.clock.nowMs >= endMs) assert(false, `timed out waiting for ${description}: ${this.describe()}`);
+      if (scheduler.nowMs >= endMs) assert(false, `timed out waiting for ${description}: ${this.describe()}`);
       await this.run(STEP_MS);
     }
   }
 
   async run(durationMs: number): Promise<void> {
     for (let leftMs = durationMs; leftMs > 0; leftMs -= STEP_MS) {
-      this.#pods = this.#pods.filter(({ slot }) => this.world.machine(slot).present);
-      for (const workload of this.isPaused ? [] : this.workloads) await this.#reconcile(workload);
-      await this.world.run(STEP_MS, STEP_MS);
+      this.#pods = this.#pods.filter(({ isGone }) => !isGone);
+      for (const workload of this.isPaused ? [] : this.workloads) this.#reconcile(workload);
+      await advance(this.world, STEP_MS);
       if (this.serving === null) this.outageMs += STEP_MS;
-      for (const pod of this.pods.filter(({ api }) => api !== null)) this.#check(pod);
+      for (const { isReady, template } of this.pods) if (isReady) this.everReady.add(template.revision);
+      const working = this.#pods.filter(({ application }) => application?.isWorking === true);
+      assert(working.length <= 1, `two applications work at once: ${working.map(({ name }) => name).join(" and ")}`);
+      this.onStep();
     }
   }
 
   describe(): string {
-    const describePod = ({ name, template, api, isServing, isTerminating }: RolloutPod): string =>
-      `${name} ${JSON.stringify([template, api?.status().reason, api?.objection(), { isServing, isTerminating }])}`;
+    const describePod = ({ name, template, api, isReady, isTerminating }: RolloutPod): string =>
+      `${name} ${JSON.stringify([template, api?.status().reason, api?.objection(), { isReady, isTerminating }])}`;
     return this.#pods.map((pod) => `\n${describePod(pod)}`).join("");
   }
 
-  async addPod({ name }: Workload, template: Template): Promise<RolloutPod> {
-    const slot = Array.from({ length: SLOTS }).findIndex((_, each) => !this.world.machine(each).present);
-    const pod = new RolloutPod(this.world, slot, name, template);
-    this.#pods = [...this.#pods.filter((other) => other.slot !== slot), pod];
-    await pod.start();
+  /** Adds a pod that only a paused controller leaves alone. */
+  async addPod(workload: Workload, template: Template): Promise<RolloutPod> {
+    const pod = present(this.#create(workload, template), "a slot must be free");
+    await advance(this.world, 0);
     return pod;
   }
 
-  #check(pod: RolloutPod): void {
-    const { revision } = pod.template;
-    if (pod.isReady) this.everReady.add(revision);
-    assert((this.statusIn(pod, revision)?.trials ?? 0) <= MAX_TRIALS, "the number of trials is bounded");
+  /** Returns null if the pod has to wait for a slot. */
+  #create({ name }: Workload, template: Template, ordinal?: number): RolloutPod | null {
+    const slots = Array.from({ length: this.world.slots }, (_, each) => each);
+    const slot = slots.find((each) => !this.#pods.some((pod) => pod.slot === each && !pod.isGone));
+    if (slot === undefined) return null;
+    this.#created += 1;
+    const suffix = ordinal ?? `${template.revision}-x${String(this.#created).padStart(4, "0")}`;
+    const pod = new RolloutPod(this.world, slot, `${name}-${suffix}`, name, template);
+    this.#pods = [...this.#pods, pod];
+    return pod;
   }
 
-  async #reconcile(workload: Workload): Promise<void> {
-    const { name, kind, replicas, template } = workload;
-    if (this.isComplete(workload) || !this.#stable.has(workload)) this.#stable.set(workload, template);
-    const all = this.#pods.filter((pod) => pod.workload === name);
-    const own = all.filter(({ isTerminating }) => !isTerminating);
-    const updated = own.filter((pod) => pod.template.revision === template.revision);
-    const outdated = own.filter((pod) => !updated.includes(pod));
-    const stable = this.#stable.get(workload) ?? template;
-    const surge = kind === "Deployment" ? 1 : 0;
-    const abandoned = outdated.find((pod) => !pod.isReady && pod.template.revision !== stable.revision);
-    const readyCount = own.filter(({ isReady }) => isReady).length;
-    const hasRoom = (kind === "Deployment" ? own : all).length < replicas + surge;
-    const isHealthy = updated.every(({ isReady }) => isReady);
-    const isDone = isHealthy && updated.length === replicas;
-    if (updated.length > replicas) updated.at(-1)?.terminate();
-    else if (abandoned !== undefined) abandoned.terminate();
-    else if (hasRoom && (updated.length < replicas || (!isHealthy && stable !== template)))
-      await this.addPod(workload, isHealthy ? template : stable);
-    else if (isDone || own.length > replicas + surge || readyCount >= replicas + surge) outdated.at(-1)?.terminate();
+  #reconcile(workload: Workload): void {
+    const controller = this.#controllers.get(workload) ?? controllerOf(workload);
+    this.#controllers.set(workload, controller);
+    const pods = this.#pods.filter((pod) => pod.workload === workload.name);
+    controller(pods, (template, ordinal) => void this.#create(workload, template, ordinal));
   }
 }

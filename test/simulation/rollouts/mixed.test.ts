@@ -1,4 +1,4 @@
-/** Verified rollouts beside the released program of 0.7.0, which knows nothing of verdicts. */
+/** Verified rollouts beside the released programs of 0.7.0, which knows nothing of verdicts, and 0.8.0. */
 import { expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
@@ -6,6 +6,10 @@ import { outsideMicrotasks } from "../microtasks.ts";
 import type { Pod } from "../upgrade/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import { createWorld, runUntil } from "../upgrade/simulate.ts";
+import { RolloutCluster } from "./cluster.ts";
+import { MixedHosts } from "./hosts.ts";
+import type { Template } from "./pod.ts";
+import type { Workload } from "./workloads.ts";
 
 const V07 = present(
   RELEASES.find(({ version }) => version === "0.7.0"),
@@ -47,3 +51,31 @@ it("a pod is ready at once under a leader of 0.7.0, and a member of 0.7.0 does n
     expect(runUntil(world, 20_000, () => second.objection() === null)).toBe(true);
     expect(released.status().name).toBe("app-2");
   }));
+
+const OLD: Template = { revision: "v1", behavior: "works", version: "0.8.0" };
+
+it.each([
+  ["works", "v2"],
+  ["throws", "v1"],
+] as const)("a leader of 0.8.0 tries a release that %s", async (behavior, serving) => {
+  const workload = { name: "app", kind: "Deployment", replicas: 2, template: OLD } as const;
+  const cluster = await new RolloutCluster(new MixedHosts(1)).install({ ...workload });
+  cluster.workload.template = { revision: "v2", behavior, kind: "library" };
+  await cluster.run(60_000);
+  expect([cluster.serving, cluster.drains("trial"), cluster.everReady.has("v2")]).toEqual([
+    serving,
+    1,
+    serving === "v2",
+  ]);
+});
+
+it("a pod does not await a trial that a leader of 0.8.0 would never start", async () => {
+  const cluster = new RolloutCluster(new MixedHosts(1));
+  await cluster.install({ name: "other", kind: "Deployment", replicas: 2, template: { ...OLD, revision: "o1" } });
+  const template = { ...OLD, options: { verifyRollouts: false } };
+  const app: Workload = { name: "app", kind: "StatefulSet", replicas: 1, template };
+  await cluster.install(app);
+  app.template = { revision: "v2", behavior: "works" };
+  await cluster.untilComplete(30_000);
+  expect([cluster.serving, cluster.drains("trial")]).toEqual(["o1", 0]);
+});

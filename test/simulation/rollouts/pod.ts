@@ -1,30 +1,33 @@
-/** A pod of a simulated workload: a whole sidecar, an application with a scripted behavior, and the kubelet's part. */
-import { TenureError } from "../../../src/base/errors.ts";
-import type { FencingToken } from "../../../src/base/types.ts";
+/** A pod of a simulated workload, as the kubelet runs it: the chart's probes, restarts with backoff, and termination. */
 import type { NodeApplication } from "../../../src/node/services/application.ts";
-import type { ProgramExit } from "../../../src/ports/program.ts";
-import type { StoredVerdicts } from "../../../src/ports/rollout.ts";
-import { nameOf, type NodeWorld, type PodOptions } from "../node-world.ts";
+import type { VerdictList } from "../../../src/succession/verdicts.ts";
+import type { PodOptions } from "../node-world.ts";
 import { DEFAULT_TIMING } from "../scenario.ts";
+import { Application, type Behavior, POLL_MS, TRIAL_MS } from "./application.ts";
+import type { Host, Hosts } from "./hosts.ts";
 
-export const TRIAL_MS = 5_000;
-export const START_TIMEOUT_MS = 15_000;
-const POLL_MS = 250;
-const START_MS = 500;
-const RESTART_MS = 3_000;
-/** The kubelet's delays before the successive restarts of a container, with a second for its start. */
-const BACKOFF_MS = [1_000, 11_000, 21_000, 41_000, 81_000];
+const PROBE_PERIOD_MS = 5_000;
+const FAILURE_THRESHOLD = 3;
+/** The time that the kubelet takes to act on a successful startup probe. */
+const POD_SYNC_MS = 1_000;
+const CONTAINER_START_MS = 1_000;
+const GRACE_PERIOD_MS = 30_000;
 
 export interface Template {
   readonly revision: string;
-  /** What the application does as the leader. `crashesLater` does so just after its proof. */
-  readonly behavior: "works" | "crashes" | "crashesLater" | "resigns" | "hangs" | "neverRequests";
+  readonly behavior: Behavior;
+  /** How long the application leads before its behavior shows. */
+  readonly failsAfterMs?: number;
   /** Default: "tenure-run", the only kind that can hang. A poller sends no client ID. */
   readonly kind?: "tenure-run" | "library" | "poller";
-  /** How much longer than a second a poller takes to start again. */
+  /** The time from the start of the container to the application's first request. */
   readonly startUpMs?: number;
   /** Whether the application keeps working until the drain has timed out. */
   readonly ignoresDrain?: boolean;
+  /** Whether the process exits when it loses its lease, as most controllers do. */
+  readonly exitsOnLoss?: boolean;
+  /** The sidecar's version, if it is a released one. */
+  readonly version?: string;
   readonly options?: PodOptions;
 }
 
@@ -34,130 +37,140 @@ export class RolloutPod {
   readonly workload: string;
   readonly template: Template;
   /** Overrides the template's behavior, as the repair of a dependency would. */
-  behavior: Template["behavior"];
+  behavior: Behavior;
+  /** Null while the application's container is not running. */
+  application: Application | null = null;
   isTerminating = false;
+  isGone = false;
+  wasReady = false;
   /** The number of times that the application has started work. */
   starts = 0;
-  readonly #world: NodeWorld;
-  #stored: StoredVerdicts | null = null;
-  #connection: { readonly api: NodeApplication; readonly close: () => void } | null = null;
-  #run: { readonly token: FencingToken; readonly sinceMs: number } | null = null;
-  #downUntilMs = 0;
+  readonly #hosts: Hosts;
+  readonly #host: Host;
+  /** The sidecar process that has passed its startup probe. */
+  #started: NodeApplication | null = null;
+  #failedProbes = FAILURE_THRESHOLD;
+  #nextProbeAtMs = 0;
+  #readySinceMs: number | null = null;
   #processes = 0;
 
-  constructor(world: NodeWorld, slot: number, workload: string, template: Template) {
-    this.#world = world;
+  constructor(hosts: Hosts, slot: number, name: string, workload: string, template: Template) {
+    let stored: VerdictList | null = null;
+    const save = (records: VerdictList): Promise<void> => Promise.resolve(void (stored = records));
+    const options = {
+      timing: DEFAULT_TIMING,
+      applicationTimeoutMs: 20_000,
+      renewalTimeoutMs: 4_000,
+      drainTimeoutMs: 10_000,
+      podRevision: template.revision,
+      verifyRollouts: true,
+      trialDurationMs: TRIAL_MS,
+      verdictStore: { load: () => Promise.resolve(stored), save },
+      ...template.options,
+    };
+    this.#hosts = hosts;
+    this.#host = hosts.create(slot, name, options, template.version);
     this.slot = slot;
-    this.name = nameOf(slot);
+    this.name = name;
     this.workload = workload;
     this.template = template;
     this.behavior = template.behavior;
+    this.after(0, () => this.#host.start());
+    this.after(0, () => this.#tick());
   }
 
   get api(): NodeApplication | null {
-    return this.#world.machine(this.slot).sidecar?.application ?? null;
+    return this.isGone ? null : this.#host.api();
   }
 
+  /** The pod's `Ready` condition. */
   get isReady(): boolean {
-    const { api } = this;
-    return !this.isTerminating && api !== null && (api.ready() || api.recovering()) && api.objection() === null;
+    return !this.isTerminating && this.#readySinceMs !== null;
   }
 
-  get isServing(): boolean {
-    return this.#run !== null && this.behavior !== "hangs" && this.#world.clock.nowMs - this.#run.sinceMs >= START_MS;
+  /** Whether the sidecar's readiness probe would succeed now. */
+  get passesProbe(): boolean {
+    return this.#hasJoined && this.api?.objection() === null;
   }
 
-  async start(): Promise<void> {
-    const save = (stored: StoredVerdicts): Promise<void> => Promise.resolve(void (this.#stored = stored));
-    await this.#world.add(this.slot, {
-      timing: DEFAULT_TIMING,
-      applicationTimeoutMs: 10_000,
-      drainTimeoutMs: 10_000,
-      podRevision: this.template.revision,
-      podWorkload: this.workload,
-      verifyRollouts: true,
-      trialDurationMs: TRIAL_MS,
-      verdictStore: { load: () => Promise.resolve(this.#stored), save },
-      ...this.template.options,
-    });
-    this.#poll();
+  isReadyFor(durationMs: number): boolean {
+    return this.isReady && this.#hosts.scheduler.nowMs - (this.#readySinceMs ?? Infinity) >= durationMs;
+  }
+
+  after(delayMs: number, action: () => void): void {
+    this.#hosts.scheduler.after(delayMs, () => this.isGone || action());
   }
 
   /** As with a native sidecar, the application stops first. It may have no handler for SIGTERM. */
   terminate(isGraceful = true): void {
     if (this.isTerminating) return;
     this.isTerminating = true;
-    if (isGraceful || this.#isSupervised) this.#resign({ status: 0, cause: "stop" });
-    this.#exit(Infinity);
-    const machine = this.#world.machine(this.slot);
-    const remove = (): void => {
-      machine.deletePod();
-      machine.present = false;
-    };
-    this.#world.after(isGraceful ? 500 : 3_000, () => {
-      if (machine.running) void this.#world.leave(this.slot, 1_000).then(() => this.#world.after(0, remove));
-      else remove();
-    });
+    this.application?.stop(isGraceful);
+    this.after(isGraceful ? 500 : 3_000, () => this.#host.leave(() => this.#remove()));
+    this.after(GRACE_PERIOD_MS, () => this.#remove());
   }
 
   /** Kills the sidecar, which the kubelet restarts. */
-  restartSidecar(downMs = 1_000): void {
-    const machine = this.#world.machine(this.slot);
+  restartSidecar(downMs = CONTAINER_START_MS): void {
     if (this.isTerminating) return;
-    machine.crash();
-    this.#world.after(downMs, () => this.isTerminating || machine.start());
+    this.#host.crash();
+    this.after(downMs, () => this.isTerminating || this.#host.start());
   }
 
-  get #isSupervised(): boolean {
-    return (this.template.kind ?? "tenure-run") === "tenure-run";
+  /** Keeps the application from running, as a saturated node does. */
+  freezeApplication(durationMs: number): void {
+    const { application } = this;
+    if (application === null) return;
+    application.isFrozen = true;
+    this.after(durationMs, () => (application.isFrozen = false));
   }
 
-  #poll(): void {
-    if (this.isTerminating) return;
-    this.#world.after(POLL_MS, () => this.#poll());
+  /** The first restart is immediate. The delay then doubles from 10 s to 5 minutes. */
+  onExit(): void {
+    if (this.application === null) return;
+    this.application = null;
+    const backoffMs = this.#processes === 1 ? 0 : Math.min(300_000, 10_000 * 2 ** (this.#processes - 2));
+    this.after(backoffMs + CONTAINER_START_MS + (this.template.startUpMs ?? 0), () => this.#startApplication());
+  }
+
+  get #hasJoined(): boolean {
     const { api } = this;
-    const { nowMs } = this.#world.clock;
-    if (this.#connection?.api !== api) this.#exit(this.#downUntilMs);
-    if (api === null || this.behavior === "neverRequests" || nowMs < this.#downUntilMs) return;
-    const client = this.template.kind === "poller" ? null : `process-${this.#processes}`;
-    this.#connection ??= { api, close: client === null ? () => undefined : api.trackConnection(client) };
-    const { token, reason } = api.leader(client);
-    if (reason === "draining" && this.template.ignoresDrain === true) return;
-    if (token !== this.#run?.token) this.#resign({ status: 0, cause: "stop" });
-    if (token === null) return;
-    if (this.#run === null) this.starts += 1;
-    this.#run ??= { token, sinceMs: nowMs };
-    this.#work(api, token, nowMs - this.#run.sinceMs);
+    return api !== null && !this.#host.isPaused() && (api.ready() || api.recovering());
   }
 
-  #work(api: NodeApplication, token: FencingToken, forMs: number): void {
-    const { behavior } = this;
-    const state = this.isServing ? "ready" : "starting";
-    if (this.#isSupervised) api.reportProgram({ token, state, exit: null, startTimeoutMs: START_TIMEOUT_MS });
-    if (behavior === "works" || behavior === "hangs") return;
-    if (forMs < (behavior === "crashesLater" ? TRIAL_MS + 3_000 : POLL_MS)) return;
-    if (behavior === "resigns") return this.#resign({ status: 0, cause: "self" });
-    if (this.#isSupervised) this.#resign({ status: 2, cause: "self" });
-    const { kind, startUpMs = 0 } = this.template;
-    const downMs = kind === "poller" ? (BACKOFF_MS[this.starts - 1] ?? Infinity) + startUpMs : RESTART_MS;
-    this.#exit(this.#world.clock.nowMs + downMs);
-  }
-
-  #resign(exit: ProgramExit): void {
-    const [token, api] = [this.#run?.token, this.#connection?.api];
-    this.#run = null;
-    if (token === undefined || api === undefined || api !== this.api) return;
-    if (this.#isSupervised) api.reportProgram({ token, state: "exited", exit });
-    api.resign(null, token).catch((error: unknown) => {
-      if (!(error instanceof TenureError)) throw error;
-    });
-  }
-
-  #exit(untilMs: number): void {
-    if (this.#connection?.api === this.api) this.#connection.close();
-    this.#connection = null;
-    this.#run = null;
-    this.#downUntilMs = untilMs;
+  #startApplication(): void {
+    if (this.isTerminating) return;
     this.#processes += 1;
+    const now = (): number => this.#host.clock.holder(this.#hosts.scheduler.nowMs);
+    this.application = new Application(this, this.#host, `process-${this.#processes}`, now);
+  }
+
+  #tick(): void {
+    if (this.isTerminating) return;
+    this.after(POLL_MS, () => this.#tick());
+    this.#probe();
+    if (this.#started !== null && this.#processes === 0) this.#startApplication();
+    this.application?.poll();
+    const isReady = this.#failedProbes < FAILURE_THRESHOLD && this.application !== null;
+    this.#readySinceMs = isReady ? (this.#readySinceMs ?? this.#hosts.scheduler.nowMs) : null;
+    this.wasReady ||= isReady;
+  }
+
+  /** A new container is unready until it has passed its startup probe, and then one readiness probe. */
+  #probe(): void {
+    const { nowMs } = this.#hosts.scheduler;
+    if (this.#started !== this.api) {
+      this.#failedProbes = FAILURE_THRESHOLD;
+      if (!this.#hasJoined) return;
+      [this.#started, this.#nextProbeAtMs] = [this.api, nowMs + POD_SYNC_MS];
+    }
+    if (nowMs < this.#nextProbeAtMs) return;
+    this.#nextProbeAtMs = nowMs + PROBE_PERIOD_MS;
+    this.#failedProbes = this.passesProbe ? 0 : this.#failedProbes + 1;
+  }
+
+  #remove(): void {
+    if (!this.isGone) this.#host.remove();
+    this.isGone = true;
   }
 }

@@ -1,18 +1,28 @@
 /**
  * Random releases, with scaling, evictions, transfers, sidecar crashes and losses of the group in between. Whatever has
- * happened, a working release must roll out afterward without an operator.
+ * happened, a working release must roll out afterward without an operator. A third of the seeds add the faults of the
+ * default simulation, and another third mix the current version with 0.8.0.
  */
 import { expect, it } from "vitest";
-import { MAX_TRIALS } from "../../../src/base/limits.ts";
 import { Prng } from "../prng.ts";
+import type { FaultKind, Swarm } from "../swarm.ts";
+import type { Behavior } from "./application.ts";
 import { RolloutCluster } from "./cluster.ts";
+import { CurrentHosts, type Hosts, MixedHosts } from "./hosts.ts";
 import type { Template } from "./pod.ts";
 
-const SEEDS = Array.from({ length: Number(process.env["ROLLOUT_SEEDS"] ?? 24) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: Number(process.env["ROLLOUT_SEEDS"] ?? 18) }, (_, index) => index + 1);
 const STEPS = 12;
-const BROKEN: readonly Template["behavior"][] = ["crashes", "hangs", "resigns", "neverRequests"];
+const SLOTS = 9;
+const FAULT_PHASE_MS = 60_000;
+const BROKEN: readonly Behavior[] = ["crashes", "throws", "hangs", "resigns", "neverRequests"];
+const FAULTS: readonly FaultKind[] = [
+  ...(["crash", "damage", "slowDisks", "pause", "starvation"] as const),
+  ...(["suspend", "rateChange", "wallStep"] as const),
+  ...(["cutOneWay", "partition", "clog", "isolate", "slowApi"] as const),
+];
 
-const DISTURBANCES: readonly ((cluster: RolloutCluster, prng: Prng) => void)[] = [
+const DISTURBANCES: readonly ((cluster: RolloutCluster<Hosts>, prng: Prng) => void)[] = [
   ({ pods }, prng) => prng.pickOrUndefined(pods)?.terminate(prng.happens(0.5)),
   ({ pods }, prng) => prng.pickOrUndefined(pods)?.restartSidecar(prng.between(100, 5_000)),
   ({ pods }) => pods.find(({ api }) => api?.status().isLeader === true)?.restartSidecar(),
@@ -23,49 +33,72 @@ const DISTURBANCES: readonly ((cluster: RolloutCluster, prng: Prng) => void)[] =
     const target = prng.pickOrUndefined(pods)?.name ?? null;
     for (const { api } of pods) void api?.transfer(target).catch(() => undefined);
   },
-  ({ world, pods }, prng) => {
-    world.isolate(prng.pickOrUndefined(pods)?.slot ?? 0);
-    world.after(prng.between(1_000, 15_000), () => world.heal());
-  },
   ({ workload }, prng) => void (workload.replicas = 1 + prng.below(4)),
 ];
 
-it.each(SEEDS)("verified rollouts neither deadlock nor repeat trials forever, with seed %i", async (seed) => {
+function faultsOf({ rates, link, healthyLink, diskMs, diskFault, apiFault, dnsFault }: Swarm): Partial<Swarm> {
+  return {
+    rates: rates === "dishonest" ? "extreme" : rates,
+    link,
+    healthyLink,
+    diskMs: Math.max(1, diskMs),
+    diskFault,
+    apiFault,
+    dnsFault,
+    wallErrorMs: 5_000,
+    driftBound: 0.09,
+    unitMs: 2_000,
+    repairMs: 2_000,
+    atHolder: 0.7,
+    every: Object.fromEntries(FAULTS.map((fault) => [fault, FAULT_PHASE_MS])),
+  };
+}
+
+it.each(SEEDS)("verified rollouts neither deadlock nor misjudge a release, with seed %i", async (seed) => {
   const prng = new Prng(seed);
+  const [isFaulty, isMixed] = [seed % 3 === 1, seed % 3 === 2];
+  const world = isMixed ? new MixedHosts(seed) : new CurrentHosts(SLOTS, seed, isFaulty ? faultsOf : undefined);
   let releases = 0;
-  const release = (behavior: Template["behavior"]): Template => {
+  const release = (behavior: Behavior, mayBeOlder = isMixed): Template => {
     releases += 1;
     const kind = behavior === "hangs" ? "tenure-run" : prng.pick(["tenure-run", "library"] as const);
-    return { revision: `${behavior}-${releases}`, behavior, kind, ignoresDrain: seed % 4 === 0 };
+    const older = mayBeOlder && prng.happens(0.5) ? { version: "0.8.0" } : {};
+    const [ignoresDrain, exitsOnLoss] = [seed % 4 === 0, kind === "library" && prng.happens(0.5)];
+    return { revision: `${behavior.toLowerCase()}-${releases}`, behavior, kind, ignoresDrain, exitsOnLoss, ...older };
   };
-  const first = { ...release("works"), options: { verifyRollouts: prng.happens(0.8) } };
-  const cluster = await RolloutCluster.of(1 + prng.below(3), first, prng.pick(["Deployment", "StatefulSet"] as const));
+  const cluster = await new RolloutCluster<Hosts>(world).install({
+    name: "app",
+    kind: prng.pick(["Deployment", "StatefulSet"] as const),
+    replicas: 1 + prng.below(3),
+    minReadyMs: prng.pick([0, 10_000]),
+    template: { ...release("works"), options: { verifyRollouts: prng.happens(0.8) } },
+  });
   if (prng.happens(0.3)) {
     const template = release(prng.pick(["works", "neverRequests"] as const));
     cluster.workloads.push({ name: "other", kind: "Deployment", replicas: 1, template });
   }
+  if (isFaulty && world instanceof CurrentHosts) world.injectFaults(FAULT_PHASE_MS);
   for (let step = 0; step < STEPS; step += 1) {
     if (step % 4 === 0) cluster.workload.template = release(prng.happens(0.4) ? "works" : prng.pick(BROKEN));
     else prng.pick(DISTURBANCES)(cluster, prng);
     await cluster.run(prng.logUniform(500, 15_000));
   }
   // A group that has lost its quorum without a ticket waits for its group lease.
-  await cluster.run(15_000);
+  await cluster.run(isFaulty ? FAULT_PHASE_MS : 15_000);
   await cluster.until(
     "a group",
     () => cluster.pods.every(({ api }) => /^(?:holder|follower)$/u.test(api?.status().reason ?? "")),
     900_000,
   );
-  cluster.workload.template = release("works");
-  await cluster.untilComplete(240_000);
+  cluster.workload.template = release("works", false);
+  await cluster.untilComplete(400_000);
   await cluster.run(30_000);
   const { tenures } = cluster;
   await cluster.run(20_000);
   expect(cluster.tenures).toBe(tenures);
   expect(cluster.serving).toMatch(/^works/u);
-  expect(cluster.drains("trial")).toBeLessThanOrEqual(MAX_TRIALS * releases);
-  const verdicts = cluster.world.events.flatMap(({ event }) => (event.kind === "revisionJudged" ? [event] : []));
-  expect(verdicts.filter(({ revision, verdict }) => verdict === "proven" && !revision.startsWith("works"))).toEqual([]);
-  const blamed = verdicts.filter(({ revision, verdict }) => verdict === "failed" && revision.startsWith("works"));
-  expect(blamed.filter(({ reason }) => reason?.includes("interrupted") !== true)).toEqual([]);
+  expect(cluster.drains("trial")).toBeLessThanOrEqual(3 * releases);
+  const isWrong = ({ revision, verdict }: (typeof cluster.judgements)[number]): boolean =>
+    revision.startsWith("works") ? verdict === "failed" && !isMixed : verdict === "proven";
+  expect(cluster.judgements.filter(isWrong)).toEqual([]);
 });

@@ -20,7 +20,8 @@ const GRACE_PERIOD_MS = 30_000;
 
 export class Pod {
   readonly position: number;
-  readonly name: string;
+  /** A test may rename the slot between two pods. */
+  name: string;
   readonly clock: MachineClock;
   readonly #world: UpgradeWorld;
   /** The version of the next sidecar process. */

@@ -161,7 +161,7 @@ try       kubectl logs app-2 --tail=20
       expect(shown({}, { revision: "app-7c9d", pod: "app-2" })).toBe(
         "\nnote      revision app-7c9d of app is on trial as the leader in app-2\n",
       );
-      expect(shown({ verdict: "proven" })).toBe("");
+      expect(shown({ verdict: "proven", reason: null })).toBe("");
     });
   });
 

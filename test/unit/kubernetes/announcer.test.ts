@@ -121,6 +121,20 @@ describe("Announcer", () => {
     expect(failures).toEqual([]);
   });
 
+  it("points to shared configuration if the previous revision fails too", async () => {
+    start("app-0");
+    announcers[0]?.observe({
+      kind: "revisionJudged",
+      revision: "v1",
+      pod: "app-0",
+      verdict: "proven",
+      reason: "a crash",
+    });
+    await eventually(() =>
+      expect(messages().join()).toMatch(/v1 .* now fails too: a crash\. A rollback will not help/u),
+    );
+  });
+
   it("creates a warning for a failed revision, beside the one for its program", async () => {
     start("app-0");
     const [announcer] = announcers;

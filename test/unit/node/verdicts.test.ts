@@ -1,5 +1,5 @@
 /** The list of verdicts: its merge, its bound, its file, and the workload that a pod's name reveals. */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
@@ -75,11 +75,16 @@ it("does not reorder a list in which every revision has pods", () => {
 it("saves the list in a file, and rejects a damaged one", async () => {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
-  const [file, stored] = [openVerdictFile(directory.path), { records: [FAILED], heldRevision: "v1" }];
+  const [file, stored] = [openVerdictFile(directory.path), [FAILED]];
   expect(await file.load()).toBeNull();
   await file.save(stored);
   expect(await file.load()).toEqual(stored);
-  writeFileSync(join(directory.path, VERDICT_FILE), "{");
+  // 0.8.0 requires this field, and may have set it.
+  const path = join(directory.path, VERDICT_FILE);
+  expect(JSON.parse(readFileSync(path, "utf8"))).toEqual({ records: stored, heldRevision: null });
+  writeFileSync(path, JSON.stringify({ records: stored, heldRevision: "v1" }));
+  expect(await file.load()).toEqual(stored);
+  writeFileSync(path, "{");
   await expect(file.load()).rejects.toMatchObject({ code: "storage_corrupt" });
 });
 

@@ -1,0 +1,161 @@
+/** One process of an application. It uses the sidecar as our libraries, `tenure-run` or a plain poller do. */
+import { TenureError } from "../../../src/base/errors.ts";
+import type { FencingToken } from "../../../src/base/types.ts";
+import type { NodeApplication } from "../../../src/node/services/application.ts";
+import type { LeaderResponse } from "../../../src/ports/application.ts";
+import type { ProgramExit } from "../../../src/ports/program.ts";
+import type { Host } from "./hosts.ts";
+import type { RolloutPod } from "./pod.ts";
+
+export const TRIAL_MS = 5_000;
+export const START_TIMEOUT_MS = 15_000;
+export const POLL_MS = 250;
+const START_MS = 500;
+
+/**
+ * What the application does as the leader. `crashes` ends the process, whereas `throws` is an exception that a library
+ * reports. `resigns` gives leadership up without an error. `hangs` never becomes ready, and ignores SIGTERM.
+ */
+export type Behavior = "works" | "crashes" | "throws" | "resigns" | "hangs" | "neverRequests";
+
+interface Hold {
+  readonly token: FencingToken;
+  readonly sinceMs: number;
+  /** The deadline, on the same clock. */
+  untilMs: number;
+}
+
+export class Application {
+  isFrozen = false;
+  readonly #pod: RolloutPod;
+  readonly #host: Host;
+  readonly #client: string | null;
+  readonly #now: () => number;
+  #connection: { readonly api: NodeApplication; readonly close: () => void } | null = null;
+  #hold: Hold | null = null;
+  #lastToken = 0;
+
+  /** @param now reads the pod's holder clock */
+  constructor(pod: RolloutPod, host: Host, id: string, now: () => number) {
+    this.#pod = pod;
+    this.#host = host;
+    this.#client = pod.template.kind === "poller" ? null : id;
+    this.#now = now;
+  }
+
+  get isWorking(): boolean {
+    return this.#now() < (this.#hold?.untilMs ?? 0);
+  }
+
+  get isServing(): boolean {
+    return this.isWorking && this.#pod.behavior !== "hangs" && this.#now() - (this.#hold?.sinceMs ?? 0) >= START_MS;
+  }
+
+  poll(): void {
+    if (this.isFrozen || this.#host.isPaused()) return;
+    const api = this.#pod.behavior === "neverRequests" ? null : this.#connect();
+    // A library stops a quarter of the lease before its deadline.
+    if (this.#hold !== null && this.#hold.untilMs - this.#now() < 400 && !this.#lose()) return;
+    if (api === null) return;
+    const response = api.leader(this.#client, { acceptsStretch: true, isContinuous: true });
+    if (response.reason === "draining") this.#drain(api);
+    else if (this.#hold === null || this.#hold.token === response.token || this.#lose()) this.#work(api, response);
+  }
+
+  /** Ends the process. `tenure-run` survives its program for long enough to report it. */
+  crash(how: "crashes" | "throws"): void {
+    if (how === "throws" || this.#isSupervised) this.#resign({ status: 2, cause: "self" });
+    this.exit();
+  }
+
+  /** Handles SIGTERM. */
+  stop(isGraceful: boolean): void {
+    if (isGraceful || this.#isSupervised) this.#resign({ status: 0, cause: "stop" });
+    this.exit();
+  }
+
+  exit(): void {
+    if (this.#connection?.api === this.#host.api()) this.#connection.close();
+    this.#hold = null;
+    this.#pod.onExit();
+  }
+
+  get #isSupervised(): boolean {
+    return (this.#pod.template.kind ?? "tenure-run") === "tenure-run";
+  }
+
+  #connect(): NodeApplication | null {
+    const api = this.#host.api();
+    if (api !== null && api !== this.#connection?.api)
+      this.#connection = { api, close: this.#client === null ? () => undefined : api.trackConnection(this.#client) };
+    return api;
+  }
+
+  #work(api: NodeApplication, { token, remainingMs, leaseMs }: LeaderResponse): void {
+    const { behavior, template } = this.#pod;
+    const nowMs = this.#now();
+    // A client never resumes a tenure that it has left, and a poller does not notice that.
+    if (token !== null && this.#hold === null && remainingMs > leaseMs / 2) {
+      if (token <= this.#lastToken && this.#client !== null) return this.#send(token, null, true);
+      this.#hold = { token, sinceMs: nowMs, untilMs: 0 };
+      this.#lastToken = token;
+      this.#pod.starts += 1;
+    }
+    if (token === null || this.#hold === null) return;
+    this.#hold.untilMs = nowMs + remainingMs;
+    const state = this.isServing ? "ready" : "starting";
+    if (this.#isSupervised) api.reportProgram({ token, state, exit: null, startTimeoutMs: START_TIMEOUT_MS });
+    if (nowMs - this.#hold.sinceMs < (template.failsAfterMs ?? POLL_MS / 2)) return;
+    if (behavior === "resigns") this.#resign({ status: 0, cause: "self" });
+    else if (behavior === "crashes" || behavior === "throws") this.crash(behavior);
+  }
+
+  #drain(api: NodeApplication): void {
+    const { behavior, template } = this.#pod;
+    const hold = this.#hold;
+    if (hold === null || (behavior !== "hangs" && template.ignoresDrain !== true))
+      return this.#resign({ status: 0, cause: "stop" });
+    // The work continues for as long as the sidecar extends the deadline.
+    ignoreRefusal(
+      () => (hold.untilMs = Math.max(hold.untilMs, this.#now() + api.extend(hold.token, true).remainingMs)),
+    );
+  }
+
+  /** Returns false if the process has exited. */
+  #lose(): boolean {
+    this.#resign({ status: 0, cause: "stop" }, true);
+    if (this.#pod.template.exitsOnLoss !== true) return true;
+    // The library keeps polling while the process shuts down.
+    if (this.#pod.template.kind === "library") this.#pod.after(POLL_MS, () => this.#host.api()?.leader(this.#client));
+    this.isFrozen = true;
+    this.#pod.after(2 * POLL_MS, () => this.exit());
+    return false;
+  }
+
+  #resign(exit: ProgramExit, isExpiring = false): void {
+    const token = this.#hold?.token;
+    this.#hold = null;
+    if (token !== undefined) this.#send(token, exit, isExpiring);
+  }
+
+  #send(token: FencingToken, exit: ProgramExit | null, isExpiring: boolean): void {
+    const api = this.#host.api();
+    if (api === null || this.#host.isPaused() || (isExpiring && this.#client === null)) return;
+    if (this.#isSupervised && exit !== null) ignoreRefusal(() => api.reportProgram({ token, state: "exited", exit }));
+    const hasFailed = !this.#isSupervised && (exit?.status ?? 0) !== 0;
+    api.resign(null, token, isExpiring, hasFailed).catch(rethrowUnlessRefusal);
+  }
+}
+
+function ignoreRefusal(request: () => unknown): void {
+  try {
+    request();
+  } catch (error) {
+    rethrowUnlessRefusal(error);
+  }
+}
+
+/** A released program has its own class of errors. */
+function rethrowUnlessRefusal(error: unknown): void {
+  if (!(error instanceof Error) || error.name !== TenureError.name) throw error;
+}
