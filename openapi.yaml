@@ -57,6 +57,7 @@ paths:
         - { $ref: "#/components/parameters/Client" }
         - { $ref: "#/components/parameters/Index" }
         - { $ref: "#/components/parameters/Wait" }
+        - { $ref: "#/components/parameters/After" }
         - { $ref: "#/components/parameters/Stretch" }
         - { $ref: "#/components/parameters/Continuous" }
       responses:
@@ -73,6 +74,7 @@ paths:
         - { $ref: "#/components/parameters/Client" }
         - { $ref: "#/components/parameters/Index" }
         - { $ref: "#/components/parameters/Wait" }
+        - { $ref: "#/components/parameters/After" }
         - { $ref: "#/components/parameters/Stretch" }
         - { $ref: "#/components/parameters/Continuous" }
       responses:
@@ -907,6 +909,15 @@ components:
         gets status 400.
       schema: { type: string, pattern: "^ *(0|([0-9]*[.]?[0-9]+ *(ms|s|m|h) *)+) *$" }
       example: 30s
+    After:
+      name: after
+      in: query
+      description: |
+        The `deadlineMonotonicNs` of the holder's previous response. The long poll then also returns as soon as the
+        deadline is later by a sixteenth of `leaseMs`, and its response has `waitedMs`. Requires `index`. Ignored before
+        0.9.0.
+      schema: { type: string, pattern: "^[0-9]{1,20}$" }
+      example: "193847561234567"
     Stretch:
       name: stretch
       in: query
@@ -1275,6 +1286,13 @@ components:
           description: |
             The IP address of the pod in `name`, without a port or brackets, or null if it is unknown. It is a hint for
             routing. Absent before 0.7.0.
+        waitedMs:
+          type: integer
+          format: int64
+          minimum: 0
+          description: |
+            Only for a request with `after`: how long the sidecar held the request, less a margin for clock drift. The
+            client's deadline is the time before it sent the request, plus `waitedMs`, plus `remainingMs`.
     CurrentHolder:
       type: object
       additionalProperties: false

@@ -9,7 +9,7 @@ import { rejectCrossOrigin } from "./host.ts";
 import { handleLeaderPoll } from "./long-poll.ts";
 import { readParameters } from "./parameters.ts";
 import { sendFailure, sendLeader, sendMethodNotAllowed } from "./reply.ts";
-import { type ClientTracker, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
+import { type ClientTracker, parseAfter, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
 import { hasBody } from "./unexpected-body.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -23,10 +23,11 @@ export function createLeaderRoute(
 ): (req: IncomingMessage, res: ServerResponse) => void {
   const respond = (req: IncomingMessage, res: ServerResponse, query: URLSearchParams): void => {
     const poll = parseLongPoll(query);
+    const afterNs = parseAfter(query);
     const terms = parsePollTerms(query);
     const client = callers.clientIdOf(req, query);
     if (poll === null) sendLeader(res, application.leader(client, terms));
-    else handleLeaderPoll(res, poll, { client, terms }, application, waiters);
+    else handleLeaderPoll(res, poll, { client, terms, afterNs }, application, waiters);
   };
   return (req, res) => {
     try {

@@ -5,7 +5,7 @@
  * A poll returns immediately if the current index is higher than the client's, and otherwise at the next change or when
  * the wait expires. A client can have an index above the current one if the sidecar has restarted and the wall clock
  * was set back. Its poll also waits for the next change, unless the client holds a named lock or partition, which that
- * very request may have acquired.
+ * very request may have acquired. A poll of `/leader` with `after` also returns once the lease has been renewed.
  *
  * A request for a named lock or share also waits until the leader has reported the status, even without an index,
  * because a negative response would be meaningless before then.
@@ -13,11 +13,18 @@
 import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
-import type { Application, PollTerms } from "../ports/application.ts";
+import type { Application, LeaderResponse, PollTerms } from "../ports/application.ts";
 import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../ports/named-locks.ts";
 import { sendError, sendJson, sendLeader, sendLock, sendShare } from "./reply.ts";
 import type { LockQuery, LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
+
+/**
+ * A renewal ends a poll only if it adds this fraction of the lease. Renewals can come in bursts, and while the lease is
+ * stretched, the deadline of a client without `stretch` moves with the clock.
+ */
+const MIN_RENEWAL_FRACTION = 1 / 16;
+const NS_PER_MS = 1_000_000;
 
 /** The status of a polled resource at one moment. */
 interface Reading {
@@ -28,6 +35,8 @@ interface Reading {
   readonly hasGrant: boolean;
   /** The client is in the wait queue of a named lock. */
   readonly isQueued: boolean;
+  /** The client has requested a later deadline than its own, and there is one. */
+  readonly isRenewed?: boolean;
   readonly send: () => void;
 }
 
@@ -42,25 +51,44 @@ interface PollSource {
   onQueueTimeout?(): void;
 }
 
+interface LeaderPoll {
+  readonly client: string | null;
+  readonly terms: PollTerms;
+  /** The deadline that the client already has, if a renewal should end the poll. */
+  readonly afterNs: bigint | null;
+}
+
+/** Whether the response ends a poll whose client has the deadline `afterNs`. */
+export function isRenewedAfter({ deadlineMonotonicNs, leaseMs }: LeaderResponse, afterNs: bigint): boolean {
+  if (deadlineMonotonicNs === null) return false;
+  return Number(BigInt(deadlineMonotonicNs) - afterNs) / NS_PER_MS >= MIN_RENEWAL_FRACTION * leaseMs;
+}
+
 /** `GET /leader` with an index. Throws like `Waiters.add`. */
 export function handleLeaderPoll(
   res: ServerResponse,
   query: LongPollQuery,
-  { client, terms }: { readonly client: string | null; readonly terms: PollTerms },
-  application: Pick<Application, "leader" | "trackWait" | "onChange">,
+  { client, terms, afterNs }: LeaderPoll,
+  application: Pick<Application, "leader" | "trackWait" | "onChange" | "onRenewal" | "startStopwatch">,
   waiters: Waiters,
 ): void {
+  const readStopwatch = application.startStopwatch();
   const source: PollSource = {
     read() {
+      // The client adds the two durations, so a pause between these lines must not count toward both.
+      const waitedMs = readStopwatch();
       const response = application.leader(client, terms);
-      const send = (): void => sendLeader(res, response);
-      return { index: response.index, isKnown: true, hasGrant: false, isQueued: false, send };
+      const send = (): void => sendLeader(res, afterNs === null ? response : { ...response, waitedMs });
+      const isRenewed = afterNs !== null && isRenewedAfter(response, afterNs);
+      return { index: response.index, isKnown: true, hasGrant: false, isQueued: false, isRenewed, send };
     },
     subscribe(notify) {
       const unsubscribe = application.onChange(() => notify("change"));
+      const ignoreRenewals = afterNs === null ? null : application.onRenewal(() => notify("change"));
       const endWait = application.trackWait(client);
       return () => {
         unsubscribe();
+        ignoreRenewals?.();
         endWait();
       };
     },
@@ -147,7 +175,8 @@ function respondWhenReady(
   const first = source.read();
   // A grant that the request itself has caused is already in the first reading, but counts as the next change.
   const staleIndex = seenIndex === null || first.hasGrant ? seenIndex : Math.min(seenIndex, first.index);
-  const isReady = ({ index, isKnown }: Reading): boolean => isKnown && index !== staleIndex;
+  const isReady = ({ index, isKnown, isRenewed = false }: Reading): boolean =>
+    isRenewed || (isKnown && index !== staleIndex);
   // A contended lock changes holders constantly. At first, a queued client is woken only by a grant or a refusal.
   let isMuted = seenIndex !== null && first.isQueued;
   if ((isReady(first) && !isMuted) || waitMs === 0) return first.send();

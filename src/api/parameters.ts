@@ -20,7 +20,7 @@ interface RouteParameters {
 
 /** The documented place of each parameter. `/session` is missing because it rejects every body. */
 const ROUTES = {
-  "/leader": { query: ["client", "index", "wait", "stretch", "continuous"] },
+  "/leader": { query: ["client", "index", "wait", "after", "stretch", "continuous"] },
   "/holder": { query: ["index", "wait"] },
   "/watch": { query: ["client"] },
   "/resign": { query: ["expiring", "failed"], body: BODY_FIELDS.resignation },

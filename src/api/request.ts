@@ -57,6 +57,7 @@ export interface LongPollQuery {
 
 const CLIENT = new RegExp(`^[\\w.-]{1,${MAX_CLIENT_LENGTH}}$`);
 const DIGITS = /^\d{1,16}$/;
+const NANOSECONDS = /^\d{1,20}$/;
 const EXPECTED_DURATION = `a duration such as 30s or 500ms, from 0s to ${MAX_WAIT_MS / 1_000}s`;
 
 /** Returns the client ID, or null if there is none. Throws `query_invalid`. */
@@ -75,6 +76,15 @@ export function parseLongPoll(query: URLSearchParams): LongPollQuery | null {
     return null;
   }
   return { index: parseIndex(index), waitMs: wait === null ? DEFAULT_WAIT_MS : parseWait("wait", wait) };
+}
+
+/** Returns the deadline that a holder already has, or null. Throws `query_invalid`. */
+export function parseAfter(query: URLSearchParams): bigint | null {
+  const after = singleValue(query, "after");
+  if (after === null) return null;
+  if (!NANOSECONDS.test(after)) throw invalidParameter("after", after, "the last deadlineMonotonicNs received");
+  if (query.has("index")) return BigInt(after);
+  throw new TenureError("query_invalid", "after requires index, the last change index received");
 }
 
 /** Throws `query_invalid`. */

@@ -25,6 +25,11 @@ export function usableLeaseMs(leaseDurationMs: number, clockDrift: number): numb
   return (leaseDurationMs * (1 - clockDrift)) / (1 + clockDrift);
 }
 
+/** Returns the whole milliseconds that pass on every other clock while `elapsedMs` pass on this one. */
+export function leastElapsedMs(elapsedMs: number, clockDrift: number): number {
+  return Math.floor(elapsedMs * ((1 - clockDrift) / (1 + clockDrift)));
+}
+
 /**
  * Returns the TTL of a named lock (S), the counterpart of the default lock's lease duration. It is long enough for a
  * named lock to survive a leader failure: the old lease, an election, and one heartbeat of the new leader.

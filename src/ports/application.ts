@@ -52,6 +52,8 @@ export interface LeaderResponse {
   readonly leaseMs: number;
   /** The IP address of the pod in `name`, if it is known. It is a hint for routing. */
   readonly address: string | null;
+  /** Only for a long poll with `after`. `remainingMs` may be counted from this long after the request was sent. */
+  readonly waitedMs?: number;
 }
 
 /** The response of `/holder`: the pod that holds the default lock, as far as this node knows. */
@@ -246,6 +248,10 @@ export interface Application {
   ready(): boolean;
   /** Calls the listener after each change of `leader().index`. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
+  /** Calls the listener whenever this pod's lease has been extended. Returns a function that unsubscribes. */
+  onRenewal(listener: () => void): () => void;
+  /** Returns a function that reads how much time has passed since this call, even on a client's slower clock. */
+  startStopwatch(): () => number;
   /**
    * Releases the lock on behalf of an application that has already stopped. The status is "not the leader" from this
    * call on. Resolves once the lock is released. Rejects with `not_holder` (also if `token` is given and is not the

@@ -22,6 +22,7 @@ const VALUES: Readonly<Record<string, readonly (string | number | boolean)[]>> =
   client: ["a", "b"],
   index: [9, 8],
   wait: ["1ms", "2ms"],
+  after: ["1", "2"],
   try: ["1ms", "2ms"],
   stretch: [true, false],
   continuous: [true, false],
@@ -81,7 +82,7 @@ async function effectOf(request: TestRequest): Promise<{ status: number; text: s
   locks.requestLock({ name: "report", client: "a", wants: "lock", isTry: false, isFifo: false });
   const { status, text } = await send(request);
   calls.push(...locks.calls, ...application.calls.filter((call) => !call.endsWith("disconnects")));
-  return { status, text: text.replaceAll(/"(?:remainingMs|deadlineMonotonicNs)":[^,]*/gu, ""), calls };
+  return { status, text: text.replaceAll(/"(?:remainingMs|deadlineMonotonicNs|waitedMs)":[^,]*/gu, ""), calls };
 }
 
 describe.each(OPERATIONS)("$method $path", ({ method, path, query, body }) => {

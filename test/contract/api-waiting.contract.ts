@@ -83,6 +83,13 @@ describe("long poll", () => {
     withinLimit.socket.destroy();
   });
 
+  it("responds immediately if the deadline is later than the holder's, and only then reports its wait", async () => {
+    const { application, request: send } = await startApiFixture();
+    application.hold(7);
+    expect(json(await send("/leader?index=1&wait=300s&after=1"))).toHaveProperty("waitedMs");
+    expect(json(await send("/leader?index=1&wait=1ms"))).not.toHaveProperty("waitedMs");
+  });
+
   it("responds immediately with wait=0s", async () => {
     const { request: send } = await startApiFixture();
     expect(json(await send("/leader?index=0&wait=0s"))).toMatchObject({ index: 0 });
@@ -108,6 +115,9 @@ describe("long poll", () => {
     ["index=1e3", "invalid index"],
     ["index=1&index=2", 'invalid index "1, 2": expected one value'],
     ["wait=1s", "wait requires index"],
+    ["after=1", "after requires index"],
+    ["index=1&after=null", 'invalid after "null": expected the last deadlineMonotonicNs received'],
+    ["index=1&after=1.5", "invalid after"],
   ])("rejects ?%s", async (query, message) => {
     const { request: send } = await startApiFixture();
     const response = await send(`/leader?${query}`);

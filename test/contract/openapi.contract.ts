@@ -140,6 +140,7 @@ function cases(): Case[] {
   }
   addGetAndHead(200, "/leader", { prepare: holdLocks });
   addGetAndHead(200, "/leader?index=0&wait=1s", { prepare: holdLocks });
+  addGetAndHead(200, "/leader?index=0&wait=1s&after=1", { prepare: holdLocks });
   addGetAndHead(400, "/leader?index=x");
   addGetAndHead(400, "/holder?index=x");
   addGetAndHead(503, "/holder?index=0&wait=5m", { prepare: fillWaiters });

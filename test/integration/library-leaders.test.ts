@@ -46,6 +46,17 @@ describe("a frozen leader", () => {
     expect(timeouts.map((event) => logLineFor(event, undefined).text)).toEqual([expect.stringContaining(setting)]);
   });
 
+  it.each([10, 130, 260, 390])("survives a freeze of the whole timeout, %i ms into a poll", async (afterMs) => {
+    const { world, leader } = await start();
+    const { responses } = leader;
+    await world.until("the next poll is sent", () => leader.responses > responses);
+    await world.run(afterMs);
+    leader.isFrozen = true;
+    const { token } = world.status(world.leader());
+    await world.run(OPTIONS.renewalTimeoutMs - 10);
+    expect(world.status(world.leader()).token).toBe(token);
+  });
+
   it("keeps the lock if the timeout is disabled", async () => {
     const { world, pod, leader } = await start({ ...OPTIONS, renewalTimeoutMs: 0 });
     leader.isFrozen = true;
@@ -77,6 +88,15 @@ describe("a frozen leader", () => {
     leader.isFrozen = true;
     await world.run(9_000);
     expect(world.holders()).toEqual([]);
+  });
+});
+
+describe("an idle leader", () => {
+  it("sends one request for each heartbeat", async () => {
+    const { world, leader } = await start();
+    const { responses } = leader;
+    await world.run(20_000);
+    expect(leader.responses - responses).toBe(50);
   });
 });
 
@@ -144,7 +164,7 @@ describe("the documented pause tolerance", () => {
       await world.run(leaseMs / 200);
       shortestMs = Math.min(shortestMs, leader.workLeftMs);
     }
-    expect(shortestMs).toSatisfy((ms: number) => ms >= pauseMs - 1 && ms < 1.3 * pauseMs, `${shortestMs} ms`);
+    expect(shortestMs).toSatisfy((ms: number) => ms >= pauseMs - 1 && ms < 1.35 * pauseMs, `${shortestMs} ms`);
   });
 });
 

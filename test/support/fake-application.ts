@@ -130,6 +130,11 @@ export function createFakeApplication(): FakeApplication {
         listeners.delete(listener);
       };
     },
+    onRenewal: () => () => undefined,
+    startStopwatch() {
+      const startMs = performance.now();
+      return () => Math.floor(performance.now() - startMs);
+    },
     async resign(to, given, isExpiring, hasFailed) {
       if (hasFailed === true) calls.push("resigns after a failure");
       if (isExpiring === true) calls.push("resigns an expiring lock");

@@ -9,7 +9,7 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type Now, term } from "../../base/types.ts";
-import { usableLeaseMs } from "../../lease/timing.ts";
+import { leastElapsedMs, usableLeaseMs } from "../../lease/timing.ts";
 import type {
   Application,
   ExtensionResponse,
@@ -35,12 +35,15 @@ const STUCK_SYNC_MS = 30_000;
 export class NodeApplication implements Application {
   readonly #node: TenureNode;
   readonly #listeners = new Set<() => void>();
+  readonly #renewalListeners = new Set<() => void>();
   /** While no holder is known, an election may be running. Its intermediate states cause a single notification. */
   readonly #debouncer: Debouncer;
   #last: LeaderStatus | null = null;
   /** The address of the holder in `#last`. */
   #address: string | null = null;
   #index: number;
+  /** The end of this pod's lease when `#detectRenewal` last looked, on the holder clock. */
+  #leaseEnd: number | undefined;
   #isNotifyQueued = false;
   #ready = false;
   #hasRefused = false;
@@ -51,6 +54,7 @@ export class NodeApplication implements Application {
     this.#index = Math.max(0, Math.floor(node.options.clock.wallSeconds() * MS_PER_SECOND));
     this.#debouncer = new Debouncer(node.options.clock, ELECTION_MS, () => this.#notify());
     node.onChange((now) => void this.#currentStatus(now));
+    node.onChange((now) => this.#detectRenewal(now));
   }
 
   leader(client: string | null = null, terms?: PollTerms): LeaderResponse {
@@ -178,6 +182,19 @@ export class NodeApplication implements Application {
     };
   }
 
+  onRenewal(listener: () => void): () => void {
+    this.#renewalListeners.add(listener);
+    return () => {
+      this.#renewalListeners.delete(listener);
+    };
+  }
+
+  startStopwatch(): () => number {
+    const { clock, timing } = this.#node.options;
+    const startedAt = clock.monotonic();
+    return () => leastElapsedMs(clock.monotonic() - startedAt, timing.clockDrift);
+  }
+
   async resign(to: string | null, token: FencingToken | null, isExpiring = false, isFailure = false): Promise<void> {
     const { replica } = this.#node;
     if (replica === null) throw notHolderError(null);
@@ -253,6 +270,16 @@ export class NodeApplication implements Application {
   #currentStatus(now?: Now): LeaderStatus {
     const { replica, options } = this.#node;
     return this.#recordStatus(replica?.lock.status(now ?? options.clock.now()) ?? statusWithoutGroup(this.#node));
+  }
+
+  /** The listeners run in a microtask, because they issue deadlines and may start a handover. */
+  #detectRenewal(now?: Now): void {
+    if (this.#renewalListeners.size === 0) return;
+    const { replica, options } = this.#node;
+    const leaseEnd = replica?.core.lockView(now ?? options.clock.now()).held?.end;
+    if (leaseEnd === this.#leaseEnd) return;
+    this.#leaseEnd = leaseEnd;
+    for (const listener of this.#renewalListeners) queueMicrotask(listener);
   }
 
   /** Increments the index and notifies listeners if the status differs from the previous one. */

@@ -1,28 +1,39 @@
 /** Applications that lead under the default lock as the client libraries do (clients/scenarios/README.md). */
+import { isRenewedAfter } from "../../../src/api/long-poll.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
-import type { PollTerms } from "../../../src/ports/application.ts";
+import type { LeaderResponse, PollTerms } from "../../../src/ports/application.ts";
 import type { NodeWorld } from "../../simulation/node-world.ts";
-import { Prng } from "../../simulation/prng.ts";
 
 export const LIBRARY_TERMS: PollTerms = { acceptsStretch: true, isContinuous: true };
 
 const CLIENT = "worker";
 const STEP_MS = 10;
+const WAITER_POLL_MS = 10_000;
+const MAX_HOLDER_POLL_MS = 500;
 
-/** The process is paused whenever its sidecar is. */
+interface LongPoll {
+  readonly index: number;
+  readonly afterNs: bigint | null;
+  readonly sentMs: number;
+  readonly untilMs: number;
+  readonly readStopwatch: () => number;
+  readonly end: () => void;
+}
+
+/** The process is paused whenever its sidecar is. Like the Go library, it does not rely on the sidecar's clock. */
 export class LibraryLeader {
   /** The tokens under which it has worked. */
   readonly tokens: number[] = [];
   isFrozen = false;
+  responses = 0;
   readonly #world: NodeWorld;
   readonly #pod: number;
   readonly #terms: PollTerms;
   readonly #application: NodeApplication;
-  readonly #prng = new Prng(1);
   #hold: { readonly token: number; readonly stopAtMs: number } | null = null;
-  #nextPollAtMs = 0;
-  #endWait: (() => void) | null = null;
+  #poll: LongPoll | null = null;
+  #isNotified = false;
 
   constructor(world: NodeWorld, pod: number, terms = LIBRARY_TERMS) {
     this.#world = world;
@@ -30,7 +41,8 @@ export class LibraryLeader {
     this.#terms = terms;
     this.#application = new NodeApplication(world.node(pod));
     this.#application.trackConnection(CLIENT);
-    this.#application.onChange(() => (this.#nextPollAtMs = 0));
+    this.#application.onChange(() => (this.#isNotified = true));
+    this.#application.onRenewal(() => (this.#isNotified = true));
     this.#run();
   }
 
@@ -47,20 +59,43 @@ export class LibraryLeader {
     const { running, paused } = this.#world.machine(this.#pod);
     if (!running) return;
     this.#world.after(STEP_MS, () => this.#run());
-    if (paused || this.#world.clock.nowMs < this.#nextPollAtMs) return;
-    this.#endWait?.();
-    this.#endWait = null;
-    if (!this.isFrozen) this.#poll();
+    if (paused) return;
+    const poll = this.#poll;
+    if (poll === null) return this.isFrozen ? undefined : this.#sendPlainPoll();
+    const isOver = this.#world.clock.nowMs >= poll.untilMs;
+    if (!isOver && !this.#isNotified) return;
+    this.#isNotified = false;
+    // The sidecar responds to a frozen process too.
+    const countFromMs = poll.sentMs + poll.readStopwatch();
+    const response = this.#application.leader(CLIENT, this.#terms);
+    const isRenewed = poll.afterNs !== null && isRenewedAfter(response, poll.afterNs);
+    if (!isOver && !isRenewed && response.index === poll.index) return;
+    poll.end();
+    this.#poll = null;
+    if (this.isFrozen) return;
+    if (poll.afterNs === null) this.#sendPlainPoll();
+    else this.#receive(response, countFromMs);
   }
 
-  #poll(): void {
+  #sendPlainPoll(): void {
+    this.#receive(this.#application.leader(CLIENT, this.#terms), this.#world.clock.nowMs);
+  }
+
+  /** Applies a response, and sends the next long poll. */
+  #receive(response: LeaderResponse, countFromMs: number): void {
     const { nowMs } = this.#world.clock;
-    const { token, remainingMs, leaseMs } = this.#application.leader(CLIENT, this.#terms);
-    // The jitter keeps the polls from staying in phase with the heartbeats.
-    this.#nextPollAtMs = nowMs + this.#prng.between(0.7, 1) * (leaseMs / 8 - STEP_MS);
-    this.#endWait = this.#application.trackWait(CLIENT);
+    const { token, remainingMs, leaseMs, index, deadlineMonotonicNs } = response;
+    this.responses += 1;
+    this.#poll = {
+      index,
+      afterNs: deadlineMonotonicNs === null ? null : BigInt(deadlineMonotonicNs),
+      sentMs: nowMs,
+      untilMs: nowMs + (token === null ? WAITER_POLL_MS : Math.min(MAX_HOLDER_POLL_MS, leaseMs / 3)),
+      readStopwatch: this.#application.startStopwatch(),
+      end: this.#application.trackWait(CLIENT),
+    };
     if (token === null) return void (this.#hold = null);
-    const stopAtMs = nowMs + remainingMs - leaseMs / 4;
+    const stopAtMs = countFromMs + remainingMs - leaseMs / 4;
     if (token !== this.tokens.at(-1)) {
       if (remainingMs <= leaseMs / 2) return;
       this.tokens.push(token);
