@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { isLockName } from "../../src/lock-protocol/name.ts";
+import type { LeaderResponse } from "../../src/ports/application.ts";
 import { FakeLeaderRoutes } from "./fake-leader.ts";
 import {
   CLIENT_ID,
@@ -17,6 +18,8 @@ import {
 import { check, isIntegerIn, ProtocolViolation } from "./session-messages.ts";
 
 const MAX_KEEP_MS = 3_600_000;
+/** A poll with `after` receives its renewal after this time. */
+const HEARTBEAT_MS = 400;
 const ROUTE =
   /^(?:(?:GET|POST) \/|(?:GET|PUT|POST) \/locks\/(?<lock>.+)\/)(?:leader|resign)$|^PUT \/shares\/(?<set>.+)$/u;
 const DURATION = /^(?<count>\d+)(?<unit>ms|s|m)$/u;
@@ -30,6 +33,8 @@ interface Exchange {
   readonly body: Readonly<Record<string, unknown>>;
   readonly response: ServerResponse;
 }
+
+type LeaseFields = Pick<LeaderResponse, "self" | "group" | "remainingMs" | "deadlineMonotonicNs"> & { term: number };
 
 interface Waiter {
   readonly lock: FakeLock;
@@ -48,6 +53,8 @@ export class FakePolling {
   stretchedMs = LEASE_MS;
   /** The query of each poll of the default lock. */
   readonly queries: URLSearchParams[] = [];
+  /** The polls that a renewal has ended. */
+  awaitedRenewals = 0;
   readonly leaderRoutes: FakeLeaderRoutes;
   readonly #state: FakeState;
   readonly #supportsSessions: boolean;
@@ -55,6 +62,8 @@ export class FakePolling {
   readonly #connections = new Map<Socket, string>();
   /** The `more` field of each client's last request for a share. */
   readonly #acceptsMore = new Map<string, boolean>();
+  /** The last `deadlineMonotonicNs` that each client has been sent for the default lock. */
+  readonly #deadlines = new Map<string, string | null>();
   /** The clients that poll a lock, in order of arrival. A holder keeps its place. */
   #queue: Waiter[] = [];
 
@@ -134,7 +143,8 @@ export class FakePolling {
     }
     this.#track(exchange);
     if (name === null) this.queries.push(query);
-    check(name === null || !(query.has("stretch") || query.has("continuous")), "a parameter requires the default lock");
+    const isForDefaultLock = ["after", "stretch", "continuous"].some((each) => query.has(each));
+    check(name === null || !isForDefaultLock, "a parameter requires the default lock");
     if (set !== undefined && name !== null) return this.#pollShare(name, exchange);
     return this.#pollLock(this.#state.lock(name), exchange);
   }
@@ -191,7 +201,10 @@ export class FakePolling {
     const { query, client, socket, response } = exchange;
     if (socket.destroyed) return;
     const waiter = query.has("try") ? null : this.#enqueue(lock, exchange);
+    const arrivedMs = performance.now();
+    const awaitsRenewal = this.#isCurrent && query.has("after");
     if (waiter === null) await this.#waitUntil(() => lock.reason !== "waiting", parseDuration(query.get("try")));
+    else if (awaitsRenewal) await this.#awaitRenewal(lock, exchange);
     else await this.#longPoll(query, () => lock.index);
     // A client that has closed the connection leaves the queue slightly before its socket is destroyed.
     if (!socket.readable) return;
@@ -202,8 +215,10 @@ export class FakePolling {
     if (lock.isAvailable && next === client) lock.owner = client;
     const isLeader = lock.reason === "holder" && (client === "" || lock.owner === client);
     const isStretched = this.#isCurrent && query.get("stretch") === "true";
+    const waitedMs = Math.floor(performance.now() - arrivedMs);
     const lease = this.#lease(isLeader ? [lock] : [], isStretched ? this.stretchedMs : LEASE_MS);
     if (isLeader && this.#state.withholdGrant()) return;
+    if (lock.name === null) this.#deadlines.set(client, lease.deadlineMonotonicNs);
     this.#send(response, isLeader ? 200 : 503, {
       isLeader,
       name: lock.holder,
@@ -213,7 +228,15 @@ export class FakePolling {
       reason: lock.reason === "holder" && !isLeader ? "other-process" : lock.reason,
       index: lock.index,
       ...(!this.ignoresClientIds && { client: lock.owner }),
+      ...(awaitsRenewal && { waitedMs }),
     });
+  }
+
+  async #awaitRenewal(lock: FakeLock, { query, client }: Exchange): Promise<void> {
+    check(query.has("index") && /^\d+$/u.test(query.get("after") ?? ""), "after is invalid, or lacks index");
+    const waitMs = parseDuration(query.get("wait") ?? "30s");
+    await this.#waitUntil(() => lock.index > Number(query.get("index")), Math.min(waitMs, HEARTBEAT_MS));
+    if (waitMs > HEARTBEAT_MS && query.get("after") === this.#deadlines.get(client)) this.awaitedRenewals += 1;
   }
 
   async #pollShare(set: string, { query, client, socket, body, response }: Exchange): Promise<void> {
@@ -238,7 +261,7 @@ export class FakePolling {
   }
 
   /** Renews these locks, and returns the fields that the responses for locks and shares have in common. */
-  #lease(held: readonly FakeLock[], leaseMs = LEASE_MS): object {
+  #lease(held: readonly FakeLock[], leaseMs = LEASE_MS): LeaseFields {
     const remainingMs = held.length > 0 ? this.#state.takeRemainingMs(leaseMs) : 0;
     const deadlineNs = process.hrtime.bigint() + BigInt(remainingMs + this.clockOffsetMs) * 1_000_000n;
     for (const lock of held) lock.extend(remainingMs);

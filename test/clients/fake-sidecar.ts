@@ -69,6 +69,8 @@ export interface Counts {
   readonly sessionRequests: number;
   readonly jobRequests: number;
   readonly renewals: number;
+  /** Polls of the default lock that a renewal has ended. */
+  readonly awaitedRenewals: number;
   /** Requests to extend a drain. */
   readonly extensions: number;
   readonly priority: number;
@@ -148,6 +150,7 @@ export class FakeSidecar {
       sessionRequests: this.#state.sessionRequests,
       jobRequests: this.jobs.length,
       renewals: this.#sessions.log.renewals,
+      awaitedRenewals: this.#polling.awaitedRenewals,
       extensions: this.#polling.leaderRoutes.extensions,
       priority: this.#polling.leaderRoutes.priority,
     };

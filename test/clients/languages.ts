@@ -25,7 +25,7 @@ const driverPath = (file: string, root = ROOT): string => join(root, "test", "cl
 
 export const LANGUAGES: readonly Language[] = [
   { name: "typescript", needs: [], command: (_, root) => [process.execPath, driverPath("driver.ts", root)] },
-  // Go counts from the time of the request, so its deadline is early by the duration of a long poll.
+  // Go counts from the time of the request, so a long poll without `waitedMs` makes its deadline early.
   { name: "go", needs: ["go"], earlyMs: 700, command: compileGo },
   {
     name: "python",

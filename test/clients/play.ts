@@ -106,6 +106,7 @@ class Player {
     if (condition === "abandoned") return sidecar.isAbandoned(lock);
     // The margin covers rounding in the client.
     if (condition === "deadline") return sidecar.remainingMs(lock) < -100;
+    if (condition === "awaited renewals") return sidecar.counts.awaitedRenewals >= 3;
     return Object.entries(condition).every(([name, count]) => sidecar.counts[name as keyof Counts] === count);
   }
 
@@ -142,7 +143,8 @@ class Player {
     if (line.by === undefined && line.after === undefined) return null;
     const remainingMs = this.#sidecar.remainingMs(line.lock ?? this.#sidecar.lock);
     if (line.by !== undefined && remainingMs < 0) return `${-remainingMs} ms after the deadline`;
-    if (line.after !== undefined && remainingMs > this.#earlyMs) return `${remainingMs} ms before the deadline`;
+    const { earlyMs = this.#earlyMs } = line;
+    if (line.after !== undefined && remainingMs > earlyMs) return `${remainingMs} ms before the deadline`;
     return null;
   }
 

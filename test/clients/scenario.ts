@@ -14,6 +14,7 @@ export type Condition =
   | "abandoned"
   | "failed connection"
   | "deadline"
+  | "awaited renewals"
   | Partial<Counts>;
 
 /** Other fields of a `program` line are arguments of the command. */
@@ -53,6 +54,8 @@ export interface Line {
   readonly within?: number;
   readonly by?: "deadline";
   readonly after?: "deadline";
+  /** How much earlier the event may occur despite `after`. The default depends on the language. */
+  readonly earlyMs?: number;
   readonly call?: string;
   readonly token?: number;
   readonly status?: number;

@@ -24,6 +24,7 @@ interface ResponseBody {
   readonly remainingMs: number;
   readonly leaseMs?: number;
   readonly deadlineMonotonicNs?: string | null;
+  readonly waitedMs?: number;
   readonly reason: string;
   readonly index: number;
   readonly client?: string | null;
@@ -38,6 +39,10 @@ export interface PollResult extends WaitStatus {
   readonly deadlineMs: number;
   /** False if the deadline had to be counted from the time at which the request was sent. */
   readonly sharesClock: boolean;
+  /** The parameter with which the next renewal of the default lock ends a long poll, or the empty string. */
+  readonly after: string;
+  /** Whether the sidecar applied that parameter to this poll. */
+  readonly awaitsRenewals: boolean;
 }
 
 /** The IDs of the open requests. Each has its own, so the sidecar reports them to each other as other processes. */
@@ -48,6 +53,8 @@ export class PollingApi {
   readonly endpoint: Endpoint;
   readonly #spec: RequestSpec;
   readonly #path: string;
+  /** Never becomes true again, because a timestamp of another clock can look plausible after a pause. */
+  #sharesClock = true;
 
   constructor(url: string, spec: RequestSpec) {
     this.connection = new PersistentConnection(url);
@@ -131,16 +138,21 @@ export class PollingApi {
   }
 
   #parse(body: ResponseBody, sentMs: number): PollResult {
-    const { index, remainingMs, reason, name: holder = null } = body;
+    const { index, remainingMs, deadlineMonotonicNs, waitedMs, reason, name: holder = null } = body;
     if (reason === "locks-only") throw new SidecarError("locks_only", LOCKS_ONLY);
     const client = ownClients.has(body.client ?? "") ? null : body.client;
     const locks = body.locks ?? (body.isLeader === true ? [{ name: this.#spec.name, token: body.token }] : []);
     const isValid = locks.every(({ token }) => typeof token === "number" && typeof remainingMs === "number");
     if (typeof index !== "number" || !isValid) throw new Error("the response is not from a tenure sidecar");
-    const exactMs = exactDeadline(body, sentMs);
-    const deadlineMs = exactMs ?? sentMs + remainingMs;
+    const exactMs = this.#sharesClock ? exactDeadline(body, sentMs) : null;
+    if (locks.length > 0) this.#sharesClock = exactMs !== null;
+    const awaitsRenewals = typeof waitedMs === "number";
+    const deadlineMs = exactMs ?? sentMs + (awaitsRenewals ? waitedMs : 0) + remainingMs;
     const leaseMs = typeof body.leaseMs === "number" && body.leaseMs > 0 ? body.leaseMs : undefined;
-    return { locks, index, remainingMs, leaseMs, deadlineMs, sharesClock: exactMs !== null, holder, reason, client };
+    const holdsDefaultLock = this.#spec.name === undefined && typeof deadlineMonotonicNs === "string";
+    const after = holdsDefaultLock ? `&after=${deadlineMonotonicNs}` : "";
+    const timing = { remainingMs, leaseMs, deadlineMs, sharesClock: this.#sharesClock, after, awaitsRenewals };
+    return { locks, index, holder, reason, client, ...timing };
   }
 }
 

@@ -25,6 +25,8 @@ const MIN_HOLDER_POLL_MS = 100;
 const MAX_HOLDER_POLL_MS = 500;
 /** The documented tolerance for pauses assumes that a holder polls at least this often. */
 const POLLS_PER_LEASE = 8;
+/** If renewals end the polls, a third of the lease outlasts the default heartbeat interval. */
+const RENEWAL_WAITS_PER_LEASE = 3;
 /** Leaves time for the probe of `/session` that precedes the first try, however short the keep time is. */
 const FIRST_TRY_WITHIN_MS = 1_000;
 
@@ -88,8 +90,7 @@ class PollingRequest implements LockRequest, GrantOwner {
   #hasFailed = false;
   /** The index of the previous response, or null if the next response must not be delayed. */
   #index: number | null = null;
-  #sharesClock = true;
-  #leaseMs: number | undefined;
+  #previous: PollResult | undefined;
   #isDraining = false;
   #acceptsMore = true;
   #hasDeclinedMore = false;
@@ -215,7 +216,7 @@ class PollingRequest implements LockRequest, GrantOwner {
     const isTrying = !isQueued(this.#spec) && !this.#hasGrant();
     const waitMs = isTrying ? this.#remainingTryMs() : this.#longPollMs();
     if (isTrying && waitMs <= 0) return false;
-    const longPoll = this.#index === null ? "" : `&index=${this.#index}&wait=${waitMs}ms`;
+    const longPoll = this.#index === null ? "" : `&index=${this.#index}&wait=${waitMs}ms${this.#previous?.after ?? ""}`;
     const acceptsMore = this.#acceptsMore;
     this.#pollNumber += 1;
     this.#isPolling = true;
@@ -244,9 +245,8 @@ class PollingRequest implements LockRequest, GrantOwner {
 
   #apply(result: PollResult): void {
     this.#index = result.index;
-    this.#leaseMs = result.leaseMs;
+    this.#previous = result;
     this.#isDraining = result.reason === "draining";
-    if (result.locks.length > 0) this.#sharesClock = result.sharesClock;
     const tokens = new Map(result.locks.map(({ name, token }) => [name, token]));
     for (const [name, entry] of this.#entries) if (tokens.get(name) !== entry.grant.token) this.#applyLoss(entry);
     for (const lock of result.locks) this.#applyGrant(lock, result);
@@ -325,10 +325,12 @@ class PollingRequest implements LockRequest, GrantOwner {
     if (this.#index === null) return 0;
     const held = [...this.#entries.values()].find(({ needsResign }) => needsResign);
     if (held === undefined) return WAITER_POLL_MS;
+    const { leaseMs = Infinity, sharesClock = true, awaitsRenewals = false } = this.#previous ?? {};
+    if (awaitsRenewals) return Math.min(MAX_HOLDER_POLL_MS, Math.floor(leaseMs / RENEWAL_WAITS_PER_LEASE));
     const quarterMs = Math.ceil((held.grant.deadlineMs - performance.now()) / 4);
     // Without a shared clock, the time that a poll waits is deducted from the deadline.
-    const waitMs = this.#sharesClock ? Math.max(MIN_HOLDER_POLL_MS, quarterMs) : MIN_HOLDER_POLL_MS;
-    return Math.min(waitMs, MAX_HOLDER_POLL_MS, Math.floor((this.#leaseMs ?? Infinity) / POLLS_PER_LEASE));
+    const waitMs = sharesClock ? Math.max(MIN_HOLDER_POLL_MS, quarterMs) : MIN_HOLDER_POLL_MS;
+    return Math.min(waitMs, MAX_HOLDER_POLL_MS, Math.floor(leaseMs / POLLS_PER_LEASE));
   }
 
   /**

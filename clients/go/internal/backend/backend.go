@@ -91,7 +91,7 @@ const (
 type Event struct {
 	Kind Kind
 	Grant
-	// The deadline is SentAt plus Remaining. SentAt precedes the message that the sidecar responded to.
+	// The deadline is SentAt plus Remaining. SentAt precedes the sidecar's response.
 	SentAt    time.Time
 	Remaining time.Duration
 	// Lease is the configured usable lease, or zero if the backend does not know it. Remaining exceeds it while the

@@ -10,7 +10,7 @@ import (
 
 const (
 	// beatInterval bounds the error in the length of a pause.
-	beatInterval = 25 * time.Millisecond
+	beatInterval = 100 * time.Millisecond
 	// A beat that is later than pauseThreshold indicates a pause rather than ordinary scheduling delay.
 	pauseThreshold = 100 * time.Millisecond
 	// MaxResponseWait is the longest wait for the sidecar after a pause.

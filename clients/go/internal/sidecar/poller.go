@@ -34,6 +34,10 @@ type lockStatus struct {
 	Client      string
 	Index       int64
 	Locks       []partitionStatus
+	// Deadline is on the sidecar's clock, so it is only echoed, as the parameter "after".
+	Deadline string `json:"deadlineMonotonicNs"`
+	// WaitedMs is nil unless the poll had that parameter and the sidecar supports it.
+	WaitedMs *float64
 }
 
 type partitionStatus struct {
@@ -103,6 +107,7 @@ func (p *poller) run(ctx context.Context) {
 	defer pollerIDs.Delete(p.id)
 	var (
 		index        int64
+		deadline     string
 		wait         time.Duration
 		polledAt     time.Time
 		otherProcess string
@@ -136,6 +141,9 @@ func (p *poller) run(ctx context.Context) {
 		} else if wait > 0 && p.client.LastPause().End.Before(polledAt) {
 			// After a pause, the previous response may be stale, and a long poll would delay the renewal.
 			query = fmt.Sprintf("&index=%d&wait=%dms", index, wait.Milliseconds())
+			if p.request.Name == "" && deadline != "" {
+				query += "&after=" + deadline
+			}
 		}
 		polledAt = sentAt
 		status, err := p.poll(ctx, &connection.Client, query, wait, isDeclining)
@@ -165,7 +173,7 @@ func (p *poller) run(ctx context.Context) {
 				go slog.Info("tenure: waiting for the lock, which another process in this pod holds: " + otherProcess)
 			}
 		}
-		index, wait = status.Index, p.apply(status, sentAt, !isTrying && wait == idleWait)
+		index, deadline, wait = status.Index, status.Deadline, p.apply(status, sentAt, !isTrying && wait == idleWait)
 		if isTrying && status.Token == 0 {
 			if status.Holder != "" || status.Reason == "kept" {
 				p.deny(status)
@@ -257,8 +265,11 @@ func (p *poller) deny(status lockStatus) {
 // apply turns a response into events, and returns the duration of the next long poll.
 func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.Duration {
 	remaining, lease := milliseconds(status.RemainingMs), milliseconds(max(0, status.LeaseMs))
-	wait := idleWait
-	if len(status.Locks) > 0 {
+	wait, countFrom := idleWait, sentAt
+	if len(status.Locks) > 0 && status.WaitedMs != nil {
+		// The next renewal ends the poll, and the time that the poll waits is not lost.
+		countFrom, wait = sentAt.Add(milliseconds(*status.WaitedMs)), min(lease/3, maxHolderWait)
+	} else if len(status.Locks) > 0 {
 		// A deadline counts from the start of its poll, so a holder keeps its polls short.
 		wait = max(0, time.Until(sentAt.Add(remaining))/16)
 		if lease > 0 {
@@ -286,7 +297,7 @@ func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.D
 			continue
 		}
 		p.owed[lock.Name] = lock.Token
-		event := backend.Event{Kind: backend.Renewed, Grant: grant, SentAt: sentAt, Remaining: remaining, Lease: lease}
+		event := backend.Event{Kind: backend.Renewed, Grant: grant, SentAt: countFrom, Remaining: remaining, Lease: lease}
 		if _, isKnown := p.grants[grant]; !isKnown {
 			if wasIdle {
 				wait = 0 // The grant came at an unknown point of a long wait, so its deadline is needlessly early.

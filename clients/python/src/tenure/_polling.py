@@ -57,6 +57,9 @@ class PollingChannel(Channel):
         #: The deadline in the last response, if that response granted anything.
         self._deadline: float | None = None
         self._shares_clock = True
+        #: The parameter with which the next renewal of the default lock ends a poll, and whether it had that effect.
+        self._after = ""
+        self._awaits_renewals = False
         #: The tokens that the sidecar may still consider held, and that no release has been started for.
         self._unreleased: dict[str | None, int] = {}
         #: The releases that must wait until the sidecar has acknowledged that the share takes no more partitions.
@@ -187,12 +190,13 @@ class PollingChannel(Channel):
         if self._index is None or (self._deadline is not None and monotonic() > self._late_at):
             return "", 0
         wait = _IDLE_WAIT
-        # Without a common clock, the deadline counts from the start of the poll, so the poll uses up the lease.
         if self._deadline is not None and self._lease:
-            wait = max(0.001, min(0.5, self._lease / (8 if self._shares_clock else 16)))
+            # With an older sidecar and no common clock, the time that a poll waits is deducted from the deadline.
+            polls_per_lease = 3 if self._awaits_renewals else 8 if self._shares_clock else 16
+            wait = max(0.001, min(0.5, self._lease / polls_per_lease))
         elif self._deadline is not None:
             wait = max(0.1, min(0.5, (self._deadline - monotonic()) / (4 if self._shares_clock else 8)))
-        return f"&index={self._index}&wait={int(wait * 1000)}ms", wait
+        return f"&index={self._index}&wait={int(wait * 1000)}ms{self._after}", wait
 
     def _send(self, query: str, body: Body | None, timeout: float) -> Body:
         connection, name = self._connection, self.request.spec.name
@@ -225,6 +229,8 @@ class PollingChannel(Channel):
         ttl = response["remainingMs"] / 1000 if rows else 0
         self._index, self._reason = int(response["index"]), response["reason"]
         self._deadline = self._read_deadline(response, sent_at, ttl) if rows else None
+        after = response.get("deadlineMonotonicNs") if spec.name is None else None
+        self._after, self._awaits_renewals = f"&after={after}" if after else "", "waitedMs" in response
         request.endpoint.record_response()
         lease_ms = response.get("leaseMs") if spec.name is None else None
         if isinstance(lease_ms, int | float) and lease_ms > 0:
@@ -260,10 +266,10 @@ class PollingChannel(Channel):
             )
 
     def _read_deadline(self, response: Body, sent_at: float, ttl: float) -> float:
-        """Uses the sidecar's timestamp only if it is plausible on this process's clock."""
+        """Uses the sidecar's timestamp only if all so far were plausible: after a pause, a wrong one can be too."""
         deadline = int(response.get("deadlineMonotonicNs") or 0) / 1e9
-        self._shares_clock = sent_at - _ROUNDING <= deadline - ttl <= monotonic() + _ROUNDING
-        return deadline if self._shares_clock else sent_at + ttl
+        self._shares_clock &= sent_at - _ROUNDING <= deadline - ttl <= monotonic() + _ROUNDING
+        return deadline if self._shares_clock else sent_at + float(response.get("waitedMs", 0)) / 1000 + ttl
 
     def _release_soon(self, name: str | None, token: int) -> None:
         if self.request.spec.of is not None and self.request.is_stopping and not self._has_sent_decline:

@@ -51,6 +51,11 @@ final class Poller implements Transport.Request {
     private long respondedAt;
     /** The configured usable lease in the latest response, or 0. Only the default lock reports it, since 0.7.0. */
     private long leaseLength;
+    /** The parameter with which the next renewal of the default lock ends a poll, or the empty string. */
+    private String after = "";
+    /** Whether the sidecar applied that parameter to the latest poll. */
+    private boolean awaitsRenewals;
+    private boolean sharesClock = true;
     private boolean isTrying;
     /** Whether the sidecar may have granted a lock in a response that was not read. */
     private boolean mayHoldUnreadGrant;
@@ -200,7 +205,7 @@ final class Poller implements Transport.Request {
             polledAt = Clock.now();
             wait = isTrying ? Math.max(Clock.MS, tryDeadline() - Clock.now()) : index < 0 ? 0 : pollTime();
             String time = wait / Clock.MS + "ms";
-            query = isTrying ? "&try=" + time : index < 0 ? "" : "&index=" + index + "&wait=" + time;
+            query = isTrying ? "&try=" + time : index < 0 ? "" : "&index=" + index + "&wait=" + time + after;
             // The default lock is not released by client ID, so a release without a token could hit another process.
             mayHoldUnreadGrant = spec.name() != null;
         }
@@ -232,7 +237,8 @@ final class Poller implements Transport.Request {
         long time = WAITER_POLL;
         for (Grant grant : grants.values()) {
             if (!grant.needsRelease) continue;
-            if (leaseLength > 0) return Math.max(Clock.MS, Math.min(MAX_HOLDER_POLL, leaseLength / 8));
+            long limit = leaseLength / (awaitsRenewals ? 3 : 8);
+            if (leaseLength > 0) return Math.max(Clock.MS, Math.min(MAX_HOLDER_POLL, limit));
             time = Math.min(time, Math.min(MAX_HOLDER_POLL, (grant.lease.deadline() - Clock.now()) / 4));
         }
         return Math.max(MIN_HOLDER_POLL, time);
@@ -255,6 +261,9 @@ final class Poller implements Transport.Request {
         index = status.integer("index");
         respondedAt = Clock.now();
         leaseLength = spec.name() == null ? Math.max(0, status.integer("leaseMs")) * Clock.MS : 0;
+        String deadline = status.string("deadlineMonotonicNs");
+        after = spec.name() == null && deadline != null ? "&after=" + deadline : "";
+        awaitsRenewals = status.has("waitedMs");
         if (outage.problem() != null && spec.name() == null) Session.of(address).control().restorePriority();
         outage.end();
         listener.onConnected();
@@ -315,12 +324,13 @@ final class Poller implements Transport.Request {
         if (isNew) listener.onGranted(grant.lease);
     }
 
-    /** Uses the sidecar's exact deadline only if it is plausible, which it is not if the two clocks differ. */
+    /** Uses the sidecar's exact deadline only if all so far were plausible: after a pause, a wrong one can be too. */
     private long deadlineOf(Json status, long sentAt, long ttl) {
-        long earliest = sentAt + ttl;
+        long earliest = sentAt + status.integer("waitedMs") * Clock.MS + ttl;
         try {
             long exact = Clock.fromNanoTime(Long.parseLong(status.string("deadlineMonotonicNs")));
-            return exact >= earliest - ROUNDING && exact <= respondedAt + ttl + ROUNDING ? exact : earliest;
+            sharesClock &= exact >= sentAt + ttl - ROUNDING && exact <= respondedAt + ttl + ROUNDING;
+            return sharesClock ? exact : earliest;
         } catch (NumberFormatException e) {
             return earliest;
         }
