@@ -22,6 +22,8 @@ type health struct {
 	probes    map[string]*probe
 	startedAt time.Time
 	check     func(context.Context, *probe) error
+	// isEarly makes the additional attempts begin with the program, and continue until it is ready.
+	isEarly bool
 	// setReady receives each change of readiness. The program is not ready initially.
 	setReady func(bool)
 	// lastBacklog returns when the program last received a connection that the relay had held.
@@ -113,6 +115,8 @@ func (h *health) watchReadiness(ctx context.Context) {
 				// The trial of a verified rollout ends before the threshold is reached.
 				h.log("the readiness probe has not passed yet: %v", err)
 			}
+		case !errors.Is(err, errNotRun):
+			successes = 0
 		}
 	}
 }
@@ -124,6 +128,8 @@ type schedule struct {
 	// countAt is the next regular attempt, and eagerAt an additional one, whose failure does not count. eagerAt is zero
 	// once the probe has passed.
 	countAt, eagerAt time.Time
+	// passes counts the consecutive attempts that have passed.
+	passes int32
 	// began is the start of the latest attempt.
 	began     time.Time
 	hasWarned bool
@@ -140,6 +146,9 @@ func (h *health) schedule(kind string) *schedule {
 	s := &schedule{health: h, kind: kind, countAt: begin.Add(seconds(p.PeriodSeconds))}
 	if kind != liveness {
 		s.eagerAt = begin
+		if h.isEarly {
+			s.eagerAt = time.Now()
+		}
 	}
 	return s
 }
@@ -160,10 +169,16 @@ func (s *schedule) next(ctx context.Context) (bool, error) {
 	}
 	s.began = time.Now()
 	err := s.check(ctx, p)
-	if isRegular || err == nil {
+	if err == nil {
+		s.passes++
+	} else if !errors.Is(err, errNotRun) {
+		s.passes = 0
+	}
+	hasPassed := err == nil && (!s.isEarly || s.passes >= p.SuccessThreshold)
+	if isRegular || hasPassed {
 		s.countAt = s.began.Add(seconds(p.PeriodSeconds))
 	}
-	if err == nil {
+	if hasPassed {
 		s.eagerAt = time.Time{}
 	} else if !s.eagerAt.IsZero() {
 		s.eagerAt = time.Now().Add(max(minEagerPause, time.Since(s.startedAt)/20, 3*time.Since(s.began)))

@@ -19,6 +19,8 @@ import (
 type healthCase struct {
 	// probes contains the timing fields of each probe.
 	probes map[string]string
+	// isEarly stands for --probe-early.
+	isEarly bool
 	// healthy contains the intervals during which every attempt passes.
 	healthy [][2]float64
 	// backlog is the interval during which the relay delivers held connections.
@@ -34,7 +36,7 @@ type healthCase struct {
 func (c healthCase) run(t *testing.T) string {
 	var mu sync.Mutex
 	var events []string
-	h := &health{probes: map[string]*probe{}, startedAt: time.Now(), log: t.Logf}
+	h := &health{probes: map[string]*probe{}, isEarly: c.isEarly, startedAt: time.Now(), log: t.Logf}
 	elapsed := func() float64 { return time.Since(h.startedAt).Seconds() }
 	record := func(event string) {
 		mu.Lock()
@@ -88,6 +90,22 @@ func TestProbeTiming(t *testing.T) {
 		},
 		"the initial delay applies to a healthy program": {
 			probes: probes{readiness: `"initialDelaySeconds":5`}, healthy: intervals{{0, 999}}, want: "ready at 5",
+		},
+		"early attempts wait for neither delays nor periods": {
+			probes:  probes{startup: `"initialDelaySeconds":20`, readiness: `"initialDelaySeconds":30,"successThreshold":4`},
+			isEarly: true, healthy: intervals{{1.9, 999}}, want: "ready at 2",
+		},
+		"early attempts leave a slow program all of its time": {
+			probes:  probes{startup: `"initialDelaySeconds":60`, liveness: `"periodSeconds":1`},
+			isEarly: true, want: "startup fails at 90",
+		},
+		"early attempts must pass consecutively, and do not advance the regular ones": {
+			probes:  probes{readiness: `"initialDelaySeconds":60,"successThreshold":3,"failureThreshold":1`},
+			isEarly: true, healthy: intervals{{0, 0.15}, {0.95, 1.15}, {20, 999}}, want: "ready at 23",
+		},
+		"the period applies after early attempts, and the liveness probe keeps its delay": {
+			probes:  probes{readiness: `"initialDelaySeconds":60`, liveness: `"initialDelaySeconds":100`},
+			isEarly: true, healthy: intervals{{0, 5}}, want: "ready at 0, unready at 30, liveness fails at 130",
 		},
 		"only consecutive failures count": {
 			probes: probes{liveness: regular}, healthy: intervals{{25, 35}, {55, 65}},

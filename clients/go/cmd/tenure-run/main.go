@@ -59,6 +59,8 @@ executed, and 127 if it is not found.
   --startup-probe JSON, --liveness-probe JSON, --readiness-probe JSON
                     a Kubernetes probe, such as {"httpGet":{"path":"/healthz","port":8080}}, which runs only while the
                     program does. If the startup or liveness probe fails, stop the program, release the lock and exit
+  --probe-early     try the startup and readiness probes from the program's start until it is ready, without waiting
+                    for initialDelaySeconds or periodSeconds. The failures of these attempts do not count
   --post-start-hook JSON, --pre-stop-hook JSON
                     a Kubernetes lifecycle hook, such as {"exec":{"command":["nginx","-s","quit"]}}, which runs after
                     each start of the program, or before each planned stop
@@ -126,7 +128,7 @@ func run(args []string) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	s := &supervisor{path: path, command: o.command, once: o.then == "exit" || o.isTry, isJob: o.isTry, end: cancel}
-	s.stopTime, s.probes = o.stopTime, o.probes
+	s.stopTime, s.probes, s.probesEarly = o.stopTime, o.probes, o.probesEarly
 	s.stopSignal, s.postStart, s.preStop = o.stopSignal, o.postStart, o.preStop
 	if o.relay.SidecarURL, err = sidecar.ConfiguredAddress(); err != nil {
 		say("TENURE_URL: %s", words(err.Error()))
@@ -198,6 +200,8 @@ type supervisor struct {
 	reporter *reporter
 	probes   map[string]*probe
 	relay    *relay.Relay
+	// probesEarly is true with --probe-early.
+	probesEarly bool
 	// stopSignal is 0 without --stop-signal.
 	stopSignal         syscall.Signal
 	postStart, preStop *hook

@@ -30,7 +30,8 @@ type options struct {
 	due                             time.Time
 	command                         []string
 	// probes contains the probes by kind.
-	probes map[string]*probe
+	probes      map[string]*probe
+	probesEarly bool
 	// stopSignal is 0 unless it is given.
 	stopSignal         syscall.Signal
 	postStart, preStop *hook
@@ -83,6 +84,7 @@ func (o *options) registerProbes(flags *flag.FlagSet) func() error {
 	for _, kind := range probeKinds {
 		texts[kind] = flags.String(kind+"-probe", "", "")
 	}
+	flags.BoolVar(&o.probesEarly, "probe-early", false, "")
 	hooks := map[string]**hook{"post-start-hook": &o.postStart, "pre-stop-hook": &o.preStop}
 	for name := range hooks {
 		texts[name] = flags.String(name, "", "")
@@ -166,6 +168,8 @@ func (o *options) warnings(now time.Time) []string {
 		"--then wait has no effect with --try, which never restarts the program")
 	warnIf(!o.due.IsZero() && now.Sub(o.due).Abs() > maxPlausibleDueDistance,
 		"--due is read as "+o.due.UTC().Format(time.RFC3339)+", which differs from the current time by more than a year")
+	warnIf(o.probesEarly && o.probes[startup] == nil && o.probes[readiness] == nil,
+		"--probe-early has no effect without a startup or readiness probe")
 	for _, kind := range probeKinds {
 		if p := o.probes[kind]; p != nil {
 			warnIf(p.unknownField != "", "--"+kind+"-probe has the unknown field "+p.unknownField+", which is ignored")

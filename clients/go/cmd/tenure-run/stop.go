@@ -119,7 +119,7 @@ func (s *supervisor) killRemaining(p *program) {
 // the kubelet would. tenure-run then exits, so that the kubelet counts the restart and applies its back-off.
 func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 	h := &health{
-		probes: s.probes, startedAt: time.Now(), log: say,
+		probes: s.probes, isEarly: s.probesEarly, startedAt: time.Now(), log: say,
 		check:       func(ctx context.Context, each *probe) error { return each.check(ctx, p) },
 		setReady:    s.setReady,
 		lastBacklog: s.relay.LastBacklog,
