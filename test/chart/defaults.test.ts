@@ -64,6 +64,11 @@ describe("the pods", () => {
         labelSelector: { matchLabels: GROUP },
       })),
     });
+    // The scheduler ignores those constraints on nodes without a zone.
+    const term = { topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: GROUP } };
+    expect(at(podSpecOf(set), "affinity", "podAntiAffinity")).toEqual({
+      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: term }],
+    });
     const spread = at(podSpecOf(render({ preset: "ha" }).get("StatefulSet")), "topologySpreadConstraints");
     expect([at(spread, 0, "whenUnsatisfiable"), at(spread, 1, "whenUnsatisfiable")]).toEqual([
       "DoNotSchedule",

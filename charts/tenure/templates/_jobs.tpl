@@ -27,6 +27,11 @@ imagePullSecrets:
 nodeSelector:
   {{- toYaml . | nindent 2 }}
 {{- end }}
+{{- with .Values.workload.affinity.nodeAffinity }}
+affinity:
+  nodeAffinity:
+    {{- toYaml . | nindent 4 }}
+{{- end }}
 {{- with .Values.workload.tolerations }}
 tolerations:
   {{- toYaml . | nindent 2 }}

@@ -83,7 +83,14 @@ spec:
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with $workload.affinity }}
+      {{- $affinity := deepCopy $workload.affinity }}
+      {{- if not (or $workload.topologySpreadConstraints $affinity.podAffinity $affinity.podAntiAffinity) }}
+      {{- /* On nodes without a zone label, the scheduler ignores both preferences below, but not this one. */}}
+      {{- $selector := dict "matchLabels" (include "tenure.selectorLabels" . | fromYaml) }}
+      {{- $term := dict "weight" 100 "podAffinityTerm" (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector) }}
+      {{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list $term)) }}
+      {{- end }}
+      {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}

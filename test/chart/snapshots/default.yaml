@@ -314,6 +314,15 @@ spec:
           secret: { secretName: "app-peers-tls" }
         - name: worker
           configMap: { name: app-worker }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  tenure/group: app
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
