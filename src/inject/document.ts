@@ -8,7 +8,10 @@ import * as yaml from "yaml";
 import { messageOf, TenureError } from "../base/errors.ts";
 import { isSafePlain, resolvePlain } from "./scalars.ts";
 
-/** Bounds the memory that nested aliases can use. The largest object that an API server accepts has fewer values. */
+/**
+ * Bounds the values of one document, and those that aliases add to the whole input. The largest object that an API
+ * server accepts has fewer.
+ */
 const MAX_VALUES = 2_000_000;
 /** Ends the expansion of an alias that contains itself. Custom resource definitions reach a depth of about 40. */
 const MAX_DEPTH = 200;
@@ -51,6 +54,12 @@ export function fieldOf(value: unknown, ...path: readonly string[]): unknown {
 export function itemsOf(value: unknown, ...path: readonly string[]): readonly unknown[] {
   const items = fieldOf(value, ...path);
   return Array.isArray(items) ? items : [];
+}
+
+/** Whether a value is unset. Within a collection, an empty string is a value, as in a node selector. */
+export function isEmpty(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return (value ?? "") === "";
+  return Object.values(value).every((each) => each !== "" && isEmpty(each));
 }
 
 export function toJson(value: unknown): string {
@@ -107,15 +116,21 @@ function withComments(node: yaml.Node, original: unknown): yaml.Node {
 export class ManifestDocument {
   readonly source: Source;
   readonly value: unknown;
+  /** How many values the input's aliases have added up to the end of this document, at least. */
+  readonly expansion: number;
   readonly #text: string;
   readonly #parsed: yaml.Document;
   readonly #lines = new yaml.LineCounter();
   readonly #aliases = new Map<yaml.Alias, yaml.Node>();
   /** The node from which each object and array in `value` was read. */
   readonly #origins = new WeakMap<object, yaml.YAMLMap | yaml.YAMLSeq>();
+  readonly #maxSteps: number;
   #steps = 0;
 
-  constructor(source: Source) {
+  /** @param expansion that of the previous document */
+  constructor(source: Source, expansion = 0) {
+    // Without aliases, a document has fewer values than characters.
+    this.#maxSteps = Math.min(MAX_VALUES, MAX_VALUES - expansion + source.text.length + 1);
     this.source = source;
     this.#text = source.text.replaceAll("\r\n", "\n");
     try {
@@ -135,6 +150,7 @@ export class ManifestDocument {
       throw error;
     }
     this.value = this.#read(this.#parsed.contents, 0);
+    this.expansion = expansion + Math.max(this.#steps - source.text.length - 1, 0);
   }
 
   /** An error that points to the value at `path` within `parent`, which is part of `value`. */
@@ -200,7 +216,8 @@ export class ManifestDocument {
 
   #count(node: unknown, depth: number): void {
     if (depth > MAX_DEPTH) throw this.#invalid(node, `nested more than ${MAX_DEPTH} levels deep`);
-    if (++this.#steps > MAX_VALUES) throw this.#invalid(node, `expands to more than ${MAX_VALUES} values`);
+    if (++this.#steps > this.#maxSteps)
+      throw this.#invalid(node, `the input expands to more than ${MAX_VALUES} values`);
   }
 
   /** The entries of a mapping by key. As in Kubernetes, a merge key overrides the entries before it. */

@@ -103,14 +103,16 @@ function decode(bytes: Buffer): string {
 
 export class Manifests {
   readonly objects: readonly Manifest[];
-  readonly #documents: readonly ManifestDocument[];
+  readonly #documents: ManifestDocument[] = [];
   readonly #isJson: boolean;
 
   constructor(bytes: Buffer) {
     const text = decode(bytes);
     const json = splitJson(text);
     this.#isJson = json !== null;
-    this.#documents = sourcesOf(json ?? splitYaml(text)).map((source) => new ManifestDocument(source));
+    for (const source of sourcesOf(json ?? splitYaml(text))) {
+      this.#documents.push(new ManifestDocument(source, this.#documents.at(-1)?.expansion));
+    }
     this.objects = this.#documents.flatMap((document) => manifestsIn(document, document.value));
   }
 

@@ -17,6 +17,7 @@ needs. The manifests go to standard output, and a report goes to standard error.
   --namespace NAME      the namespace, if the workload has none and --values needs it
   --values FILE         values of the tenure chart for the group; requires Helm
   --network-policy      open the ports that tenure needs in the NetworkPolicies of the input
+  --rolling-update      replace the strategy Recreate, which leaves a failed release no old pod
   --ignore FINDING,...  override errors and hide warnings with these names
   --check               only report; without --group, check the workloads labeled tenure/inject
 
@@ -48,6 +49,7 @@ const FLAGS = {
   namespace: { type: "string" },
   values: { type: "string" },
   "network-policy": { type: "boolean" },
+  "rolling-update": { type: "boolean" },
   ignore: { type: "string", multiple: true },
   check: { type: "boolean" },
   singleton: { type: "boolean" },
@@ -66,6 +68,7 @@ export interface Options {
   readonly namespace: string | undefined;
   readonly valuesFile: string | undefined;
   readonly opensPorts: boolean;
+  readonly replacesRecreate: boolean;
   readonly ignored: readonly string[];
   readonly isCheck: boolean;
   readonly isSingleton: boolean;
@@ -113,11 +116,12 @@ const FORMATS = [
 /** The options of tenure-run, except those for jobs. With any other, every pod would fail to start. */
 export const RUN_OPTIONS = [
   ["lock", "max-hold", "then", "stop-signal", "stop-time"],
-  ["startup-probe", "liveness-probe", "readiness-probe", "post-start-hook", "pre-stop-hook", "named-port"],
+  ["startup-probe", "liveness-probe", "readiness-probe", "probe-early"],
+  ["post-start-hook", "pre-stop-hook", "named-port"],
   ["relay", "relay-wait", "relay-max-held", "relay-isolate", "relay-peer-port"],
 ].flat();
 /** An option without its value would consume the next argument, and a bare word would become the program. */
-const RUN_OPTION = new RegExp(`^--?(?:(?:${RUN_OPTIONS.join("|")})=.|relay-isolate$)`, "su");
+const RUN_OPTION = new RegExp(`^--?(?:(?:${RUN_OPTIONS.join("|")})=.|(?:relay-isolate|probe-early)$)`, "su");
 
 function problemWith(flags: Flags, ignored: readonly string[]): string | undefined {
   const given = Object.keys(flags);
@@ -139,6 +143,12 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
   const runOption = flags["run-option"]?.find((option) => !RUN_OPTION.test(option));
   if (runOption !== undefined) {
     return `--run-option is "${runOption}": expected --NAME=VALUE, with one of these names: ${RUN_OPTIONS.join(", ")}`;
+  }
+  if (
+    /:v?0\.8(?:[-.@]|$)/u.test(flags.image ?? "") &&
+    flags["run-option"]?.some((each) => /^--?probe-early/u.test(each))
+  ) {
+    return `--image is "${flags.image}": --probe-early requires tenure 0.9.0 or later`;
   }
   const unknown = ignored.find((name) => !Object.hasOwn(FINDINGS, name));
   return unknown === undefined
@@ -164,6 +174,7 @@ export function parseOptions(args: readonly string[]): Invocation {
     namespace: flags.namespace,
     valuesFile: flags.values,
     opensPorts: flags["network-policy"] ?? false,
+    replacesRecreate: flags["rolling-update"] ?? false,
     ignored,
     isCheck: flags.check ?? false,
     isSingleton: flags.singleton ?? false,

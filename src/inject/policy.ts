@@ -1,11 +1,15 @@
 /** Checks the workloads that the admission policy will inject, against the objects that the policy cannot see. */
+import { toJson } from "./document.ts";
 import { createGroup } from "./group.ts";
+import { checkMetrics } from "./metrics.ts";
 import { checkNetwork, portNamesOf } from "./network.ts";
 import { parseCommand } from "./options.ts";
+import { checkProbes } from "./probes.ts";
 import { checkProgram, findContainer } from "./program.ts";
-import { checkHostPorts, FIRST_RELAY_PORT, findTargets, type Route, type Target } from "./relay.ts";
+import { checkHostPorts, checkServices, FIRST_RELAY_PORT, findTargets, type Route, type Target } from "./relay.ts";
 import type { Report } from "./report.ts";
 import { checkRollouts } from "./rollouts.ts";
+import type { Container } from "./schemas.ts";
 import { checkSidecar } from "./sidecar.ts";
 import { checkStorage } from "./storage.ts";
 import { annotationOf, isScalable, labelsOf, type Workload, workloadsIn } from "./workload.ts";
@@ -74,6 +78,16 @@ function checkQuotedLock(workload: Workload, report: Report): void {
   report.found("quoted-lock", workload.title, `${problem} ${remedy}`);
 }
 
+/** The options of tenure-run that determine the timing of the probes, as the policy would write them. */
+function probeOptionsOf(workload: Workload, container: Container): string[] {
+  const probes = Object.entries({ startup: container.startupProbe, readiness: container.readinessProbe });
+  const isOff = OFF.test(annotationOf(workload, "tenure/probes") ?? "on");
+  return [
+    ...probes.flatMap(([kind, probe]) => (probe && !isOff ? [`--${kind}-probe=${toJson(probe)}`] : [])),
+    ...(parseCommand(annotationOf(workload, "tenure/run-options") ?? "") ?? []),
+  ];
+}
+
 /** @param rendered the result of `renderGroup` */
 export function checkPolicyWorkload(workload: Workload, rendered: readonly unknown[], report: Report): void {
   const name = policyGroupOf(workload) ?? "";
@@ -93,6 +107,10 @@ export function checkPolicyWorkload(workload: Workload, rendered: readonly unkno
     if (isScalable(workload)) checkStorage(workload, container, report);
     checkSharedGroup(workload, report);
     checkQuotedLock(workload, report);
+    checkMetrics(workload, group, report);
+    const early = "add --probe-early to tenure/run-options";
+    if (routes.length > 0) checkProbes(workload, probeOptionsOf(workload, container), early, report);
+    else if (usesDefaultLock(workload) && isScalable(workload)) checkServices(workload, container, group, report);
   }
   const servedPorts = routes.map(({ to }) => to);
   checkSidecar(workload, group, servedPorts, report);

@@ -34,10 +34,9 @@ export function findTargets(workload: Workload, program: Container, report: Repo
   const containers = workloads.runningContainers(workload.pod);
   const others = workloads.workloadsIn(workload.neighbors).filter(({ manifest }) => manifest.group === "apps");
   const targets: Target[] = [];
-  for (const manifest of workloads.neighborsOfKind(workload, "/Service")) {
+  for (const manifest of workloads.servicesOf(workload)) {
     const { selector, ports, clusterIP } = manifest.as(Service).spec;
     const selects = (each: Workload): boolean => workloads.selects({ matchLabels: selector }, workloads.labelsOf(each));
-    if (Object.keys(selector ?? {}).length === 0 || !selects(workload)) continue;
     const service = workloads.titleOf(manifest);
     for (const servicePort of ports ?? []) {
       const target = servicePort.targetPort || servicePort.port;
@@ -62,6 +61,17 @@ export function findTargets(workload: Workload, program: Container, report: Repo
     }
   }
   return targets;
+}
+
+/** Without a Service in the input there is no relay, although the cluster may have a Service for the pods. */
+export function checkServices(workload: Workload, program: Container, group: Group, report: Report): void {
+  const ports = workloads.tcpPortsOf(program).map(({ containerPort }) => containerPort);
+  const hasLeaderService = group.objects.some(({ name }) => name === `${group.name}-leader`);
+  if (ports.length === 0 || hasLeaderService || workloads.servicesOf(workload).length > 0) return;
+  const problem =
+    `The program declares port ${ports.join(", ")}, but the input has no Service for its pods. Without a relay, ` +
+    "the standby pods refuse their share of a Service's connections.";
+  report.found("no-service", workload.title, `${problem} If there is a Service, add it to the input.`);
 }
 
 /** A host port leads to the pod on that node, in which the program may not be running. */
@@ -107,6 +117,10 @@ export function addRelay(
 ): Route[] {
   const taken = new Set([...workloads.allContainers(pod).flatMap(usedPortsOf), ...targets.map(({ port }) => port)]);
   for (const port of Object.values(group.ports)) taken.add(port);
+  const unserved = workloads
+    .tcpPortsOf(program)
+    .map(({ containerPort }) => containerPort)
+    .filter((port) => !targets.some((target) => target.port === port));
   let from = FIRST_RELAY_PORT;
   const routes = [...Map.groupBy(targets, ({ port }) => port)].flatMap(([to, each]) => {
     while (taken.has(from)) from++;
@@ -121,5 +135,8 @@ export function addRelay(
   Object.assign(((pod.metadata ??= {}).labels ??= {}), { "tenure/relay": "true" });
   const list = routes.map((route) => `${route.from} to ${route.to}`);
   report.changed(title, `every pod relays these ports to the leader: ${list.join(", ")}`);
+  if (unserved.length > 0) {
+    report.changed(title, `added no relay for port ${unserved.join(", ")}, which no Service in the input targets`);
+  }
   return routes;
 }

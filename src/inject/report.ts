@@ -2,35 +2,40 @@
 
 /**
  * An error stops the command, unless `--ignore` names the finding. So does a warning that Helm would discard. Advice is
- * a warning that never stops it, because pipelines that predate the finding do not ignore it.
+ * a warning that never stops it, because pipelines that predate the finding do not ignore it. The report follows
+ * this order, which is that of the possible cost: lost data, then outages, then delays and wrong figures.
  */
 export const FINDINGS = {
   "per-pod-storage": "error",
   "read-write-once": "error",
-  "port-clash": "error",
+  "shared-group": "error",
   "host-network": "error",
-  udp: "error",
   "pid-1": "error",
+  "port-clash": "error",
   "network-policy": "error",
   dns: "error",
   "relay-bypassed": "error",
-  "shared-group": "error",
+  udp: "error",
   "local-data": "warning",
-  "unknown-claim": "warning",
-  "unknown-port": "warning",
   "shared-data": "warning",
-  "other-containers": "warning",
-  "same-port": "warning",
+  "quoted-lock": "warning",
   "stop-signal": "warning",
-  "own-election": "warning",
-  autoscaler: "warning",
+  "default-image": "warning",
+  egress: "warning",
+  "no-service": "advice",
+  "unknown-port": "warning",
+  "other-containers": "warning",
   "mutable-config": "advice",
   "no-fallback": "warning",
   "no-trial": "warning",
+  "probe-delay": "advice",
+  "same-port": "warning",
+  "unknown-claim": "warning",
+  autoscaler: "warning",
+  "own-election": "warning",
   "ordered-ready": "warning",
-  egress: "warning",
-  "quoted-lock": "warning",
-  "default-image": "warning",
+  "unused-values": "advice",
+  "repeated-metrics": "advice",
 } as const;
 
 export type Finding = keyof typeof FINDINGS;
@@ -44,15 +49,16 @@ export function essentialWarningsIn(report: string): string[] {
 export class Report {
   readonly #ignored: ReadonlySet<string>;
   readonly #changes = new Set<string>();
-  readonly #warnings = new Set<string>();
-  readonly #errors = new Set<string>();
+  readonly #needs = new Set<string>();
+  /** The finding of each line. */
+  readonly #findings = new Map<string, Finding>();
 
   constructor(ignored: readonly string[]) {
     this.#ignored = new Set(ignored);
   }
 
   get isRefused(): boolean {
-    return this.#errors.size > 0;
+    return this.#needs.size > 0 || this.#hasErrorFinding();
   }
 
   changed(subject: string, change: string): void {
@@ -62,18 +68,25 @@ export class Report {
   found(finding: Finding, subject: string, message: string): void {
     if (this.#ignored.has(finding)) return;
     const level = FINDINGS[finding] === "error" ? "error" : "warning";
-    (level === "error" ? this.#errors : this.#warnings).add(`${level}: ${subject}: ${message} [${finding}]`);
+    this.#findings.set(`${level}: ${subject}: ${message} [${finding}]`, finding);
   }
 
   /** An error that cannot be ignored, because the command cannot continue. The message names the remedy. */
   needs(subject: string, message: string): void {
-    this.#errors.add(`error: ${subject}: ${message}`);
+    this.#needs.add(`error: ${subject}: ${message}`);
   }
 
   lines(): string[] {
-    if (!this.isRefused) return [...this.#changes, ...this.#warnings];
-    const canIgnore = [...this.#errors].some((line) => line.endsWith("]"));
-    const hint = canIgnore ? ["If a finding does not apply, pass --ignore with the name in brackets."] : [];
-    return [...this.#warnings, ...this.#errors, ...hint];
+    const order = Object.keys(FINDINGS);
+    const findings = [...this.#findings]
+      .toSorted(([, a], [, b]) => order.indexOf(a) - order.indexOf(b))
+      .map(([line]) => line);
+    if (!this.isRefused) return [...this.#changes, ...findings];
+    const hint = "If a finding does not apply, pass --ignore with the name in brackets.";
+    return [...this.#needs, ...findings, ...(this.#hasErrorFinding() ? [hint] : [])];
+  }
+
+  #hasErrorFinding(): boolean {
+    return [...this.#findings.values()].some((finding) => FINDINGS[finding] === "error");
   }
 }

@@ -8,7 +8,7 @@ import { isScalable, type Labels, labelsOf, type Workload } from "./workload.ts"
 const LABEL = "tenure/verify-rollouts";
 const ON = /^(?:true|yes|on|1)$/iu;
 
-function isOn(labels: Labels): boolean {
+export function isVerified(labels: Labels): boolean {
   const value = labels[LABEL];
   return typeof value === "string" && ON.test(value);
 }
@@ -19,7 +19,7 @@ export function ownRolloutLabel(labels: Labels): Labels {
 }
 
 /** Whether `tenure-run` holds a named lock, so that the program never leads. */
-function usesNamedLock({ pod }: Workload): boolean {
+export function usesNamedLock({ pod }: Workload): boolean {
   return pod.spec.containers.some(({ command }) => {
     const [program = "", ...words] = command ?? [];
     const options = words.slice(0, words.indexOf("--"));
@@ -31,7 +31,8 @@ function usesNamedLock({ pod }: Workload): boolean {
 function strategyProblem({ manifest, spec }: Workload): string | undefined {
   const replicas = spec.replicas ?? 1;
   if (replicas === 0) return undefined;
-  if (spec.strategy?.type === "Recreate") return "The strategy is Recreate. Use RollingUpdate.";
+  if (spec.strategy?.type === "Recreate")
+    return "The strategy is Recreate. Use RollingUpdate, which tenure inject sets with --rolling-update.";
   if (manifest.kind === "StatefulSet" && replicas === 1) return "The StatefulSet has one replica. Use at least two.";
   const limit = (spec.strategy ?? spec.updateStrategy)?.rollingUpdate?.maxUnavailable ?? 0;
   const coversAll = limit === "100%" || Number(limit) >= replicas;
@@ -49,7 +50,7 @@ export function checkRollouts(
   report: Report,
 ): void {
   const { manifest, spec, title } = workload;
-  if (!isScalable(workload) || !isOn(labels)) return;
+  if (!isScalable(workload) || !isVerified(labels)) return;
   if (usesNamedLock(workload)) {
     const problem = "Under --lock the program never leads, so a release gets no trial.";
     return report.found("no-trial", title, `${problem} Remove --lock, or turn verified rollouts off.`);
@@ -65,12 +66,22 @@ export function checkRollouts(
   }
 }
 
+/** Applies `--rolling-update`. */
+export function replaceRecreate({ spec, pod, title }: Workload, report: Report): void {
+  if (spec.strategy?.type !== "Recreate") return;
+  // These are the defaults. Server-side apply can return to Recreate only if it owns the fields.
+  spec.strategy = { type: "RollingUpdate", rollingUpdate: { maxSurge: "25%", maxUnavailable: "25%" } };
+  const names = (pod.spec.initContainers ?? []).map(({ name }) => name).join(", ");
+  const effect = names === "" ? "" : `, so a new release runs its init containers (${names}) beside the old program`;
+  report.changed(title, `replaced the strategy Recreate with RollingUpdate${effect}`);
+}
+
 /** Sets the label of a singleton, unless its pod template or `--no-verify-rollouts` turns verified rollouts off. */
 export function verifySingleton(workload: Workload, isWanted: boolean, report: Report): void {
   const labels = ((workload.pod.metadata ??= {}).labels ??= {});
   if (isWanted) labels[LABEL] ??= "true";
   else delete labels[LABEL];
-  if (!isOn(labels) || usesNamedLock(workload)) return;
+  if (!isVerified(labels) || usesNamedLock(workload)) return;
   const change =
     "a new pod is ready only after its revision has led successfully (--no-verify-rollouts turns this off)";
   report.changed(workload.title, change);
@@ -78,7 +89,7 @@ export function verifySingleton(workload: Workload, isWanted: boolean, report: R
 
 /** Adapts the group's objects to the unready pods of an unproven revision, as the chart's `verifyRollouts` does. */
 export function allowUnreadyPods(workload: Workload, group: Group, isSingleton: boolean): void {
-  if (!isOn(labelsOf(workload))) return;
+  if (!isVerified(labelsOf(workload))) return;
   for (const object of group.objects) {
     if (object.kind === "PodDisruptionBudget") {
       object.as(DisruptionBudget).spec.unhealthyPodEvictionPolicy = "AlwaysAllow";

@@ -6,6 +6,8 @@ const integer = v.nullish(v.number());
 const flag = v.nullish(v.boolean());
 const port = v.union([v.number(), v.string()]);
 const record = v.nullish(v.record(v.string(), v.unknown()));
+/** A field whose type is left to the API server to check. */
+const unchecked = v.optional(v.unknown());
 
 function list<Item extends v.GenericSchema>(item: Item): v.NullishSchema<v.ArraySchema<Item, undefined>, undefined> {
   return v.nullish(v.array(item));
@@ -13,7 +15,7 @@ function list<Item extends v.GenericSchema>(item: Item): v.NullishSchema<v.Array
 
 const Metadata = v.object({ name: text, namespace: text, labels: record, annotations: record });
 
-const SelectorSchema = v.object({
+export const SelectorSchema = v.object({
   matchLabels: record,
   matchExpressions: list(v.object({ key: v.string(), operator: v.string(), values: list(v.unknown()) })),
 });
@@ -67,6 +69,12 @@ const PodSchema = v.object({
     terminationGracePeriodSeconds: integer,
     hostNetwork: flag,
     dnsPolicy: text,
+    nodeName: unchecked,
+    nodeSelector: unchecked,
+    tolerations: unchecked,
+    affinity: unchecked,
+    topologySpreadConstraints: unchecked,
+    runtimeClassName: unchecked,
   }),
 });
 export type Pod = v.InferInput<typeof PodSchema>;
@@ -79,7 +87,9 @@ export const PodTemplate = v.object({ template: PodSchema });
 
 const Strategy = v.object({
   type: text,
-  rollingUpdate: v.nullish(v.object({ maxUnavailable: v.nullish(v.union([v.number(), v.string()])) })),
+  rollingUpdate: v.nullish(
+    v.object({ maxSurge: unchecked, maxUnavailable: v.nullish(v.union([v.number(), v.string()])) }),
+  ),
 });
 
 export const Controller = v.object({

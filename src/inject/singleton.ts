@@ -2,6 +2,7 @@
 import { isRecord } from "./document.ts";
 import type { Group } from "./group.ts";
 import type { Options } from "./options.ts";
+import { checkProbes } from "./probes.ts";
 import { escapeVariables, type Program } from "./program.ts";
 import { addRelay, type Route, type Target } from "./relay.ts";
 import type { Report } from "./report.ts";
@@ -108,6 +109,9 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   if (routes.length > 0) flags.push(`--relay-peer-port=${group.ports.relay}`, "--relay-isolate");
   if (routes.length > 0 && options.runOptions.some((option) => /^--?lock=./u.test(option))) {
     report.needs(title, "The pods' Services need the relay, which works only with the default lock. Remove --lock.");
+  }
+  if (routes.length > 0) {
+    checkProbes(workload, [...flags, ...options.runOptions], "pass --run-option=--probe-early", report);
   }
   const wrapper = group.run.command ?? [];
   container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];

@@ -1,4 +1,6 @@
 /** Checks that a singleton's program finds the same data in every pod. */
+import { normalize } from "node:path/posix";
+import { fieldOf } from "./document.ts";
 import type { Report } from "./report.ts";
 import { Claim, type Container, type Volume } from "./schemas.ts";
 import { allContainers, neighborsOfKind, runningContainers, type Workload } from "./workload.ts";
@@ -17,6 +19,11 @@ const DISKS = new Set([
   "vsphereVolume",
 ]);
 const NETWORK_FILE_SYSTEMS = new Set(["nfs", "cephfs", "glusterfs", "azureFile"]);
+
+/** Directories whose contents a program expects to lose. */
+const SCRATCH = /^\/(?:(?:var\/)?(?:tmp|run)|var\/(?:cache|log|lock)|dev\/shm)(?:\/|$)|\/\.?(?:tmp|temp|cache)\/?$/u;
+/** A variable or an option that names a place for data, as in `DB_PATH=/srv/wiki.db` or `--data-dir=/data`. */
+const DATA_SETTING = /^(?:[^=]*[-_.])?(?:data(?:base|dir)?|db|sqlite|storage)(?:[-_.][^=]*)?=(\/[^\s,:]*)$/iu;
 
 const REMEDY = "Keep important data in one ReadWriteMany claim, or in an external database.";
 
@@ -56,6 +63,17 @@ function checkOtherWriters({ pod, title }: Workload, program: Container, shared:
   }
 }
 
+/** The paths outside of all volumes in which the program's settings place its data. */
+function unmountedPathsOf({ env, command, args, volumeMounts }: Container): string[] {
+  const variables = (env ?? []).flatMap(({ name, value }) => (typeof value === "string" ? [`${name}=${value}`] : []));
+  const paths = [...variables, ...(command ?? []), ...(args ?? [])].flatMap(
+    (word) => DATA_SETTING.exec(word)?.[1] ?? [],
+  );
+  const isMounted = (path: string): boolean =>
+    (volumeMounts ?? []).some(({ mountPath }) => normalize(`${path}/`).startsWith(normalize(`${mountPath}/`)));
+  return [...new Set(paths)].filter((path) => !isMounted(path) && !SCRATCH.test(normalize(path)));
+}
+
 export function checkStorage(workload: Workload, program: Container, report: Report): void {
   const { pod, spec, title } = workload;
   const templates = (spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name);
@@ -76,18 +94,18 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
     if (volume.persistentVolumeClaim || DISKS.has(type) || NETWORK_FILE_SYSTEMS.has(type)) shared.push(volume);
     else if (!PROVIDED.has(type)) {
       const mounts = (program.volumeMounts ?? []).filter(({ name, readOnly }) => name === volume.name && !readOnly);
-      const paths = mounts
-        .map(({ mountPath }) => mountPath)
-        .filter((path) => !/^\/(?:tmp|run|dev\/shm)\/?$/u.test(path));
+      const paths = mounts.map(({ mountPath }) => mountPath).filter((path) => !SCRATCH.test(normalize(path)));
       if (paths.length > 0) local.push(`${paths.join(", ")} (${type})`);
     }
   }
   checkOtherWriters(workload, program, shared, report);
+  const hasSharedData = templates.length > 0 || shared.some((volume) => writes(program, volume));
+  if (!hasSharedData && fieldOf(program, "securityContext", "readOnlyRootFilesystem") !== true) {
+    local.push(...unmountedPathsOf(program).map((path) => `${path} (in its container)`));
+    report.changed(title, "the program has no shared volume, so the next leader does not see the files that it writes");
+  }
   if (local.length > 0) {
     const problem = `The next leader does not see what the program writes to ${local.join(", ")}.`;
-    report.found("local-data", title, `${problem} ${REMEDY}`);
-  } else if (templates.length === 0 && !shared.some((volume) => writes(program, volume))) {
-    const problem = "The program has no shared volume, so the next leader does not see the files that it writes.";
     report.found("local-data", title, `${problem} ${REMEDY}`);
   }
 }

@@ -2,17 +2,20 @@
 import type { Environment } from "../config/environment.ts";
 import { createGroup, type Group, supportingObjects } from "./group.ts";
 import type { Manifest } from "./manifests.ts";
+import { checkMetrics } from "./metrics.ts";
 import { checkNetwork, openPorts, portNamesOf } from "./network.ts";
 import type { Options } from "./options.ts";
+import { spreadPods } from "./placement.ts";
 import { checkPolicyWorkload, policyGroupOf } from "./policy.ts";
 import { checkProgram, findContainer, findProgram } from "./program.ts";
-import { checkHostPorts, findTargets } from "./relay.ts";
+import { checkHostPorts, checkServices, findTargets } from "./relay.ts";
 import type { Report } from "./report.ts";
-import { allowUnreadyPods, checkRollouts, verifySingleton } from "./rollouts.ts";
+import { allowUnreadyPods, checkRollouts, replaceRecreate, usesNamedLock, verifySingleton } from "./rollouts.ts";
 import { AnyObject } from "./schemas.ts";
 import { addSidecar, checkSidecar } from "./sidecar.ts";
 import { makeSingleton, type Singleton } from "./singleton.ts";
 import { checkStorage } from "./storage.ts";
+import { checkValues } from "./values.ts";
 import { allContainers, annotationOf, isScalable, labelsOf, titleOf, type Workload, workloadsIn } from "./workload.ts";
 
 const INPUT = "input";
@@ -92,9 +95,15 @@ function injectWorkload(workload: Workload, group: Group, context: Context): voi
   const { options, report } = context;
   const singleton = options.isSingleton ? examineSingleton(workload, context) : undefined;
   checkSidecar(workload, group, singleton?.targets.map(({ port }) => port) ?? [], report);
+  if (options.replacesRecreate) replaceRecreate(workload, report);
   addSidecar(workload, group, options.isSingleton, report);
+  spreadPods(workload, group.name, report);
   const routes = singleton === undefined ? [] : makeSingleton(singleton, group, options, report);
-  if (singleton !== undefined) verifySingleton(workload, options.verifiesRollouts, report);
+  if (singleton !== undefined) {
+    verifySingleton(workload, options.verifiesRollouts, report);
+    if (!usesNamedLock(workload)) checkServices(workload, singleton.container, group, report);
+    checkMetrics(workload, group, report);
+  }
   allowUnreadyPods(workload, group, options.isSingleton);
   checkRollouts(workload, labelsOf(workload), singleton?.container, report);
   const pods = { workload, group, labels: labelsOf(workload), routes, portNames: portNamesOf(workload) };
@@ -130,6 +139,7 @@ export function transform(objects: readonly Manifest[], context: Context): unkno
     );
   }
   const added = supportingObjects(group, members);
+  checkValues({ options, members, added }, report);
   const existing = new Set([first.manifest, ...first.neighbors].map(titleOf));
   const clashes = added.map(titleOf).filter((title) => existing.has(title));
   if (clashes.length > 0) {

@@ -1,6 +1,14 @@
 /** The workloads in a stream of manifests, and the objects that apply to their pods. */
 import type { Manifest } from "./manifests.ts";
-import { type Container, Controller, type ControllerSpec, CronJob, type Pod, type Selector } from "./schemas.ts";
+import {
+  type Container,
+  Controller,
+  type ControllerSpec,
+  CronJob,
+  type Pod,
+  type Selector,
+  Service,
+} from "./schemas.ts";
 
 export type Labels = Readonly<Record<string, unknown>>;
 
@@ -12,6 +20,8 @@ export interface Workload {
   readonly pod: Pod;
   /** The other objects in the workload's namespace. An object without a namespace may be in any. */
   readonly neighbors: readonly Manifest[];
+  /** The objects of all namespaces. */
+  readonly input: readonly Manifest[];
 }
 
 const WORKLOAD_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet", "batch/Job", "batch/CronJob"]);
@@ -28,7 +38,8 @@ export function workloadsIn(objects: readonly Manifest[]): Workload[] {
       const namespace = manifest.namespace;
       const isNeighbor = (other: Manifest): boolean =>
         other !== manifest && (namespace === undefined || (other.namespace ?? namespace) === namespace);
-      return { manifest, title: titleOf(manifest), spec, pod: spec.template, neighbors: objects.filter(isNeighbor) };
+      const neighbors = objects.filter(isNeighbor);
+      return { manifest, title: titleOf(manifest), spec, pod: spec.template, neighbors, input: objects };
     });
 }
 
@@ -40,6 +51,14 @@ export function isScalable({ manifest }: Workload): boolean {
 /** @param kind the API group and the kind, as in `policy/PodDisruptionBudget` or `/Service` */
 export function neighborsOfKind({ neighbors }: Workload, kind: string): Manifest[] {
   return neighbors.filter((other) => `${other.group}/${other.kind}` === kind);
+}
+
+/** The Services that select the workload's pods. */
+export function servicesOf(workload: Workload): Manifest[] {
+  return neighborsOfKind(workload, "/Service").filter((service) => {
+    const { selector } = service.as(Service).spec;
+    return Object.keys(selector ?? {}).length > 0 && selects({ matchLabels: selector }, labelsOf(workload));
+  });
 }
 
 export function labelsOf({ pod }: Workload): Labels {

@@ -7,7 +7,18 @@ import { at, podSpecOf, Rendering, sidecarOf } from "../../chart/support/helm.ts
 import { optionsOf } from "../../chart/support/run-options.ts";
 import { runInject } from "../../support/inject.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
-import { findingsOf, GROUP, injected, LABELS, object, refused, service, SINGLETON, workload } from "./support.ts";
+import {
+  findingsOf,
+  GROUP,
+  injected,
+  LABELS,
+  NO_SERVICE,
+  object,
+  refused,
+  service,
+  SINGLETON,
+  workload,
+} from "./support.ts";
 
 describe("the group", () => {
   it("is added for the workloads' service accounts, without anything that needs a cluster administrator", async () => {
@@ -44,6 +55,37 @@ describe("the group", () => {
     const budget = object("policy/v1", "PodDisruptionBudget", { selector: { matchLabels: LABELS } });
     expect((await injected([workload()])).output.get("PodDisruptionBudget").metadata.name).toBe("lock");
     expect((await injected([workload(), budget])).output.get("PodDisruptionBudget").metadata.name).toBe("wiki");
+  });
+});
+
+describe("scheduling", () => {
+  const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ a: "b" }] } };
+  const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: "rack" }] };
+
+  it.each<readonly [object, boolean]>([
+    [{}, true],
+    [{ topologySpreadConstraints: [], affinity: { podAffinity: null, podAntiAffinity: {}, nodeAffinity } }, true],
+    [{ topologySpreadConstraints: [{ topologyKey: "rack" }] }, false],
+    [{ affinity: { podAntiAffinity } }, false],
+    [{ nodeName: "a" }, false],
+  ])("with %j is spread: %s", async (fields, isSpread) => {
+    const spec = at((await injected([workload({ pod: fields })])).pod, "spec");
+    expect(JSON.stringify(spec).includes("kubernetes.io/hostname")).toBe(isSpread);
+    expect(at(spec, "affinity", "nodeAffinity")).toEqual(at(fields, "affinity", "nodeAffinity"));
+  });
+
+  it("of the certificate jobs follows the workload's nodes, but not its rules about other pods", async () => {
+    const nodes = { nodeSelector: { role: "" }, tolerations: [{ operator: "Exists" }], runtimeClassName: "sandbox" };
+    const { output } = await injected([workload({ pod: { ...nodes, affinity: { nodeAffinity, podAntiAffinity } } })]);
+    for (const kind of ["Job", "CronJob"]) {
+      expect(podSpecOf(output.get(kind))).toMatchObject(nodes);
+      expect(at(podSpecOf(output.get(kind)), "affinity")).toEqual({ nodeAffinity });
+    }
+  });
+
+  it("leaves the types of its fields to the API server", async () => {
+    const { output } = await injected([workload({ pod: { tolerations: {}, affinity: "", nodeSelector: [] } })]);
+    expect(output.get("Job")).toEqual((await injected([workload()])).output.get("Job"));
   });
 });
 
@@ -157,7 +199,7 @@ describe("a second run", () => {
 });
 
 describe("the image", () => {
-  const ARGS = [...GROUP, "--singleton"];
+  const ARGS = [...GROUP, "--singleton", NO_SERVICE];
   const CONFIG = { Entrypoint: ["/entry", "$(A)"], Cmd: ["serve"], StopSignal: "SIGQUIT" };
   const IMAGE = "a.example.com:5000/wiki:1@sha256:ab";
   const CALLS = {

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { RUN_OPTIONS } from "../../../src/inject/options.ts";
-import { type Finding, FINDINGS } from "../../../src/inject/report.ts";
+import { essentialWarningsIn, type Finding, FINDINGS } from "../../../src/inject/report.ts";
 import { at, ROOT } from "../../chart/support/helm.ts";
 import { runInject } from "../../support/inject.ts";
 import {
@@ -11,6 +11,7 @@ import {
   injected,
   LABELS,
   networkPolicy,
+  NO_SERVICE,
   object,
   refused,
   service,
@@ -88,7 +89,6 @@ const CASES: readonly (readonly [Finding, string, readonly object[]])[] = [
   ["relay-bypassed", "a host port", [workload({ container: { ports: [{ containerPort: 80, hostPort: 80 }] } })]],
   ["local-data", "an emptyDir", [withVolume({ emptyDir: {} })]],
   ["local-data", "a host path", [withVolume({ hostPath: { path: "/a" } })]],
-  ["local-data", "no volume", [workload({ container: { volumeMounts: null } })]],
   ["unknown-claim", "an existing claim", [CLAIMING]],
   ["unknown-port", "a port name that the pod lacks", [workload(), service({ targetPort: "web" })]],
   ["shared-data", "an init container", [workload({ pod: { initContainers: [{ ...PROGRAM, name: "setup" }] } })]],
@@ -168,9 +168,47 @@ describe("a finding", () => {
     expect(findingsOf((await injected([workload()], ["--group=lock"])).report)).toEqual(["default-image"]);
   });
 
+  it("comes before those that cost less", async () => {
+    const costly = workload({
+      container: { args: ["--leader-elect"] },
+      pod: { volumes: [{ name: "data" }], dnsPolicy: "None" },
+    });
+    expect(findingsOf(await refused([costly]))).toEqual(["dns", "local-data", "own-election"]);
+  });
+
+  it("that 0.8.0 did not have never stops a post-renderer", () => {
+    const report = Object.keys(FINDINGS).map((name) => `warning: wiki: A problem. [${name}]\n`);
+    const essential = findingsOf(essentialWarningsIn(report.join("")).join(""));
+    expect(essential.toSorted().join(" ")).toBe(
+      "autoscaler default-image egress local-data no-fallback no-trial ordered-ready other-containers own-election " +
+        "quoted-lock same-port shared-data stop-signal unknown-claim unknown-port",
+    );
+  });
+
   it("is explained in the reference", () => {
     const page = readFileSync(`${ROOT}/docs/reference/inject.md`, "utf8");
     expect(page.match(/(?<=^\| `)[a-z][a-z\d-]+(?=`)/gmu)).toEqual(Object.keys(FINDINGS));
+  });
+});
+
+describe("local-data", () => {
+  const mounting = (...paths: string[]): object => ({
+    volumeMounts: paths.map((mountPath) => ({ name: "data", mountPath })),
+  });
+  const DATABASE = { ...mounting(), env: [{ name: "WIKI_DB_PATH", value: "/srv/wiki.db" }] };
+
+  it.each<readonly [object, string | undefined]>([
+    [mounting("/tmp", "/srv", "/tmp/../data"), "/srv, /tmp/../data (emptyDir)"],
+    [mounting("/tmp/a", "/var/tmp", "/var/run/a", "/var/cache/nginx", "/home/a/.cache", "/app/tmp/"), undefined],
+    [mounting("/tmpl", "/runner"), "/tmpl, /runner (emptyDir)"],
+    [mounting(), undefined],
+    [DATABASE, "/srv/wiki.db (in its container)"],
+    [{ ...DATABASE, securityContext: { readOnlyRootFilesystem: true } }, undefined],
+    [{ ...mounting(), args: ["--data-dir=/srv", "--config=/etc/a", "--db=/tmp/a"] }, "/srv (in its container)"],
+    [{ ...DATABASE, ...mounting("/srv/") }, "/srv/ (emptyDir)"],
+  ])("for %j names %s", async (container, paths) => {
+    const { report } = await injected([workload({ container, pod: { volumes: [{ name: "data" }] } })]);
+    expect(/writes to (.*)\. Keep .*\[local-data\]/u.exec(report)?.[1]).toBe(paths);
   });
 });
 
@@ -252,6 +290,7 @@ describe("an ambiguous request", () => {
     ["--group=a --singleton --workload=a --workload=b", "needs its own group"],
     ["--group=a --singleton --command='a", "balanced quotes"],
     ["--group=a --image=a/tenure:0.7.1", "0.8.0 or later"],
+    ["--group=a --image=a:0.8.0 --singleton --run-option=--probe-early", "0.9.0 or later"],
     ["--group=a --ignore=ud", "expected one of per-pod-storage"],
     ["--group=a --singleton --run-option=--bogus=1", '--run-option is "--bogus=1"'],
     ["--group=a --singleton --run-option=--stop-time --run-option=2s", '"--stop-time": expected --NAME=VALUE'],
@@ -293,7 +332,7 @@ describe("--check for the admission policy", () => {
     ["an init system", [workload({ labels, annotations: { "tenure/command": '"/init"' } })], ["pid-1"]],
     ["blocked peers", [workload({ labels: { "tenure/inject": "lock" } }), networkPolicy({})], ["network-policy"]],
   ])("judges %s", async (_, input, findings) => {
-    const { status, stdout, stderr } = await runInject(input, ["--check"]);
+    const { status, stdout, stderr } = await runInject(input, ["--check", NO_SERVICE]);
     expect([status, stdout, findingsOf(stderr)]).toEqual([findings.length, "", findings]);
   });
 
@@ -303,7 +342,7 @@ describe("--check for the admission policy", () => {
     ['--lock a --stop-time "1s"', []],
   ])("warns only about a quoted lock in %s", async (options, findings) => {
     const input = [workload({ labels, annotations: { "tenure/run-options": options } })];
-    const { status, stderr } = await runInject(input, ["--check"]);
+    const { status, stderr } = await runInject(input, ["--check", NO_SERVICE]);
     expect([status, findingsOf(stderr)]).toEqual([0, findings]);
   });
 

@@ -150,12 +150,17 @@ describe("invalid input", () => {
     ["CR line ends", "a: 1\rb: 2\r", "line 11: a line ends with CR alone"],
     ["an unknown alias", "a: 1\nb: *c", "line 12: the alias *c has no anchor"],
     ["an alias within its anchor", "a: &a [*a]", "line 11: nested more than 200 levels"],
-    ["aliases that multiply", `{a0: &a0 a, ${aliases}}`, "line 11: expands to more than"],
+    ["aliases that multiply", `{a0: &a0 a, ${aliases}}`, "line 11: the input expands to more than"],
     ["deep nesting", "[".repeat(20_000), "line 11: "],
     ["too much text", `a: ${"a".repeat(MAX_INPUT_BYTES)}`, "line 11: the input exceeds 16 MiB"],
     ["binary data", "a: 1\nb: \u00FF", "line 12: expected UTF-8"],
   ])("with %s is reported with its position, and without output", async (_, text, message) => {
     expect(await refused(Buffer.from(`---\n${OTHER}---\n${text}`, "latin1"))).toContain(`document 2, ${message}`);
+  });
+
+  it("with aliases is limited as a whole, although each document is within the limit", async () => {
+    const aliased = `---\n{apiVersion: v1, kind: A, a0: &a0 a, ${aliases.split(", ").slice(0, 6).join(", ")}}\n`;
+    expect(await refused(aliased.repeat(40))).toContain("document 3, line 6: the input expands to more than");
   });
 
   it("with a directive is reported", async () => {

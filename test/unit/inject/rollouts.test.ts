@@ -30,6 +30,7 @@ describe("verified rollouts", () => {
   it.each<readonly [Shape, string[], string[]]>([
     [RECREATE, SINGLETON, ["no-fallback"]],
     [RECREATE, [...SINGLETON, "--no-verify-rollouts"], []],
+    [RECREATE, [...SINGLETON, "--rolling-update"], []],
     [unavailable("100%"), SINGLETON, ["no-fallback"]],
     [unavailable(1), [...SINGLETON, "--replicas=1"], ["no-fallback"]],
     [unavailable(1), SINGLETON, []],
@@ -43,6 +44,16 @@ describe("verified rollouts", () => {
   ])("warn about %j with %j: %j", async (shape, args, findings) => {
     const { status, stderr } = await runInject([workload(shape)], args);
     expect([status, findingsOf(stderr)], stderr).toEqual([0, findings]);
+  });
+
+  it("replace Recreate only on request", async () => {
+    const input = [workload({ ...RECREATE, pod: { initContainers: [{ name: "migrate" }] } })];
+    const kept = await injected(input);
+    expect(at(kept.output.get("Deployment"), "spec", "strategy", "type")).toBe("Recreate");
+    expect(kept.report).toContain("--rolling-update");
+    const { output, report } = await injected(input, [...SINGLETON, "--rolling-update"]);
+    expect(at(output.get("Deployment"), "spec", "strategy", "type")).toBe("RollingUpdate");
+    expect(report).toContain("init containers (migrate) beside the old program");
   });
 });
 

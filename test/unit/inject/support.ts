@@ -5,7 +5,9 @@ import { at, podOf, Rendering } from "../../chart/support/helm.ts";
 import { runInject } from "../../support/inject.ts";
 
 export const GROUP = ["--group=lock", "--image=registry.example.com/tenure:latest"];
-export const SINGLETON = [...GROUP, "--singleton", "--stop-signal=SIGTERM"];
+/** Most tests omit the Service, to keep their input small. */
+export const NO_SERVICE = "--ignore=no-service";
+export const SINGLETON = [...GROUP, "--singleton", "--stop-signal=SIGTERM", NO_SERVICE];
 export const LABELS = { app: "wiki" };
 
 export interface Shape {

@@ -1,0 +1,42 @@
+/** Decides where the pods run: spreads a workload as the chart does, and lets the group's Jobs follow it. */
+import { isDeepStrictEqual } from "node:util";
+import { fieldOf, isEmpty, isRecord, itemsOf } from "./document.ts";
+import type { Report } from "./report.ts";
+import type { Pod } from "./schemas.ts";
+import { isScalable, type Workload } from "./workload.ts";
+
+const NODE = "kubernetes.io/hostname";
+const ZONE = "topology.kubernetes.io/zone";
+
+/** Adds the preferences of charts/tenure/templates/workload.yaml, which explains them. */
+export function spreadPods(workload: Workload, group: string, report: Report): void {
+  const { spec } = workload.pod;
+  const affinities = ["podAffinity", "podAntiAffinity"].map((key) => fieldOf(spec.affinity, key));
+  if (!isScalable(workload) || ![spec.topologySpreadConstraints, spec.nodeName, ...affinities].every(isEmpty)) return;
+  const members = (topologyKey: string): object => ({
+    topologyKey,
+    labelSelector: { matchLabels: { "tenure/group": group } },
+  });
+  spec.topologySpreadConstraints = [NODE, ZONE].map((key) =>
+    Object.assign(members(key), { maxSkew: 1, whenUnsatisfiable: "ScheduleAnyway", nodeTaintsPolicy: "Honor" }),
+  );
+  const podAntiAffinity = {
+    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: members(NODE) }],
+  };
+  spec.affinity = Object.assign(isRecord(spec.affinity) ? spec.affinity : {}, { podAntiAffinity });
+  report.changed(workload.title, "the scheduler now spreads the pods across nodes and zones where it can");
+}
+
+/** The pods cannot start before the certificate Job has run. A choice of nodes in the group's values is kept. */
+export function placeLike({ spec: job }: Pod, { spec: member }: Pod): void {
+  const own = itemsOf(job.tolerations);
+  const missing = itemsOf(member.tolerations).filter((each) => !own.some((other) => isDeepStrictEqual(each, other)));
+  if (missing.length > 0) job.tolerations = [...own, ...missing];
+  if (!isEmpty([job.nodeSelector, job.affinity])) return;
+  // A runtime class can add a selector and tolerations of its own.
+  for (const key of ["nodeSelector", "nodeName", "runtimeClassName"] as const) {
+    if (!isEmpty(member[key])) job[key] = member[key];
+  }
+  const nodeAffinity = fieldOf(member.affinity, "nodeAffinity");
+  if (!isEmpty(nodeAffinity)) job.affinity = { nodeAffinity };
+}

@@ -1,0 +1,138 @@
+/** Tests that `tenure inject` applies or reports each key of `--values`, and its remedy for repeated metrics. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { parse, stringify } from "yaml";
+import { pathOf } from "../../scripts/tools.ts";
+import { findingsOf, type Injected, injected, LABELS, object, SINGLETON, workload } from "../unit/inject/support.ts";
+import { at, needs, podSpecOf, render, ROOT } from "./support/helm.ts";
+import { missingPromtool } from "./support/monitoring.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "tenure-inject-values-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const PAGE = readFileSync(join(ROOT, "docs", "reference", "inject.md"), "utf8");
+const REMEDY: unknown = parse(/## Metrics\n.*?```yaml\n(.*?)```/su.exec(PAGE)?.[1] ?? "");
+
+function withValues(values: object | string, input = [workload()], ...args: readonly string[]): Promise<Injected> {
+  const path = join(directory, "values.yaml");
+  writeFileSync(path, typeof values === "string" ? values : stringify(values));
+  return injected(input, [...SINGLETON, `--values=${path}`, ...args], { HELM_BIN: pathOf("helm"), HOME: directory });
+}
+
+function unusedIn({ report }: Injected): string[] {
+  return [...report.matchAll(/not affected by (.*?)\. /gu)].flatMap(([, keys = ""]) => keys.split(", "));
+}
+
+describe("--values", () => {
+  needs("helm");
+
+  it("reports the keys that do not reach the workload", async () => {
+    const values = {
+      replicas: 5,
+      verifyRollouts: false,
+      leaderService: { ports: [{ port: 80 }], publishNotReadyAddresses: false },
+      podDisruptionBudget: { maxUnavailable: 2 },
+      image: { tag: "9", pullPolicy: "Always" },
+      fullnameOverride: "a",
+      workload: { whenUnsatisfiable: "DoNotSchedule", args: [] },
+      serviceAccount: { name: "a" },
+      inject: false,
+      tests: { enabled: true },
+      lease: { duration: "5s" },
+    };
+    const budget = object("policy/v1", "PodDisruptionBudget", { selector: { matchLabels: LABELS } });
+    expect(unusedIn(await withValues(values, [workload(), budget])).join(" ")).toBe(
+      "replicas verifyRollouts leaderService.publishNotReadyAddresses podDisruptionBudget.maxUnavailable image.tag " +
+        "fullnameOverride workload.whenUnsatisfiable serviceAccount.name inject tests.enabled",
+    );
+  });
+
+  it("does not report a key with which the result agrees", async () => {
+    const values = "replicas: 5\nverifyRollouts: no\npodDisruptionBudget: { maxUnavailable: 2 }\nworkload:\n";
+    const { report } = await withValues(values, [workload()], "--replicas=5", "--no-verify-rollouts");
+    expect(findingsOf(report)).toEqual([]);
+  });
+
+  it("accepts a file that only Helm can read, and reports that", async () => {
+    expect((await withValues("replicas: 3\n---\nreplicas: 3\n")).report).toContain("Cannot check that every key");
+  });
+
+  it("keeps its choice of nodes for the certificate Job, as the chart does, whose spreading the pods get", async () => {
+    const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 1 }] } };
+    const [own, other] = [{ key: "a" }, { key: "b" }];
+    const input = [workload({ pod: { nodeSelector: { a: "b" }, tolerations: [own, other] } })];
+    const { output, pod } = await withValues({ workload: { affinity, tolerations: [other] } }, input);
+    const job = podSpecOf(output.get("Job"));
+    expect(job).toMatchObject({ affinity, tolerations: [other, own] });
+    expect(job).not.toHaveProperty("nodeSelector");
+    const chart = podSpecOf(render({ release: "lock" }).get("StatefulSet"));
+    for (const key of ["topologySpreadConstraints", "affinity"]) expect(at(pod, "spec", key)).toEqual(at(chart, key));
+  });
+});
+
+/** Serves one series at a loopback address, as a pod's relay does for the leader's program. */
+async function startRelay(): Promise<string> {
+  const server = createServer((_, response) => response.setHeader("Content-Type", "text/plain").end("pages 1\n"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${String(at(server.address(), "port"))}`;
+}
+
+/** Returns the URL of a Prometheus server with these scrape configurations. */
+async function startPrometheus(jobs: readonly object[]): Promise<string> {
+  const path = join(directory, "prometheus.yaml");
+  writeFileSync(path, JSON.stringify({ global: { scrape_interval: "500ms" }, scrape_configs: jobs }));
+  const args = [`--config.file=${path}`, `--storage.tsdb.path=${directory}/data`, "--web.listen-address=127.0.0.1:0"];
+  const child = spawn("prometheus", args, { stdio: ["ignore", "ignore", "pipe"] });
+  const exited = once(child, "exit");
+  onTestFinished(async () => {
+    child.kill("SIGKILL");
+    await exited;
+  });
+  let log = "";
+  child.stderr.on("data", (chunk: Buffer) => (log += chunk.toString()));
+  const pattern = /Listening on".* address=(\S+)/u;
+  await vi.waitFor(() => expect(log).toMatch(pattern), { timeout: 30_000 });
+  return `http://${pattern.exec(log)?.[1]}`;
+}
+
+describe("the documented remedy for repeated metrics", () => {
+  needs("helm");
+
+  it("removes the warning", async () => {
+    const podMetricsEndpoints = [{ port: "http", relabelings: at(REMEDY, "relabelings") }];
+    const monitor = object("monitoring.coreos.com/v1", "PodMonitor", { selector: {}, podMetricsEndpoints });
+    expect(findingsOf((await withValues({ leader: { label: true } }, [workload(), monitor])).report)).toEqual([]);
+  });
+
+  it("makes Prometheus count the program once, and keeps the targets of other programs", async (context) => {
+    context.skip(missingPromtool() !== null, missingPromtool() ?? undefined);
+    // Kubernetes discovery presents the labels of a pod in this form.
+    const label = "__meta_kubernetes_pod_label_tenure";
+    const standby = { [`${label}_group`]: "wiki-lock", app: "wiki" };
+    const pods = [{ ...standby, [`${label}_leader`]: "true" }, standby, standby, { app: "other" }];
+    const targets = await Promise.all(pods.map(async (labels) => ({ targets: [await startRelay()], labels })));
+    const rules: unknown = JSON.parse(
+      JSON.stringify(at(REMEDY, "relabelings")).replace("sourceLabels", "source_labels"),
+    );
+    const url = await startPrometheus([
+      { job_name: "before", static_configs: targets },
+      { job_name: "after", static_configs: targets, relabel_configs: rules },
+    ]);
+    const sums = async (): Promise<string[]> => {
+      // Only the third sample of a series shows that every target has had its turn.
+      const query = "sum by (job, app) (pages) and on () max(count_over_time(pages[1m])) > 2";
+      const body: unknown = await (await fetch(`${url}/api/v1/query?query=${encodeURIComponent(query)}`)).json();
+      return (at(body, "data", "result") as readonly unknown[])
+        .map((row) => [at(row, "metric", "job"), at(row, "metric", "app"), at(row, "value", 1)].join(" "))
+        .toSorted();
+    };
+    const expected = ["after other 1", "after wiki 1", "before other 1", "before wiki 3"];
+    await vi.waitFor(async () => expect(await sums()).toEqual(expected), { timeout: 40_000, interval: 250 });
+  }, 80_000);
+});
