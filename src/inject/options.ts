@@ -123,6 +123,15 @@ export const RUN_OPTIONS = [
 /** An option without its value would consume the next argument, and a bare word would become the program. */
 const RUN_OPTION = new RegExp(`^--?(?:(?:${RUN_OPTIONS.join("|")})=.|(?:relay-isolate|probe-early)$)`, "su");
 
+function problemWithRunOptions({ "run-option": options = [], image = "" }: Flags): string | undefined {
+  const invalid = options.find((option) => !RUN_OPTION.test(option));
+  if (invalid !== undefined) {
+    return `--run-option is "${invalid}": expected --NAME=VALUE, with one of these names: ${RUN_OPTIONS.join(", ")}`;
+  }
+  const isTooOld = /:v?0\.8(?:[-.@]|$)/u.test(image) && options.some((option) => /^--?probe-early/u.test(option));
+  return isTooOld ? `--image is "${image}": --probe-early requires tenure 0.9.0 or later` : undefined;
+}
+
 function problemWith(flags: Flags, ignored: readonly string[]): string | undefined {
   const given = Object.keys(flags);
   if (flags.group === undefined && !(flags.check && given.every((flag) => CHECK_FLAGS.has(flag)))) {
@@ -140,16 +149,6 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
   if (flags.command !== undefined && parseCommand(flags.command) === undefined) {
     return "--command is invalid: expected a command line with balanced quotes, or a JSON array of strings";
   }
-  const runOption = flags["run-option"]?.find((option) => !RUN_OPTION.test(option));
-  if (runOption !== undefined) {
-    return `--run-option is "${runOption}": expected --NAME=VALUE, with one of these names: ${RUN_OPTIONS.join(", ")}`;
-  }
-  if (
-    /:v?0\.8(?:[-.@]|$)/u.test(flags.image ?? "") &&
-    flags["run-option"]?.some((each) => /^--?probe-early/u.test(each))
-  ) {
-    return `--image is "${flags.image}": --probe-early requires tenure 0.9.0 or later`;
-  }
   const unknown = ignored.find((name) => !Object.hasOwn(FINDINGS, name));
   return unknown === undefined
     ? undefined
@@ -165,7 +164,7 @@ export function parseOptions(args: readonly string[]): Invocation {
   }
   if (flags.help) return { kind: "help" };
   const ignored = (flags.ignore ?? []).flatMap((names) => names.split(","));
-  const problem = problemWith(flags, ignored);
+  const problem = problemWith(flags, ignored) ?? problemWithRunOptions(flags);
   if (problem !== undefined) return { kind: "invalid", problem };
   const options: Options = {
     group: flags.group,

@@ -22,7 +22,7 @@ const NETWORK_FILE_SYSTEMS = new Set(["nfs", "cephfs", "glusterfs", "azureFile"]
 
 /** Directories whose contents a program expects to lose. */
 const SCRATCH = /^\/(?:(?:var\/)?(?:tmp|run)|var\/(?:cache|log|lock)|dev\/shm)(?:\/|$)|\/\.?(?:tmp|temp|cache)\/?$/u;
-/** A variable or an option that names a place for data, as in `DB_PATH=/srv/wiki.db` or `--data-dir=/data`. */
+/** A variable or an option that names a place for data, as in `--data-dir=/srv`. */
 const DATA_SETTING = /^(?:[^=]*[-_.])?(?:data(?:base|dir)?|db|sqlite|storage)(?:[-_.][^=]*)?=(\/[^\s,:]*)$/iu;
 
 const REMEDY = "Keep important data in one ReadWriteMany claim, or in an external database.";

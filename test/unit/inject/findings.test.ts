@@ -199,7 +199,7 @@ describe("local-data", () => {
 
   it.each<readonly [object, string | undefined]>([
     [mounting("/tmp", "/srv", "/tmp/../data"), "/srv, /tmp/../data (emptyDir)"],
-    [mounting("/tmp/a", "/var/tmp", "/var/run/a", "/var/cache/nginx", "/home/a/.cache", "/app/tmp/"), undefined],
+    [mounting("/tmp/a", "/var/tmp", "/var/run/a", "/var/cache/nginx", "/app/.cache", "/app/tmp/"), undefined],
     [mounting("/tmpl", "/runner"), "/tmpl, /runner (emptyDir)"],
     [mounting(), undefined],
     [DATABASE, "/srv/wiki.db (in its container)"],
