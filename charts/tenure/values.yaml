@@ -1,4 +1,4 @@
-# Default values for the tenure chart.
+# Default values for the tenure chart. docs/reference/configuration.md explains the TENURE_ variables that they set.
 #
 # `npm run docs` generates values.schema.json, files/defaults.yaml and the table in README.md from this file. The comment
 # directly above a key is its description. An optional last line, `@schema {…}`, extends the schema that is inferred from
@@ -24,20 +24,16 @@ replicas: 3
 # the group's name. Requires the tenure-inject chart; see docs/install/sidecar-injection.md.
 inject: false
 
-# Keeps a pod of a new revision unready until that revision has led successfully, so that a broken release cannot replace
-# the working pods; see docs/guides/high-availability.md#verified-rollouts. It applies to every workload of the group,
-# unless its entry in `workloads` or its pod label `tenure/verify-rollouts` differs.
+# Sets TENURE_VERIFY_ROLLOUTS for every workload whose entry in `workloads` or pod label does not override it.
 verifyRollouts: false
 
-# The workloads of an application that share this group, keyed by any name; see docs/guides/multiple-workloads.md. In
-# each entry, `serviceAccount` is an existing account that receives the sidecar's RBAC permissions, `locksOnly` keeps the
-# pods from becoming the leader, `priority` (0 to 100) prefers them as the leader, `verifyRollouts` overrides the value of
-# that name, and `hook` prepares the group for a pre-install or pre-upgrade hook.
+# The workloads that share this group; see docs/guides/multiple-workloads.md. An entry can set `serviceAccount`,
+# `locksOnly`, `priority` (0 to 100), `verifyRollouts` and `hook`.
 # @schema {additionalProperties: {type: [object, "null"], additionalProperties: false, properties: {serviceAccount: {type: [string, "null"]}, locksOnly: {type: [boolean, "null"]}, priority: {type: [integer, "null"], minimum: 0, maximum: 100}, verifyRollouts: {type: [boolean, "null"]}, hook: {type: [boolean, "null"]}}}}
 workloads: {}
 
 image:
-  # Sidecar image repository. There is no public image yet: build it from the Dockerfile and push it to your registry.
+  # Sidecar image repository. There is no public image yet.
   # @schema {minLength: 1}
   repository: tenure
   # Sidecar image tag. Defaults to the chart's appVersion.
@@ -56,7 +52,7 @@ sidecar:
   # Runs tenure as a native sidecar (Kubernetes 1.29 or later), which starts before the application and stops after it.
   # If false, tenure runs as a plain container.
   native: true
-  # Minimum log level.
+  # Sets TENURE_LOG_LEVEL.
   # @schema {enum: [fatal, error, warn, info, debug, trace, silent]}
   logLevel: info
   # Additional environment variables for the sidecar. Do not repeat variables for which the chart has a value.
@@ -84,10 +80,10 @@ sidecar:
     seccompProfile:
       type: RuntimeDefault
   ports:
-    # Port for traffic between sidecars, protected by mutual TLS.
+    # Port for traffic between sidecars.
     # @schema {minimum: 1, maximum: 65535}
     peer: 7400
-    # Port of the lock API, which listens on localhost.
+    # Port of the lock API.
     # @schema {minimum: 1, maximum: 65535}
     lock: 4040
     # Port for metrics and probes (the operations port).
@@ -102,32 +98,24 @@ sidecar:
   startupSeconds: 600
 
 lease:
-  # Leader lease duration, from 300ms to 1h. After a crash, leadership fails over within this time, and named locks
-  # within 2.5 times this time. Read docs/operations/tuning.md before you shorten it.
+  # Sets TENURE_LEASE_DURATION, which determines the failover time.
   duration: 2s
-  # While the group observes stalls, such as CPU starvation, the lease duration grows by up to this factor. The leader
-  # then survives longer pauses, and a failover takes longer. 1 disables stretching.
+  # Sets TENURE_MAX_LEASE_STRETCH.
   # @schema {minimum: 1, maximum: 32}
   maxStretch: 4
-  # Interval at which the leader renews its lease. Defaults to one fifth of the lease duration, and must be less than
-  # about 40% of it at the default clock drift.
+  # Sets TENURE_HEARTBEAT_INTERVAL.
   heartbeatInterval: ""
-  # If the leader's application does not poll the sidecar for this long, leadership moves to a pod whose application is
-  # polling. From 0 (disabled) to 10h. Defaults to ten lease durations.
+  # Sets TENURE_APPLICATION_TIMEOUT.
   # @schema {type: [string, integer]}
   applicationTimeout: ""
-  # The same for a leader that renews continuously, as in Go and Java. From 0 (disabled) to 10h. Defaults to
-  # applicationTimeout if that is set, and otherwise to 4s, or to two lease durations if that is longer.
+  # Sets TENURE_RENEWAL_TIMEOUT.
   # @schema {type: [string, integer]}
   renewalTimeout: ""
-  # Lets a surviving voter recover from quorum loss in about 10 s instead of 5 minutes. In return, losing a voter just
-  # as an API server outage begins stops all locks until the outage ends. Disable it if one failure is likely to take
-  # down both, for example if the pods run on the same node as the only API server.
+  # Sets TENURE_FAST_RECOVERY.
   fastRecovery: true
-  # Group lease duration, in whole seconds from 2s to 1h. A longer one tolerates longer API server outages, and a shorter
-  # one recovers sooner from the loss of all pods. Defaults to 5m with three or more voters, and otherwise to 110s.
+  # Sets TENURE_GROUP_LEASE_DURATION.
   groupDuration: ""
-  # Maximum error in the rate of any clock, as a fraction: 0.1 means 10%.
+  # Sets TENURE_CLOCK_DRIFT.
   # @schema {type: [number, string], exclusiveMinimum: 0, exclusiveMaximum: 0.5}
   clockDrift: 0.1
 
@@ -142,21 +130,18 @@ leader:
     # reads the key 1.10 as 1.1.
     # @schema {additionalProperties: {type: integer, minimum: 0, maximum: 100}, propertyNames: {pattern: "^[-_.A-Za-z0-9]+$"}}
     values: {}
-  # If set, leadership moves to a pod with a higher priority after that pod has been ready to lead for this long, from
-  # 1s to 1h. Otherwise, priority applies only when a new leader is needed.
+  # Sets TENURE_PRIORITY_TAKEOVER_DELAY.
   priorityTakeoverDelay: ""
-  # Hands leadership over if the leader has lost access to the API server and another pod still has access.
+  # Sets TENURE_HANDOVER_ON_API_LOSS.
   handoverOnApiLoss: false
-  # Adds the label tenure/leader=true to the leader's pod. Requires `leaderService.labelPermission`.
+  # Sets TENURE_LEADER_LABEL. Requires `leaderService.labelPermission`.
   label: false
-  # Pod deletion cost of the leader's pod, such as 1000, so that a Deployment removes that pod last when it scales down.
-  # 0 sets no cost. Requires `leaderService.labelPermission`.
+  # Sets TENURE_LEADER_DELETION_COST, unless it is 0. Requires `leaderService.labelPermission`.
   # @schema {minimum: 0, maximum: 2147483647}
   deletionCost: 0
 
 locks:
-  # The number of named locks that the group can hold or wait for at once. The sidecar's default memory limit suits the
-  # default; see docs/internals/named-locks.md#limits before you raise it.
+  # Sets TENURE_MAX_LOCKS.
   # @schema {minimum: 1, maximum: 65536}
   max: 16384
 
@@ -165,9 +150,8 @@ stopping:
   # period.
   # @schema {minimum: 0, maximum: 86400}
   applicationSeconds: 30
-  # How long the application may take to finish its work in a planned handover, such as a transfer, from 0 to 1h. It
-  # also applies after a plain-container sidecar receives SIGTERM. Defaults to 10s, to `applicationSeconds` with
-  # `workload.singleton`, and to the pod's termination grace period for an injected singleton.
+  # Sets TENURE_DRAIN_TIMEOUT. For a singleton, the default is `applicationSeconds`, or the pod's termination grace
+  # period if it is injected.
   # @schema {type: [string, integer]}
   drainTimeout: ""
 
@@ -236,15 +220,13 @@ podDisruptionBudget:
   maxUnavailable: 1
 
 networkPolicy:
-  # Creates a NetworkPolicy that allows peer traffic within the group. Intended for default-deny namespaces: it also
-  # blocks every port of these pods that no policy allows, including your application's ports.
+  # Creates a NetworkPolicy that allows peer traffic, and thereby blocks every port that no other policy allows.
   enabled: false
   # NetworkPolicy peers, such as Prometheus, that may reach the operations port.
   # @schema {items: {type: object}}
   opsFrom: []
-  # Allows all traffic to every port except the peer ports of the sidecar and the relay and, if `opsFrom` is set, the
-  # operations port. Use it only in namespaces without other restrictions, because it also opens ports that other
-  # policies leave blocked.
+  # Allows all traffic except to the peer ports and, with `opsFrom`, the operations port. This also opens ports that
+  # other policies leave blocked.
   openOtherPorts: false
 
 # The workload that this chart runs in a standalone installation.
@@ -278,7 +260,7 @@ workload:
   # `program`: they run after each start of the program, and before each planned stop.
   # @schema {enum: [pod, program]}
   hooks: pod
-  # Additional options for the tenure-run of a singleton, such as --relay-wait=2m; see docs/reference/tenure-run.md.
+  # Additional options for the tenure-run of a singleton, such as --probe-early; see docs/reference/tenure-run.md.
   # @schema {items: {type: string}}
   runOptions: []
   # Overrides the arguments of the application image.
@@ -351,7 +333,7 @@ workload:
   # Tolerations of the pods.
   # @schema {items: {type: object}}
   tolerations: []
-  # Affinity rules of the pods.
+  # Affinity rules of the pods. The certificate jobs use only the node affinity.
   # @schema {additionalProperties: true}
   affinity: {}
   # Topology spread constraints of the pods. If empty, the pods are spread across eligible nodes and zones where
@@ -390,8 +372,7 @@ monitoring:
   podMonitor:
     # Creates a PodMonitor for the group's pods.
     enabled: false
-    # Namespace of the PodMonitor. Defaults to the release namespace. The monitor always selects pods in the release
-    # namespace.
+    # Namespace of the PodMonitor. Defaults to the release namespace.
     namespace: ""
     # Labels by which your Prometheus selects monitors, such as `release: prometheus`.
     # @schema {additionalProperties: {type: string}}
@@ -412,27 +393,26 @@ monitoring:
     # @schema {items: {type: object}}
     metricRelabelings: []
   serviceMonitor:
-    # Creates a ServiceMonitor for the headless Service, as an alternative to the PodMonitor. Enable only one of the
-    # two.
+    # Creates a ServiceMonitor for the headless Service, instead of the PodMonitor.
     enabled: false
-    # Namespace of the ServiceMonitor. Defaults to the release namespace.
+    # As for `podMonitor`.
     namespace: ""
-    # Labels by which your Prometheus selects monitors.
+    # As for `podMonitor`.
     # @schema {additionalProperties: {type: string}}
     labels: {}
-    # Annotations for the ServiceMonitor.
+    # As for `podMonitor`.
     # @schema {additionalProperties: {type: string}}
     annotations: {}
-    # Scrape interval. The alerts require 30s or less. If empty, the Prometheus default applies.
+    # As for `podMonitor`.
     # @schema {pattern: "^([0-9]+(ms|s|m))*$"}
     interval: 15s
-    # Scrape timeout. If empty, the Prometheus default applies.
+    # As for `podMonitor`.
     # @schema {pattern: "^([0-9]+(ms|s|m))*$"}
     scrapeTimeout: ""
-    # Additional relabelings, applied after the one that adds the `group` label.
+    # As for `podMonitor`.
     # @schema {items: {type: object}}
     relabelings: []
-    # Metric relabelings, which are included unchanged.
+    # As for `podMonitor`.
     # @schema {items: {type: object}}
     metricRelabelings: []
   prometheusRule:
@@ -447,8 +427,7 @@ monitoring:
     # Annotations for the PrometheusRule.
     # @schema {additionalProperties: {type: string}}
     annotations: {}
-    # URL at which you host docs/runbooks. If set, each alert has a runbook_url annotation under this URL. Otherwise,
-    # alerts give only the runbook's path in the repository.
+    # URL at which you host docs/runbooks, for the alerts' runbook_url annotations.
     runbookBaseUrl: ""
     # Labels to add to every alert, such as a team name. They override the rules' own labels.
     # @schema {additionalProperties: {type: string}}

@@ -45,9 +45,9 @@ describe("the generator", () => {
 
   it("writes a row for each leaf", () => {
     expect(renderReadme("# a\n<!-- values -->\n", values).split("\n").slice(-4, -1)).toEqual([
-      "| `replicas` | `3` | integer from 1 | How many. |",
-      '| `image.repository` | `"a"` | string | Where it is. |',
-      '| `image.more` | `{"b":1}` | object | Passed on. |',
+      "| `replicas` (from 1) | `3` | How many. |",
+      '| `image.repository` | `"a"` | Where it is. |',
+      '| `image.more` | `{"b":1}` | Passed on. |',
     ]);
   });
 
