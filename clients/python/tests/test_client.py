@@ -19,7 +19,7 @@ from unittest.mock import Mock, patch
 import tenure
 import time_machine
 from freezegun import freeze_time
-from tenure._reactor import Reactor, reactor
+from tenure._reactor import Reactor, mutex, reactor
 from tenure.testing import FakeSidecar
 
 TIMEOUT = 20
@@ -240,7 +240,8 @@ class ThreadTest(unittest.TestCase):
             step = hold.step()
             step.end = time.monotonic()
             with self.assertRaises(TimeoutError), step:
-                time.sleep(0.3)
+                with mutex:
+                    hold._check()  # The timer may not fire for another second.
                 signal.signal(signal.SIGALRM, previous)
                 time.sleep(TIMEOUT)
 
