@@ -1,5 +1,5 @@
 /**
- * Builds the client packages for PyPI, npm and Maven Central into dist/packages:
+ * Builds the client packages for PyPI, npm and Maven Central into dist/packages, beside a copy of the SQL fence:
  * `node scripts/release/packages.ts https://github.com/OWNER/tenure`
  *
  * Registries display each README outside the repository, so relative links are rewritten to this version at the given
@@ -115,6 +115,7 @@ export function buildPackages(repository: string | null): readonly string[] {
     packPython(copyOf("python", version, repository), version, repository);
     packTypeScript(copyOf("typescript", version, repository), repository);
     packJava(copyOf("java", version, repository), version, repository);
+    cpSync(join(ROOT, "sql", "fence.sql"), join(PACKAGES, "fence.sql"));
   } finally {
     rmSync(join(PACKAGES, "sources"), { recursive: true, force: true });
   }
