@@ -16,6 +16,8 @@ const FAULTS_PER_DATABASE = 16;
 /** On a busy machine, a successor may start its transaction too late to overlap. */
 const MAX_OVERLAPS = 10;
 const OVERLAP: Fault = { kind: "pause", pod: 0, deposit: 2, point: "read", request: 0, overlaps: true };
+/** The former holder begins a transaction after its successor has made a deposit. */
+const LATE: Fault = { ...OVERLAP, point: "locked", overlaps: false };
 
 const missing =
   missingPostgres() ?? missingMariaDb() ?? missingProgram(["go", "javac", "mvn", "python3", "redis-server"]);
@@ -80,4 +82,38 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
       expect(lost).toBeGreaterThan(0);
     },
   );
+
+  it.concurrent("keeps every deposit and transfer of frameworks that call the function", async (context) => {
+    const bank = await open(context, "PostgreSQL", {
+      name: "billing",
+      design: "fence",
+      workers: "frameworks",
+      programs: [...programs.frameworks, programs.python],
+    });
+    for (const pod of bank.pods.keys()) await inject(bank, { ...OVERLAP, pod });
+    for (const pod of programs.frameworks.keys()) await inject(bank, { ...LATE, pod });
+    expect((await bank.audit()).lost).toBe(0);
+    for (const { language } of programs.frameworks) {
+      expect(bank.journal.errors).toContainEqual(expect.stringMatching(`^${language}: .* is superseded by`));
+    }
+  });
+
+  it.concurrent("keeps every deposit of pollers that call the function", async (context) => {
+    const bank = await open(context, "PostgreSQL", {
+      name: "polled",
+      design: "fence",
+      workers: "pollers",
+      programs: [programs.poller, programs.poller, programs.poller],
+    });
+    for (const fault of [OVERLAP, LATE, { ...OVERLAP, kind: "partition" } as const]) {
+      const depositor = (): number => bank.pods.findIndex(({ worker }) => worker.isStopped);
+      for (const { worker } of bank.pods) worker.stopsAt = (point) => point === "committed";
+      await bank.until("the leader to deposit", () => depositor() >= 0);
+      const pod = depositor();
+      for (const { worker } of bank.pods) worker.proceed();
+      await inject(bank, { ...fault, pod });
+    }
+    expect((await bank.audit()).lost).toBe(0);
+    expect(bank.journal.errors).toContainEqual(expect.stringContaining("is superseded by"));
+  });
 });

@@ -19,7 +19,13 @@ export const IDLE_SECONDS = 3;
 /** Only a bank that is stuck reaches this limit, even on a busy machine. */
 const WAIT_MS = 90_000;
 
-/** How deposits are protected. Only the Python worker implements the designs other than `fence`. */
+/** A framework's transaction calls the function without an earlier claim, and with the default idle timeout. */
+const FRAMEWORK_OPTIONS = [
+  String.raw`-c default_transaction_isolation=read\ committed`,
+  `-c idle_in_transaction_session_timeout=${IDLE_SECONDS}s`,
+].join(" ");
+
+/** How deposits are protected. Only the Python worker implements the flawed designs. */
 export type Design = "fence" | "no fence" | "check at the write" | "claim in the first transaction" | "redis";
 
 export interface BankOptions {
@@ -29,6 +35,8 @@ export interface BankOptions {
   readonly database: Database;
   /** The worker of each pod. */
   readonly programs: readonly Program[];
+  /** Workers use the libraries' fence by default. Frameworks mix it with the function. Pollers use leadership. */
+  readonly workers?: "frameworks" | "pollers";
   readonly redisPort?: number;
 }
 
@@ -49,12 +57,14 @@ export class Bank {
     this.options = options;
   }
 
-  /** Resolves once every worker has made a deposit. */
+  /** Resolves once the workers have made their first deposits. */
   async open(): Promise<void> {
-    const { name, design, database, programs, redisPort } = this.options;
-    await database.server.query(
-      `CREATE TABLE ${name} (id INT PRIMARY KEY, balance INT NOT NULL); CREATE INDEX ${name}_i ON ${name} (balance)`,
-    );
+    const { name, design, database, programs, workers, redisPort } = this.options;
+    for (const ledger of this.#ledgers) {
+      const table = `CREATE TABLE ${ledger} (id INT PRIMARY KEY, balance INT NOT NULL)`;
+      const guard = design === "fence" && database.name === "PostgreSQL" ? `SELECT tenure_guard('${ledger}')` : "";
+      await database.server.query(`${table}; CREATE INDEX ${ledger}_i ON ${ledger} (balance); ${guard}`);
+    }
     const peerCables = design === "redis" ? new Map<string, Cable[]>() : await this.#startGroup();
     for (const [ordinal, program] of programs.entries()) {
       const pod = `app-${ordinal}`;
@@ -66,6 +76,7 @@ export class Bank {
         DATABASE: database.name,
         DATABASE_PORT: String(toDatabase.port),
         IDLE_SECONDS: String(IDLE_SECONDS),
+        PGOPTIONS: workers === "frameworks" ? FRAMEWORK_OPTIONS : "",
         REDIS_PORT: String(toRedis[0]?.port ?? ""),
         REDIS_TTL_MS: String(REDIS_TTL_MS),
         TENURE_URL: `http://127.0.0.1:${this.#group?.member(pod).ports.api ?? 1}`,
@@ -74,7 +85,15 @@ export class Bank {
       const startWorker = (): WorkerProcess => new WorkerProcess(program.language, program.command, env, this.journal);
       this.pods.push(new Pod({ name: pod, group: this.#group, database: toDatabase, cables, startWorker }));
     }
-    await this.until("every worker to deposit", () => this.pods.every(({ worker }) => worker.acknowledged > 0));
+    await this.untilWorking();
+  }
+
+  /** Waits for another deposit from every worker, or from one of the pollers, which keep their leadership. */
+  async untilWorking(): Promise<void> {
+    const before = this.pods.map(({ worker }) => worker.acknowledged);
+    const needed = this.options.workers === "pollers" ? 1 : this.pods.length;
+    const working = (): number => this.pods.filter(({ worker }, at) => worker.acknowledged > (before[at] ?? 0)).length;
+    await this.until("the workers to deposit", () => working() >= needed);
   }
 
   /** Waits for the condition. Rejects after a timeout, or as soon as a worker has exited or misused the fence. */
@@ -92,11 +111,12 @@ export class Bank {
   async untilWhole(): Promise<void> {
     const group = this.#group;
     if (group === null) return;
-    await this.until("a group with three voters", async () => {
+    const voters = group.names.length < 5 ? 3 : 5;
+    await this.until(`a group with ${voters} voters`, async () => {
       const views = await Promise.all(group.members.map((member) => member.cluster().catch(() => null)));
       const leader = views.find((view) => view !== null && view.holder === view.self) ?? null;
       if (leader?.members.length !== group.names.length || leader.commitIndex !== leader.lastIndex) return false;
-      return leader.members.filter(({ voter, connected }) => voter && connected).length === 3;
+      return leader.members.filter(({ voter, connected }) => voter && connected).length === voters;
     });
   }
 
@@ -104,18 +124,24 @@ export class Bank {
   async audit(): Promise<Audit> {
     const { name, database } = this.options;
     const acknowledged = [...this.journal.acknowledged];
-    const rows = await database.server.query(`SELECT id, balance FROM ${name}`);
-    const entries = rows.split("\n").map((row) => row.split("|").map(Number));
-    const ids = new Set(entries.map(([id]) => id));
-    const balance = entries.reduce((highest, [, each = 0]) => Math.max(highest, each), 0);
-    const missing = acknowledged.filter((id) => !ids.has(id)).length;
-    return { acknowledged: acknowledged.length, lost: missing + entries.length - balance };
+    const ids = new Set((await database.server.query(`SELECT id FROM ${name}`)).split("\n").map(Number));
+    let lost = acknowledged.filter((id) => !ids.has(id)).length;
+    for (const ledger of this.#ledgers) {
+      lost += Number(await database.server.query(`SELECT COUNT(*) - COALESCE(MAX(balance), 0) FROM ${ledger}`));
+    }
+    return { acknowledged: acknowledged.length, lost };
   }
 
   async close(): Promise<void> {
     await Promise.all(this.pods.map(({ worker }) => worker.kill()));
     await this.#group?.stop();
     for (const cable of this.#cables) cable.close();
+  }
+
+  /** A transfer also counts its withdrawal in a second ledger, which has a lock of its own. */
+  get #ledgers(): readonly string[] {
+    const { name, workers } = this.options;
+    return workers === "frameworks" ? [name, `${name}_savings`] : [name];
   }
 
   async #openCable(port: number): Promise<Cable> {

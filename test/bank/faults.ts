@@ -56,9 +56,8 @@ export async function inject(bank: Bank, fault: Fault): Promise<void> {
   try {
     await aim(bank, pod, fault);
     await INJECTORS[fault.kind](bank, pod, fault);
-    const resumed = bank.pods.map(({ worker }) => hasRisen([worker], "acknowledged"));
     for (const { worker } of bank.pods) worker.proceed();
-    await bank.until("every worker to deposit again", () => resumed.every((check) => check()));
+    await bank.untilWorking();
     // Another fault must not strike while the group is still short of a voter.
     if (fault.kind === "kill" || fault.kind === "roll") await bank.untilWhole();
   } catch (error) {

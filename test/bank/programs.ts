@@ -1,5 +1,6 @@
-/** Builds the worker of each language, with its database drivers. */
+/** Builds the worker of each language, with its database drivers, and the workers that call the SQL function. */
 import { execFile } from "node:child_process";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { compileJava } from "../clients/languages.ts";
@@ -11,41 +12,83 @@ export interface Program {
 }
 
 export interface Programs {
+  /** One worker for the fence of each library. */
   readonly all: readonly Program[];
   readonly python: Program;
+  /** These call `tenure_fence` in the transactions of a framework. They work only in a bank named `billing`. */
+  readonly frameworks: readonly Program[];
+  readonly poller: Program;
 }
 
-const PYTHON_DRIVERS = [...PSYCOPG, "pymysql==1.2.4"];
-const JDBC_DRIVERS = ["org.postgresql:postgresql:42.7.7", "org.mariadb.jdbc:mariadb-java-client:3.5.3"];
-const COPY_ARTIFACT = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy";
+const PYTHON_PACKAGES = [...PSYCOPG, "pymysql==1.2.4", "django==5.2.20"];
+const JAVA_PACKAGES = [
+  ["org.postgresql", "postgresql", "42.7.7"],
+  ["org.mariadb.jdbc", "mariadb-java-client", "3.5.3"],
+  ["org.hibernate.orm", "hibernate-core", "7.1.8.Final"],
+] as const;
+const DRIZZLE = "drizzle-orm@0.45.4";
+const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
 const run = promisify(execFile);
 const pathOf = (file: string): string => join(import.meta.dirname, file);
 
 export async function buildPrograms(directory: string): Promise<Programs> {
-  const [python, go, java] = await Promise.all([buildPython(), buildGo(directory), buildJava(directory)]);
+  const [[python, django], [go, pgx], [java, jpa], drizzle] = await Promise.all([
+    buildPython(),
+    buildGo(directory),
+    buildJava(directory),
+    buildDrizzle(join(directory, "drizzle")),
+  ]);
   const typescript = { language: "TypeScript", command: [process.execPath, pathOf("worker.ts")] };
-  return { all: [python, go, java, typescript], python };
+  const poller = { language: "poller", command: [process.execPath, pathOf("stacks/poller.ts")] };
+  return { all: [python, go, java, typescript], python, frameworks: [django, pgx, jpa, drizzle], poller };
 }
 
-async function buildPython(): Promise<Program> {
-  const failure = await installPython(PYTHON_DRIVERS);
+async function buildPython(): Promise<readonly [Program, Program]> {
+  const failure = await installPython(PYTHON_PACKAGES);
   if (failure !== null) throw new Error(`the Python worker ${failure}`);
-  return { language: "Python", command: [pythonWith(PYTHON_DRIVERS), pathOf("worker.py")] };
+  const python = pythonWith(PYTHON_PACKAGES);
+  return [
+    { language: "Python", command: [python, pathOf("worker.py")] },
+    { language: "Django", command: [python, pathOf("stacks/django_worker.py")] },
+  ];
 }
 
-async function buildGo(directory: string): Promise<Program> {
-  const program = join(directory, "worker");
-  await run("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: pathOf("go") });
-  return { language: "Go", command: [program] };
+async function buildGo(directory: string): Promise<readonly [Program, Program]> {
+  await run("go", ["build", "-buildvcs=false", "-o", directory, "./..."], { cwd: pathOf("go") });
+  return [
+    { language: "Go", command: [join(directory, "bank")] },
+    { language: "pgx", command: [join(directory, "pgx")] },
+  ];
 }
 
-async function buildJava(directory: string): Promise<Program> {
-  for (const artifact of JDBC_DRIVERS) {
-    const options = [`-Dartifact=${artifact}`, `-DoutputDirectory=${directory}`];
-    await run("mvn", ["-B", "-q", COPY_ARTIFACT, ...options], { cwd: directory });
-  }
-  const command = compileJava(directory, "BankWorker");
+async function buildJava(directory: string): Promise<readonly [Program, Program]> {
+  const dependencies = JAVA_PACKAGES.map(([group, artifact, version]) => {
+    const coordinates = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
+    return `<dependency>${coordinates}<version>${version}</version></dependency>`;
+  });
+  writeFileSync(
+    join(directory, "pom.xml"),
+    `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
+<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`,
+  );
+  await run("mvn", ["-B", "-q", COPY_DEPENDENCIES, `-DoutputDirectory=${directory}`], { cwd: directory });
+  const compiled = compileJava(directory, "BankWorker");
   const classPath = [directory, join(directory, "*")].join(delimiter);
-  return { language: "Java", command: command.with(command.indexOf("-cp") + 1, classPath) };
+  await run("javac", ["-proc:none", "-cp", classPath, "-d", directory, pathOf("stacks/JpaWorker.java")]);
+  const command = compiled.with(compiled.indexOf("-cp") + 1, classPath);
+  return [
+    { language: "Java", command },
+    { language: "JPA", command: command.with(-1, "JpaWorker") },
+  ];
+}
+
+async function buildDrizzle(directory: string): Promise<Program> {
+  mkdirSync(directory);
+  await run("npm", ["install", "--silent", "--prefer-offline", "--no-audit", "--prefix=.", DRIZZLE], {
+    cwd: directory,
+  });
+  symlinkSync(pathOf("../../node_modules/pg"), join(directory, "node_modules", "pg"));
+  const command = [process.execPath, pathOf("stacks/drizzle-worker.mjs"), join(directory, "package.json")];
+  return { language: "Drizzle", command };
 }

@@ -1,6 +1,8 @@
 /** Starts the servers that the banks share. */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { within } from "../chaos/wait.ts";
 import { freePort } from "../process/support/free-port.ts";
 import { MariaDb } from "../process/support/mariadb.ts";
@@ -20,11 +22,13 @@ export interface Redis {
 
 /** Both databases use REPEATABLE READ, at which a snapshot that is taken too early misses a predecessor's commit. */
 export async function startDatabase(name: Database["name"]): Promise<Database> {
-  const isPostgres = name === "PostgreSQL";
-  const server = isPostgres
-    ? await Postgres.start("default_transaction_isolation=repeatable read")
-    : await MariaDb.start("transaction-isolation=REPEATABLE-READ");
-  const key = isPostgres ? "scope TEXT, resource TEXT" : "scope VARBINARY(255), resource VARBINARY(1024)";
+  if (name === "PostgreSQL") {
+    const server = await Postgres.start("default_transaction_isolation=repeatable read");
+    await server.query(readFileSync(join(import.meta.dirname, "..", "..", "sql", "fence.sql"), "utf8"));
+    return { name, server };
+  }
+  const server = await MariaDb.start("transaction-isolation=REPEATABLE-READ");
+  const key = "scope VARBINARY(255), resource VARBINARY(1024)";
   await server.query(`CREATE TABLE tenure_fence (${key}, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))`);
   return { name, server };
 }

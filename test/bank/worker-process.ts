@@ -1,7 +1,8 @@
 /**
  * The test's end of a worker. A worker locks the account, makes two deposits in separate transactions, releases the
  * lock, and repeats. A deposit reads the highest balance in the ledger and appends an entry with that balance plus one.
- * No constraint or row lock protects the ledger, so the database cannot hide a fault of the fence.
+ * No constraint or row lock protects the ledger, so the database cannot hide a fault of the fence. A transfer
+ * takes a second lock first, and appends to that lock's ledger too.
  *
  * At each point, the worker prints the point's name and waits for a line, so the test can stop it anywhere. The line
  * that it receives at `read` is the ID of the entry. After an error it prints `failed` and the error, or `misused` if

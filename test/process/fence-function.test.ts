@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client } from "pg";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
 import { missingPgBouncer, startPgBouncer } from "./support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
@@ -230,6 +231,19 @@ describe("tenure_guard", () => {
     ["its removal", "DROP TRIGGER tenure_guard ON account", "DROP TRIGGER tenure_guard_rows ON account"],
   ])("accepts a write after %s", async ([, ...statements]) => {
     expect(await admin("BEGIN", ...statements, WRITE, "COMMIT", BALANCE)).toBe(1);
+  });
+
+  it("accepts a library and the function, which supersede each other", async () => {
+    const client = await open();
+    const writeWith = (token: number): Promise<unknown> => {
+      const hold = { name: null, token, lost: AbortSignal.abort() } as Hold;
+      return new Fence("bank").transaction(client, hold, () => client.query(WRITE));
+    };
+    await admin("BEGIN", fence(1, ""), WRITE, "COMMIT");
+    await writeWith(2);
+    await expect(admin(fence(1, ""))).rejects.toMatchObject(SUPERSEDED);
+    expect(await admin("BEGIN", fence(3, ""), WRITE, "COMMIT", BALANCE)).toBe(3);
+    await expect(writeWith(2)).rejects.toThrow("a later holder has taken over");
   });
 
   it("covers partitions, also those that are created later", async () => {
