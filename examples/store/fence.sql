@@ -26,6 +26,18 @@ SELECT value FROM progress WHERE id = :id AND token = :token;
 UPDATE progress SET value = :value, token = :token, version = version + 1 WHERE id = :id AND token <= :token;
 -- [/mysql_row]
 
+-- An application's own transaction in MySQL or MariaDB, on the table of the libraries' fence. Claim each lock once, with
+-- autocommit, before the transaction begins.
+-- [mysql_claim]
+INSERT INTO tenure_fence (scope, resource, token) VALUES (:scope, :resource, :token)
+ON DUPLICATE KEY UPDATE token = GREATEST(token, :token);
+-- [/mysql_claim]
+
+-- Begin every transaction with this statement, once for each lock. If it returns no row, roll back.
+-- [mysql_check]
+SELECT 1 FROM tenure_fence WHERE scope = :scope AND resource = :resource AND token = :token LOCK IN SHARE MODE;
+-- [/mysql_check]
+
 -- Several rows or tables in SQLite 3.35 or later. See sql_store.py.
 
 -- [schema]

@@ -10,7 +10,9 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
+import { type Connection, createConnection } from "mysql2/promise";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
 import { FencedFile } from "../../examples/store/fenced-file.ts";
 import { createStore } from "../../examples/store/http-store.ts";
 import { claim, type Send, write } from "../../examples/store/object-store.ts";
@@ -90,6 +92,66 @@ describeRecipe("a row in PostgreSQL", missingPostgres(), () => {
 
 describeRecipe("a row in MariaDB", missingMariaDb(), () => {
   rowContract({ start: () => MariaDb.start(), prefix: "mysql_", counting: (update) => `${update} SELECT ROW_COUNT()` });
+});
+
+describeRecipe("a transaction under two locks in MariaDB", missingMariaDb(), () => {
+  let database: MariaDb;
+
+  beforeAll(async () => {
+    database = await MariaDb.start();
+    const key = "scope VARBINARY(255), resource VARBINARY(1024)";
+    await database.query(`CREATE TABLE tenure_fence (${key}, token BIGINT NOT NULL, PRIMARY KEY (scope, resource));
+      CREATE TABLE account (scope VARCHAR(64), id CHAR, balance INT, PRIMARY KEY (scope, id))`);
+    return () => database.stop();
+  });
+
+  async function connect(): Promise<Connection> {
+    const connection = (await createConnection(database.url)).on("error", () => undefined);
+    onTestFinished(() => connection.destroy());
+    return connection;
+  }
+
+  /** Follows the recipe with the first token of both accounts. Returns whether the transaction may continue. */
+  async function begin(connection: Connection, scope: string): Promise<boolean> {
+    const rows = ["a", "b"].map((resource) => ({ scope, resource, token: TOKEN }));
+    for (const row of rows) await connection.query(statementsOf("mysql_claim", row));
+    await connection.beginTransaction();
+    for (const row of rows) {
+      const [found] = await connection.query(statementsOf("mysql_check", row));
+      if ((found as unknown[]).length === 0) return false;
+    }
+    return true;
+  }
+
+  /** Returns the balance that a library reads as the next holder of the second account. */
+  async function readAsSuccessor(scope: string): Promise<unknown> {
+    const hold = { name: "b", token: TOKEN + 1, lost: new AbortController().signal } as Hold;
+    const read = `SELECT balance FROM account WHERE scope = '${scope}' AND id = 'b'`;
+    return new Fence(scope).transaction(await connect(), hold, async (connection) => (await connection.query(read))[0]);
+  }
+
+  async function startTransfer(connection: Connection, scope: string): Promise<void> {
+    await database.query(`INSERT INTO account VALUES ('${scope}', 'a', 100), ('${scope}', 'b', 0)`);
+    expect(await begin(connection, scope)).toBe(true);
+    await connection.query(`UPDATE account SET balance = 100 - balance WHERE scope = '${scope}'`);
+  }
+
+  it("makes the next holder of the second lock wait for a transfer, and rejects the next transfer", async () => {
+    const holder = await connect();
+    await startTransfer(holder, "overlap");
+    const read = readAsSuccessor("overlap");
+    await expect.poll(() => database.query("SHOW STATUS LIKE 'Innodb_row_lock_current_waits'")).toMatch(/\|1$/u);
+    await holder.commit();
+    expect(await read).toEqual([{ balance: 100 }]);
+    expect(await begin(holder, "overlap")).toBe(false);
+  });
+
+  it.for(["wait_timeout", "idle_transaction_timeout"])("ends a frozen transfer after %s", async (setting) => {
+    const holder = await connect();
+    await startTransfer(holder, setting);
+    await holder.query(`SET SESSION ${setting} = 1`);
+    expect(await readAsSuccessor(setting)).toEqual([{ balance: 0 }]);
+  });
 });
 
 describeRecipe("a row in SQLite", null, () => {
