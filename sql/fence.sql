@@ -62,6 +62,10 @@ BEGIN
         USING ERRCODE = 'invalid_parameter_value';
     END IF;
 
+    -- As in the libraries, a stricter idle timeout stays in effect unless the caller asks for more than the default.
+    IF idle_timeout > '10 s' THEN
+      current_idle_ms := 0;
+    END IF;
     -- A frozen holder must not block its successor, whether it is idle or has stopped reading a result.
     PERFORM set_config('idle_in_transaction_session_timeout', least(nullif(current_idle_ms, 0), idle_ms)::text, true),
       set_config('tcp_user_timeout', least(nullif(current_send_ms, 0), idle_ms)::text, true);

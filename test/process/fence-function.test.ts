@@ -180,6 +180,11 @@ describe("tenure_fence", () => {
     expect(await admin("COMMIT", TIMEOUTS)).toBe(before);
   });
 
+  it("applies an idle timeout above the default even if the connection has a stricter one", async () => {
+    await admin("SET idle_in_transaction_session_timeout = '30s'");
+    expect(await admin("BEGIN", "SELECT tenure_fence('bank', 'a', 1, '1 min')", TIMEOUTS)).toBe("1min 60000");
+  });
+
   it("ends the transaction of a holder that is idle", async () => {
     const holder = await connect();
     await holder("BEGIN", WRITE, "SELECT tenure_fence('bank', 'a', 1, '0.2 s')");
@@ -236,7 +241,7 @@ describe("tenure_guard", () => {
   it("accepts a library and the function, which supersede each other", async () => {
     const client = await open();
     const writeWith = (token: number): Promise<unknown> => {
-      const hold = { name: null, token, lost: AbortSignal.abort() } as Hold;
+      const hold = { token, lost: AbortSignal.abort() } as Hold;
       return new Fence("bank").transaction(client, hold, () => client.query(WRITE));
     };
     await admin("BEGIN", fence(1, ""), WRITE, "COMMIT");
