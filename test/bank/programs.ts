@@ -79,7 +79,7 @@ async function buildJava(directory: string): Promise<readonly [Program, Program]
   const command = compiled.with(compiled.indexOf("-cp") + 1, classPath);
   return [
     { language: "Java", command },
-    { language: "JPA", command: command.with(-1, "JpaWorker") },
+    { language: "JPA", command: command.with(command.indexOf("BankWorker"), "JpaWorker") },
   ];
 }
 

@@ -6,7 +6,7 @@ import { execFile, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect as connectSocket } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
@@ -105,9 +105,9 @@ describeRecipe("a transaction under two locks in MariaDB", missingMariaDb(), () 
     return () => database.stop();
   });
 
-  async function connect(): Promise<Connection> {
-    const connection = (await createConnection(database.url)).on("error", () => undefined);
-    onTestFinished(() => connection.destroy());
+  async function connect(stream = connectSocket(database.port, database.host)): Promise<Connection> {
+    const connection = (await createConnection({ uri: database.url, stream })).on("error", () => undefined);
+    onTestFinished(() => void stream.destroy());
     return connection;
   }
 
@@ -151,6 +151,16 @@ describeRecipe("a transaction under two locks in MariaDB", missingMariaDb(), () 
     await startTransfer(holder, setting);
     await holder.query(`SET SESSION ${setting} = 1`);
     expect(await readAsSuccessor(setting)).toEqual([{ balance: 0 }]);
+  });
+
+  it("ends a transfer that has stopped reading a result after net_write_timeout", async () => {
+    const socket = connectSocket(database.port, database.host);
+    const holder = await connect(socket);
+    await startTransfer(holder, "result");
+    await holder.query("SET SESSION net_write_timeout = 1");
+    socket.pause();
+    void holder.query("SELECT REPEAT('x', 1000000) FROM seq_1_to_100").catch(() => undefined);
+    expect(await readAsSuccessor("result")).toEqual([{ balance: 0 }]);
   });
 });
 

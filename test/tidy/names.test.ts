@@ -12,8 +12,8 @@ const OWN_VARIABLES = new Set([
   "TENURE_WORKLOAD",
   "TENURE_GRACE_PERIOD",
 ]);
-/** The table of the SQL fence. */
-const FENCE_TABLE = "tenure_fence";
+/** The names in sql/fence.sql. */
+const SQL_NAMES = new Set(["tenure_fence", "tenure_guard", "tenure_guard_rows"]);
 /** The suffixes that Prometheus appends to a histogram's name. */
 const SERIES = /_(?:bucket|sum|count)$/u;
 
@@ -30,7 +30,7 @@ export function unknownNames(tree: Tree): readonly Finding[] {
   const codes = namesOfTable(tree, "docs/reference/errors.md");
   const isKnown = (name: string): boolean => {
     if (name.startsWith("TENURE_")) return settings.has(name) || OWN_VARIABLES.has(name);
-    if (name === FENCE_TABLE) return true;
+    if (SQL_NAMES.has(name)) return true;
     if (name.startsWith("tenure_")) return metrics.has(name) || metrics.has(name.replace(SERIES, ""));
     return codes.has(name);
   };

@@ -42,7 +42,9 @@ async function transferTwice(holds) {
 
 for (;;) {
   await reach("idle");
-  await withLock("savings", (first) => withLock("account", (second) => transferTwice([first, second]))).catch((error) =>
-    console.log("failed", JSON.stringify(String(error.cause ?? error))),
-  );
+  try {
+    await withLock("savings", (first) => withLock("account", (second) => transferTwice([first, second])));
+  } catch (error) {
+    console.log("failed", JSON.stringify(String(error.cause ?? error)));
+  }
 }
