@@ -1,14 +1,14 @@
 /**
  * Records a release for the compatibility tests of later versions. Once a version is final, run
- * `node scripts/release/record.ts --write` to write test/compat/released/<version> and the archives in
+ * `node scripts/release/record.ts --write` to add it to test/compat/released, to write the archives in
  * test/clients/released, and to regenerate docs/playground.html.
  *
- * A recorded release must never change, so each directory has a checksum in test/compat/released/checksums.json.
+ * A recorded release must never change, so each has a checksum in test/compat/released/checksums.json.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { copyFile, cp } from "node:fs/promises";
+import { cp } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync } from "node:zlib";
@@ -18,26 +18,19 @@ import { clientArchivePath } from "../../test/support/released.ts";
 import { readTree } from "../../test/tidy/support/tree.ts";
 import { buildDist } from "../build.ts";
 import { archiveLibraries, archiveTests } from "./client-archives.ts";
+import { checksums, record, RELEASED } from "./history.ts";
 import { surfaceOf } from "./surface.ts";
 
 const ROOT = dirname(fileURLToPath(new URL("../../package.json", import.meta.url)));
-export const RELEASED = join(ROOT, "test/compat/released");
 const CHECKSUMS = join(RELEASED, "checksums.json");
 const MAIN = join(ROOT, "dist/main.js");
 
-/** Returns the recorded checksums, keyed by version. */
-export function checksums(): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    Object.entries(JSON.parse(readFileSync(CHECKSUMS, "utf8")) as object).map(([version, sum]) => [
-      version,
-      String(sum),
-    ]),
-  );
-}
-
-/** Hashes the paths and contents of all files under a directory. A file may link to an earlier release's. */
-export function checksumOf(folder: string): string {
-  const hash = createHash("sha256");
+/**
+ * Hashes the paths and contents of all files under a release's directory, and its share of the data that history.ts
+ * stores. A file may link to an earlier release's.
+ */
+export function checksumOf(folder: string, surface: readonly unknown[], frames: readonly unknown[]): string {
+  const hash = createHash("sha256").update(JSON.stringify([surface, frames]));
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => !entry.isDirectory());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name).slice(folder.length + 1));
   for (const path of paths.toSorted()) {
@@ -50,9 +43,6 @@ export function checksumOf(folder: string): string {
 async function writeRelease(folder: string): Promise<void> {
   await buildDist();
   writeFileSync(join(folder, "main.js.br"), brotliCompressSync(readFileSync(MAIN)));
-  const facts = [...surfaceOf(readTree())].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  writeFileSync(join(folder, "surface.json"), `${JSON.stringify(Object.fromEntries(facts), null, 2)}\n`);
-  await copyFile(join(ROOT, "test/compat/golden/wire.json"), join(folder, "frames.json"));
   await recordDataDirectory(join(folder, "directory"));
   const { status, stderr } = spawnSync("tar", [
     "-czf",
@@ -96,8 +86,13 @@ if (import.meta.main) {
     await writeRelease(unfinished);
     archiveLibraries(ROOT, clientArchivePath(version, "libraries"));
     archiveTests(ROOT, clientArchivePath(version, "tests"));
+    const surface = [...surfaceOf(readTree())].toSorted(([a], [b]) => (a < b ? -1 : 1));
+    const frames = JSON.parse(readFileSync(join(ROOT, "test/compat/golden/wire.json"), "utf8")) as unknown[];
     renameSync(unfinished, folder);
-    writeFileSync(CHECKSUMS, `${JSON.stringify({ ...checksums(), [version]: checksumOf(folder) }, null, 2)}\n`);
+    record("surface", version, surface);
+    record("frames", version, frames);
+    const all = { ...checksums(), [version]: checksumOf(folder, surface, frames) };
+    writeFileSync(CHECKSUMS, `${JSON.stringify(all, null, 2)}\n`);
     console.log(`wrote ${folder}, the client archives and ${PLAYGROUND}`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Access to the artifacts of released versions in test/compat/released: the program, a member's data directory, and
- * captured peer frames. The released client libraries are in test/clients/released.
+ * Access to the artifacts of released versions in test/compat/released: the program and a member's data directory.
+ * The released client libraries are in test/clients/released.
  */
 import { execFileSync } from "node:child_process";
 import { cp, readFile, writeFile } from "node:fs/promises";

@@ -3,8 +3,8 @@
  * only fields that it knows, because it rejects unknown fields. Frames from cf04f66 are rejected as incompatible, but
  * still identify their sender.
  */
-import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { recorded } from "../../../scripts/release/history.ts";
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { ungroupedLegacyPeerOf } from "../../../src/transport/codec.ts";
@@ -14,10 +14,10 @@ import type { Hello, WireFrame } from "../../../src/transport/wire.ts";
 import { toWire } from "../../../src/transport/wire-names.ts";
 import { DECODERS, type GoldenFrame, goldenFrames, messageOf, readFrames } from "../../support/golden-frames.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
-import { type Released, releasedPath } from "../../support/released.ts";
+import type { Released } from "../../support/released.ts";
 import { peerAt } from "../../support/transport-recorder.ts";
 
-const framesOf = (version: Released) => readFrames(readFileSync(releasedPath(version, "frames.json"), "utf8"));
+const framesOf = (version: Released) => readFrames(JSON.stringify(recorded("frames", version)));
 const frames = framesOf("0.1.0-dfe0d0e");
 
 /** Returns the path of every field, such as `.entries.holder.name`, regardless of its value. */

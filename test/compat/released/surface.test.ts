@@ -2,8 +2,8 @@
  * Checks that the public interface of each released version still works: routes and fields, settings, flags, commands
  * and exit statuses, metrics and labels, error codes, chart values and templates, and client functions.
  */
-import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { recordedSurface } from "../../../scripts/release/history.ts";
 import { brokenFacts, type Surface, surfaceOf } from "../../../scripts/release/surface.ts";
 import { legacyMetrics } from "../../../src/compat/metrics.ts";
 import { EVENTS } from "../../../src/compat/deprecations.ts";
@@ -14,11 +14,6 @@ import { readTree } from "../../tidy/support/tree.ts";
 import { CORRECTIONS } from "./support/corrections.ts";
 import { isAccepted } from "./support/accepted.ts";
 import { VERSIONS } from "./support/versions.ts";
-
-function factsOf(version: string): Surface {
-  const text = readFileSync(new URL(`${version}/surface.json`, import.meta.url), "utf8");
-  return new Map(Object.entries(JSON.parse(text) as Record<string, string>));
-}
 
 /** The documented interface, plus the metrics and log events that are kept for backward compatibility. */
 function currentSurface(): Surface {
@@ -41,7 +36,7 @@ function currentSurface(): Surface {
 async function brokenOf(version: string, now: Surface): Promise<readonly string[]> {
   const toCompare = new Map<string, string>();
   const broken: string[] = [];
-  for (const [subject, value] of factsOf(version)) {
+  for (const [subject, value] of recordedSurface(version)) {
     const accepted = await isAccepted(subject, value);
     if (accepted === null) toCompare.set(subject, value);
     else if (!accepted) broken.push(`${subject}: is rejected`);
