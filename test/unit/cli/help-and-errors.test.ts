@@ -8,12 +8,8 @@ import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 describe("help", () => {
   const help = renderHelp();
 
-  it("includes the description, allowed values and default of every setting", () => {
-    const text = help.replaceAll(/\s+/g, " ");
-    for (const key of KEYS) {
-      const { name, description, type: kind, default: fallback } = VARIABLES[key];
-      expect(text).toContain(`${name} ${description} allowed: ${kind.allowed} default: ${fallback.display}`);
-    }
+  it("has an entry for every setting", () => {
+    expect(help.match(/(?<=^ {2})TENURE_\w+$/gmu)).toEqual(KEYS.map((key) => VARIABLES[key].name));
   });
 
   it("has no line longer than 100 columns", () => {

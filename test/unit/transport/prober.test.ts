@@ -1,5 +1,5 @@
 /** Tests probes from both sides: how responses are classified, and how their cost is limited. */
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { MAX_DNS_RECORDS, MAX_CONCURRENT_PROBES, PROBE_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import type { PeerTransport } from "../../../src/transport/peer-transport.ts";
 import { issue, makeCa } from "../../support/ca.ts";
@@ -56,11 +56,14 @@ describe("outbound probe", () => {
 
   it("is inconclusive after a timeout or when the transport closes", async () => {
     const unresponsive = await fixture.listener();
-    const startMs = performance.now();
-    expect(await transport.probe(at(unresponsive.port))).toEqual({ kind: "unclear" });
-    const tookMs = performance.now() - startMs;
-    expect(tookMs).toBeGreaterThan(PROBE_TIMEOUT_MS - 50);
-    expect(tookMs).toBeLessThan(PROBE_TIMEOUT_MS + 500);
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const results: unknown[] = [];
+    void transport.probe(at(unresponsive.port)).then((result) => results.push(result));
+    await vi.advanceTimersByTimeAsync(PROBE_TIMEOUT_MS - 1);
+    expect(results).toEqual([]);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(results).toEqual([{ kind: "unclear" }]);
     const pending = transport.probe(at(unresponsive.port));
     await transport.close();
     expect(await pending).toEqual({ kind: "unclear" });
