@@ -6,6 +6,7 @@
 import { existsSync, globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { requireListed } from "./test/support/listed-files.ts";
 import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
@@ -16,6 +17,11 @@ const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "quorum-loss", "reboot", "restricted", "singleton", "workloads"].map(
   (name) => `test/cluster/${name}.test.ts`,
+);
+
+requireListed(
+  import.meta.dirname,
+  [PROCESS_TESTS, CAPACITY_TESTS, CLUSTER_TESTS, BREAK_NODES, COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION].flat(),
 );
 
 /** A contract file runs as a test unless a `.test.ts` file of the same name runs it against its implementations. */
