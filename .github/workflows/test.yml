@@ -9,9 +9,8 @@ permissions:
   contents: read
 
 jobs:
-  # Hosted runners have cgroup v2, so this job skips test/cluster and the cgroup v1 throttling test. The `cluster` job
-  # runs test/cluster on kind, except for the suites that need the project's own cluster, which
-  # docs/internals/verification.md lists. Any other skip fails this job, unless scripts/test/skips.ts lists its reason.
+  # Hosted runners have cgroup v2, so this job skips test/cluster and the cgroup v1 throttling test. Any other skip fails
+  # this job, unless scripts/test/skips.ts lists its reason.
   all:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -27,6 +26,8 @@ jobs:
       # Tests that partition networks and break disks need root.
       - run: sudo env "PATH=$PATH" .ci/run
 
+  # Runs test/cluster on kind. No workflow runs the suites that need the project's own cluster, which requires cgroup v1:
+  # adoption, differential, faults, inject, node-red, quorum-loss, reboot, singleton, upgrade and workloads.
   cluster:
     name: cluster, Kubernetes ${{ matrix.kubernetes }}
     runs-on: ubuntu-24.04

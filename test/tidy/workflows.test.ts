@@ -1,5 +1,7 @@
 /** Validates the GitHub workflows statically with actionlint. */
 import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { pathOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../chart/support/helm.ts";
@@ -20,4 +22,14 @@ describe("workflows", () => {
     const workflow = `on: push\njobs: { a: { runs-on: ubuntu-24.04, steps: [${step}] } }\n`;
     expect(lint(["-"], workflow)).toContain('input "depth" is not defined');
   });
+});
+
+it("the test workflow names the cluster suites that it skips", () => {
+  const directory = join(ROOT, "test", "cluster");
+  const skipped = readdirSync(directory)
+    .filter((name) => name.endsWith(".test.ts"))
+    .filter((name) => readFileSync(join(directory, name), "utf8").includes("faultSkipReason()"))
+    .map((name) => name.replace(".test.ts", ""));
+  const workflow = readFileSync(join(ROOT, ".github", "workflows", "test.yml"), "utf8");
+  expect(/requires cgroup v1:\n +# (.*)\./u.exec(workflow)?.[1]?.split(/, | and /u)).toEqual(skipped.toSorted());
 });

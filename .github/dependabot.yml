@@ -1,0 +1,19 @@
+# Proposes monthly updates of what the project builds and ships with. The client libraries are left out, because their
+# manifests state the oldest supported versions. Update scripts/tools.ts and the Dockerfile's base images by hand.
+version: 2
+updates:
+  - package-ecosystem: npm
+    directory: /
+    schedule: { interval: monthly }
+    groups:
+      production: { dependency-type: production, update-types: [minor, patch] }
+      development: { dependency-type: development, update-types: [minor, patch] }
+    ignore:
+      # These follow the Node.js version of the image.
+      - { dependency-name: node, update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
+  - package-ecosystem: github-actions
+    directory: /
+    schedule: { interval: monthly }
+    groups:
+      actions: { patterns: ["*"] }
