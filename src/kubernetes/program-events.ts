@@ -26,11 +26,12 @@ export class ProgramEvents {
   /** Returns whether the event is a problem, which the next `update` announces. */
   record(event: NodeEvent): boolean {
     if (event.kind === "revisionJudged" && event.reason !== null) {
+      const { revision, verdict, reason, pod } = event;
       const message =
-        event.verdict === "failed"
-          ? `Revision ${event.revision} failed: ${event.reason}. To retry it, run "tenure transfer --to ${event.pod}". ` +
+        verdict === "failed"
+          ? `Revision ${revision} failed: ${reason}. To retry it, run "tenure transfer --to ${pod}". ` +
             "To let it through, deploy it with verified rollouts turned off."
-          : `Revision ${event.revision} worked before the failed release, but now fails too: ${event.reason}. ${SHARED_CAUSE}.`;
+          : `Revision ${revision} worked before the failed release, but now fails too: ${reason}. ${SHARED_CAUSE}.`;
       this.#pending.set("revision", { reason: "RevisionFailed", message });
       return true;
     }

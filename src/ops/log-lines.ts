@@ -99,6 +99,8 @@ export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): L
     return { level: "warn", text: "skipped a scheduled job" };
   const failure = describeFailure(event);
   if (failure !== null) return { level: "warn", text: failure };
+  if (event.kind === "revisionJudged" && event.verdict === "untried")
+    return { level: "info", text: "the application has responded again, so its revision gets another trial" };
   if (event.kind === "electionEnded" && event.outcome === "won") return { level: "info", text };
   return { level: isRepetition(event, previous) ? "debug" : level, text };
 }

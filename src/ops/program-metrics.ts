@@ -21,8 +21,8 @@ export function createProgramMetrics(factory: MetricFactory): ProgramMetrics {
   );
   const verdicts = factory.gauge(
     "tenure_revision_state",
-    "1 for the verdict on this pod's revision, 0 for the other verdicts: untried, proven or failed. Absent without " +
-      "TENURE_VERIFY_ROLLOUTS.",
+    "1 for the verdict on this pod's revision, 0 for the other verdicts: untried, proven or failed. Three " +
+      "interrupted trials count as failed. Absent without TENURE_VERIFY_ROLLOUTS.",
     ["state"],
   );
   const held = factory.gauge(

@@ -23,7 +23,8 @@ export interface RevisionStatus {
 
 /** The advice for a proven revision that has a reason. */
 export const SHARED_CAUSE =
-  "A rollback will not help. Repair what the revisions share, such as a mounted ConfigMap or Secret, or migrated data";
+  "If that persists, a rollback will not help. Check what both share, " +
+  "such as a mounted ConfigMap or Secret, or migrated data";
 
 /** The leader, while its revision is on trial. */
 export interface TrialStatus {
@@ -46,8 +47,6 @@ export interface VerdictsMessage {
 
 /** The first protocol revision that supports this message. */
 export const MIN_REVISION_VERDICTS = 6;
-/** From this protocol revision on, a leader starts a trial even if no proven revision has pods. */
-export const MIN_REVISION_EVERY_TRIAL = 7;
 
 /** Outlives the pod's membership in a group, unlike `Storage`. Errors are reported, but are not fatal. */
 export interface VerdictStore {

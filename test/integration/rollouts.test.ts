@@ -214,7 +214,9 @@ describe("a failed revision", () => {
     const cluster = await failedRollout(1, { revision: "v2", behavior: "hangs" });
     cluster.isPaused = true;
     cluster.podOf("v1").terminate();
-    await cluster.run(120_000);
+    await cluster.run(70_000);
+    cluster.podOf("v2").restartSidecar();
+    await cluster.run(20_000);
     expect(cluster.leader.template.revision).toBe("v2");
     cluster.isPaused = false;
     await cluster.run(20_000);
@@ -299,6 +301,7 @@ describe("a trial", () => {
     await cluster.run(120_000);
     expect([cluster.drains("trial"), [...cluster.everReady]]).toEqual([4, ["v1"]]);
     expect(diagnose(cluster.overviewIn(cluster.leader))[0]?.text).toContain("v2 of app was interrupted 4 times");
+    expect(cluster.world.node(cluster.podOf("v2").slot).pod.revisions.reportedVerdict).toBe("failed");
   });
 
   const stallSidecar = ({ world }: RolloutCluster, { slot }: RolloutPod): void => {
@@ -323,6 +326,17 @@ describe("a trial", () => {
     await cluster.untilComplete();
     expect(cluster.judgements.filter(({ verdict }) => verdict === "failed")).toEqual([]);
   });
+
+  it.each(["tenure-run", "library"] as const)(
+    "is repeated if a %s returns after its revision has failed",
+    async (kind) => {
+      const cluster = await runningTrial({ ...V2, kind });
+      cluster.leader.freezeApplication(30_000);
+      await cluster.untilComplete();
+      const verdicts = cluster.judgements.filter(({ revision }) => revision === "v2").map(({ verdict }) => verdict);
+      expect(verdicts).toEqual(["failed", "untried", "proven"]);
+    },
+  );
 
   it("does not fail if a controller exits after losing its lease, while its pod has the next tenure", async () => {
     const cluster = await runningTrial({ ...V2, kind: "library", exitsOnLoss: true });
@@ -425,22 +439,25 @@ describe("a proven revision", () => {
     expect(cluster.judgements.slice(-2).map(({ verdict }) => verdict)).toEqual(["failed", "proven"]);
   });
 
-  it("reports that it fails too after a failed release, until it works again", async () => {
-    const cluster = await runningTrial({ ...CRASHING, failsAfterMs: 2_000 });
-    const advice = (): string =>
-      diagnose(cluster.overviewIn(cluster.podOf("v1")))
-        .map(({ text }) => text)
-        .join("\n");
-    for (const pod of cluster.podsOf("v1")) pod.behavior = "crashes";
-    await cluster.run(10_000);
-    expect(advice()).toContain("revision v1 of app worked before the failed release, but now fails too");
-    expect(advice()).not.toContain("Roll back");
-    for (const pod of cluster.podsOf("v1")) pod.behavior = "works";
-    await cluster.run(40_000);
-    expect(advice()).not.toContain("fails too");
-    expect(advice()).toContain("Roll back");
-    expectStalled(cluster);
-  });
+  it.each([true, false])(
+    "reports while it fails too after a failed release, if verified: %s",
+    async (verifyRollouts) => {
+      const cluster = await runningTrial({ ...CRASHING, failsAfterMs: 2_000 }, { ...V1, options: { verifyRollouts } });
+      const advice = (): string =>
+        diagnose(cluster.overviewIn(cluster.podOf("v1")))
+          .map(({ text }) => text)
+          .join("\n");
+      for (const pod of cluster.podsOf("v1")) pod.behavior = "crashes";
+      await cluster.run(10_000);
+      expect(advice()).toContain("revision v1 of app worked before the failed release, but now fails too");
+      expect(advice()).not.toContain("Roll back");
+      for (const pod of cluster.podsOf("v1")) pod.behavior = "works";
+      await cluster.run(40_000);
+      expect(advice()).not.toContain("fails too");
+      expect(advice()).toContain("Roll back");
+      expectStalled(cluster);
+    },
+  );
 
   it("keeps its proof if only a later revision has pods, so that a rollback stays possible", async () => {
     const cluster = await provenBesideOld();
@@ -469,6 +486,17 @@ describe("no trial is awaited", () => {
     cluster.workload.template = SILENT;
     await cluster.untilComplete(10_000);
   });
+
+  it.each([V2, SILENT])(
+    "by a StatefulSet of one that $behavior, although the list has outlived its pod",
+    async (next) => {
+      const cluster = await RolloutCluster.of(1, V1, "StatefulSet");
+      await cluster.install({ name: "other", kind: "Deployment", replicas: 2, template: { ...V1, revision: "o1" } });
+      cluster.workload.template = next;
+      await cluster.untilComplete(6_000);
+      expect([cluster.verdicts("v1"), cluster.drains("trial")]).toEqual([["proven"], 0]);
+    },
+  );
 
   it("by new pods of a proven revision", async () => {
     const cluster = await RolloutCluster.of(1, V1);

@@ -118,8 +118,13 @@ groups:
               max by (namespace, group, pod) (increase(tenure_program_failures_total{group!=""}[10m]))
               and on (namespace, group, pod) tenure_program_failures_total{group!=""}
             ) > 2.5
-            and on (namespace, group)
+            and on (namespace, group) (
               tenure_program_failures_total{group!=""} > tenure_program_failures_total{group!=""} offset 1m
+              or (
+                increase(tenure_program_failures_total{group!=""}[4m]) > 0
+                and on (namespace, group) increase(tenure_program_failures_total{group!=""}[5m] offset 5m) > 0
+              )
+            )
             and group:tenure_is_leader:sum{group!=""}
           )
         for: 2m

@@ -126,7 +126,9 @@ export class Trials {
   #judge(token: FencingToken | null, now: Now): void {
     const { node, pod, cause } = this.#options;
     const nowMs = now.monotonicMs;
-    if (!pod.revisions.isVerified) return;
+    const { own } = pod.revisions;
+    if (own?.verdict === "failed" && own.token === pod.failure?.token && this.#hasReturned(pod.failure, now))
+      pod.revisions.judge(own, { verdict: "untried", reason: null, token: own.token });
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);
       const [isRetry, followsLoss] = [cause() === "transfer", this.#tenures[0]?.failure === null];
@@ -172,27 +174,31 @@ export class Trials {
   }
 
   /** A saturated node can cost any release its lease, or keep its client from responding for a while. */
-  #isToBlame({ failure, followsLoss, sinceMs }: Tenure, { monotonicMs }: Now): boolean {
-    if (failure === null || (followsLoss && failure.at - sinceMs < STOP_SIGNAL_WAIT_MS)) return false;
+  #isToBlame({ failure, followsLoss, sinceMs }: Tenure, now: Now): boolean {
+    if (failure === null || this.#hasReturned(failure, now)) return false;
+    return !followsLoss || failure.at - sinceMs >= STOP_SIGNAL_WAIT_MS;
+  }
+
+  #hasReturned({ silentClient, at }: Failure, { monotonicMs }: Now): boolean {
     const { sessions } = this.#options.pod.activity;
-    return (
-      failure.silentClient === null || monotonicMs - sessions.idleMs(failure.silentClient, monotonicMs) < failure.at
-    );
+    return silentClient !== null && monotonicMs - sessions.idleMs(silentClient, monotonicMs) > at;
   }
 
   #record(finding: Finding, { trial: { token }, isRetry }: Tenure): void {
     const { revisions } = this.#options.pod;
-    const { own } = revisions;
-    if (own === undefined) return;
+    const own = findRecord(revisions.records, revisions.revision);
+    // A pod without the setting reaches no verdict, but reports that it fails after a failed release.
+    if (own === undefined || (!revisions.isVerified && own.verdict !== "proven")) return;
     if (finding.kind === "healthy") {
       if (own.verdict !== "proven" || own.reason !== null)
         revisions.judge(own, { verdict: "proven", reason: null, token });
       return;
     }
     const { reason } = finding;
+    const replacesPods = revisions.isVerified && revisions.running(own, "proven").some((old) => old.token < own.token);
     if (own.verdict !== "proven") {
       if (own.verdict === "untried" || isRetry) revisions.judge(own, { verdict: "failed", reason, token });
-    } else if (finding.kind === "crashed" && revisions.running(own, "proven").some((old) => old.token < own.token)) {
+    } else if (finding.kind === "crashed" && replacesPods) {
       // An old pod usually takes over, and leads until the rollout removes it. A second crash would come too late.
       revisions.judge(own, { verdict: "failed", reason: `${reason} after a successful trial`, token });
     } else if (own.reason === null && revisions.running(own, "failed").some((release) => release.token < token)) {

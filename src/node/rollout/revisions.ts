@@ -34,6 +34,8 @@ export class Revisions {
   #records: VerdictList = [];
   #view: RolloutView | null = null;
   #wasProven = false;
+  /** Whether the workload has working pods to protect. They may have left the group only to move to another node. */
+  #protects = false;
   /** The JSON that was last saved, or is being saved. */
   #saved = "";
   #saving: Promise<void> = Promise.resolve();
@@ -68,7 +70,9 @@ export class Revisions {
 
   /** The revisions that rank below the others as successors. */
   get standings(): ReadonlyMap<string, number> {
-    const all = this.#records.map((record) => [record.revision, standingOf(record, this.#records)] as const);
+    const all = this.#records.map(
+      (record) => [record.revision, standingOf(record, this.running(record, "proven"))] as const,
+    );
     return new Map(all.filter(([, standing]) => standing < 0));
   }
 
@@ -77,20 +81,13 @@ export class Revisions {
     return siblingsOf(record, this.#records, verdict).filter(({ revision }) => this.#podsOf(revision).length > 0);
   }
 
-  /**
-   * Why the pod must not be ready, or null.
-   *
-   * @param expectsView A Raft leader may yet describe the group, and list proven revisions.
-   * @param isLeaderOlder The Raft leader starts a trial only beside proven pods, if at all.
-   */
-  objection(expectsView: boolean, isLeaderOlder: boolean): string | null {
+  /** Why the pod must not be ready, or null. With `expectsView`, a Raft leader may yet list proven revisions. */
+  objection(expectsView: boolean): string | null {
     const { own } = this;
     // A revoked proof stops the rollout, but takes only the pod that crashed out of service.
     if (own === undefined || own.verdict === "proven" || (this.#wasProven && own.pod !== this.#options.name))
       return null;
-    const isTrialDue = !isLeaderOlder || (expectsView && this.running(own, "proven").length > 0);
-    const isHeld = siblingsOf(own, this.#records, "proven").length > 0 && (own.verdict === "failed" || isTrialDue);
-    if (!isHeld && !(expectsView && this.#view === null)) return null;
+    if (!this.#protects && !(expectsView && this.#view === null)) return null;
     const problem = own.verdict === "failed" ? `failed: ${own.reason}` : "has not led successfully yet";
     return `revision ${own.revision} ${problem}`;
   }
@@ -100,6 +97,13 @@ export class Revisions {
     if (verifyRollouts && this.revision === null) observer.observe({ kind: "revisionUnknown" });
     const stored = (await verdictStore?.load().catch((error: unknown) => this.report(error))) ?? null;
     if (stored !== null) this.merge(stored);
+  }
+
+  /** The verdict for the metrics. Repeated interruptions stall a rollout as a failure does, and need the same alert. */
+  get reportedVerdict(): Verdict | null {
+    const { own } = this;
+    const isStalled = own?.verdict === "untried" && own.trials >= 3 && this.#view?.trial?.revision !== own.revision;
+    return isStalled ? "failed" : (own?.verdict ?? null);
   }
 
   /** Resolves once everything has been saved. */
@@ -116,8 +120,13 @@ export class Revisions {
   merge(records: VerdictList, view?: RolloutView): void {
     const own = findRecord(this.#records, this.revision);
     const merged = mergeLists(this.#records, records);
+    const isJoining = this.#view === null;
     this.#view = view ?? this.#view;
     this.#set(own === undefined ? merged : this.#withOwn(merged));
+    if (this.own === undefined) return;
+    const hasFailedBefore = isJoining && this.own.verdict === "failed";
+    const proven = hasFailedBefore ? siblingsOf(this.own, merged, "proven") : this.running(this.own, "proven");
+    this.#protects ||= proven.length > 0;
   }
 
   /** Records a verdict on this pod's revision, unless a later tenure has reached another. */

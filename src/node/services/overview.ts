@@ -202,7 +202,7 @@ function sampleCandidacy(
   pod: PodState,
   now: Now,
 ): Pick<NodeSample, "eligible" | "locksOnly" | "verdict" | "wantsLeadership"> {
-  const verdict = pod.revisions.own?.verdict ?? null;
+  const verdict = pod.revisions.reportedVerdict;
   const { eligible, locksOnly, mayHold, activity } = pod;
   return {
     eligible,

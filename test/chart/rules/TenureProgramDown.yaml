@@ -174,6 +174,19 @@ tests:
       - eval_time: 10m
         alertname: TenureProgramDown
         exp_alerts: []
+  - name: fires when the program crashes every three minutes
+    interval: 1m
+    input_series:
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-0"}'
+        values: 1x15
+      - series: 'tenure_program_state{namespace="shop",group="app",pod="app-0",state="ready"}'
+        values: 1x15
+      - series: 'tenure_program_failures_total{namespace="shop",group="app",pod="app-0"}'
+        values: 0 1x2 2x2 3x2 4x2 5x2
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: TenureProgramDown
+        exp_alerts: *firing
   - name: does not begin to fire after a short crash loop has been repaired
     interval: 30s
     input_series:

@@ -31,7 +31,10 @@ async function play({ kind, replicas, oldPods, client }: Scene, verifyRollouts: 
   workload.template = release("v2");
   const isDue = (): boolean =>
     cluster.podsOf("v1").length <= oldPods && cluster.podsOf("v2").some((pod) => pod.isReady);
-  await cluster.until("the moment of the crash", () => isDue() && cluster.serving !== null);
+  await cluster.until(
+    "the moment of the crash",
+    () => isDue() && cluster.serving === (verifyRollouts ? "v2" : (cluster.serving ?? "")),
+  );
   crashed = cluster.leader;
   crashed.application?.crash(client === "library" && oldPods > 1 ? "throws" : "crashes");
   await cluster.run(45_000);
@@ -45,9 +48,9 @@ it.each<Scene>([
   { kind: "Deployment", replicas: 3, oldPods: 0, client: "library" },
   { kind: "Deployment", replicas: 8, oldPods: 2, client: "library" },
   { kind: "StatefulSet", replicas: 4, oldPods: 1, client: "library" },
-])("a $kind of $replicas with $oldPods old pods, under $client", async (scene) => {
+])("case %#: $replicas replicas, $oldPods old", async (scene) => {
   const [ordinary, verified] = [await play(scene, false), await play(scene, true)];
   expect([verified.lost, ordinary.lost]).toEqual([[], []]);
-  expect(verified.leastReady).toBeGreaterThanOrEqual(ordinary.leastReady - 1);
+  expect(verified.leastReady).toBeGreaterThanOrEqual(ordinary.leastReady);
   expect(verified.serving).not.toBeNull();
 });

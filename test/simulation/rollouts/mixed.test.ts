@@ -9,7 +9,6 @@ import { createWorld, runUntil } from "../upgrade/simulate.ts";
 import { RolloutCluster } from "./cluster.ts";
 import { MixedHosts } from "./hosts.ts";
 import type { Template } from "./pod.ts";
-import type { Workload } from "./workloads.ts";
 
 const V07 = present(
   RELEASES.find(({ version }) => version === "0.7.0"),
@@ -67,15 +66,4 @@ it.each([
     1,
     serving === "v2",
   ]);
-});
-
-it("a pod does not await a trial that a leader of 0.8.0 would never start", async () => {
-  const cluster = new RolloutCluster(new MixedHosts(1));
-  await cluster.install({ name: "other", kind: "Deployment", replicas: 2, template: { ...OLD, revision: "o1" } });
-  const template = { ...OLD, options: { verifyRollouts: false } };
-  const app: Workload = { name: "app", kind: "StatefulSet", replicas: 1, template };
-  await cluster.install(app);
-  app.template = { revision: "v2", behavior: "works" };
-  await cluster.untilComplete(30_000);
-  expect([cluster.serving, cluster.drains("trial")]).toEqual(["o1", 0]);
 });

@@ -1,4 +1,4 @@
-/** A pod of a simulated workload, as the kubelet runs it: the chart's probes, restarts with backoff, and termination. */
+/** A pod of a simulated workload, as the kubelet runs it: with the chart's probes, and restarts with backoff. */
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { VerdictList } from "../../../src/succession/verdicts.ts";
 import type { PodOptions } from "../node-world.ts";

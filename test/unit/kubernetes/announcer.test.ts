@@ -131,7 +131,7 @@ describe("Announcer", () => {
       reason: "a crash",
     });
     await eventually(() =>
-      expect(messages().join()).toMatch(/v1 .* now fails too: a crash\. A rollback will not help/u),
+      expect(messages().join()).toMatch(/v1 .* now fails too: a crash\. If that persists, a rollback/u),
     );
   });
 
