@@ -26,8 +26,8 @@ SELECT value FROM progress WHERE id = :id AND token = :token;
 UPDATE progress SET value = :value, token = :token, version = version + 1 WHERE id = :id AND token <= :token;
 -- [/mysql_row]
 
--- An application's own transaction in MySQL or MariaDB, on the table of the libraries' fence. Claim each lock once, with
--- autocommit, before the transaction begins.
+-- An application's own transaction in MySQL or MariaDB, on the table of the libraries' fence. Claim each lock once,
+-- with autocommit, before the transaction begins.
 -- [mysql_claim]
 INSERT INTO tenure_fence (scope, resource, token) VALUES (:scope, :resource, :token)
 ON DUPLICATE KEY UPDATE token = GREATEST(token, :token);
