@@ -43,6 +43,10 @@ export function peakResidentMiB(pid: number): number {
   return statusMiB(pid, /VmHWM:\s+(\d+)/);
 }
 
+export function anonymousMiB(pid: number): number {
+  return statusMiB(pid, /RssAnon:\s+(\d+)/);
+}
+
 function statusMiB(pid: number, field: RegExp): number {
   const found = field.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
   return Number(found?.[1] ?? Number.NaN) / KIB_PER_MIB;

@@ -178,7 +178,7 @@ async function compare(programs: readonly LoadProgram[], { title, ...workload }:
   };
   const ratios = [
     ...ratioRow("Go", "etcd", "4 x"),
-    ...ratioRow("Go", "Redis", "0.5 x"),
+    ...ratioRow("Go", "Redis", ""),
     ...programs.flatMap(({ name }) => ratioRow(name, `${name}${BASELINE}`, "1 x")),
   ];
   return [...rows, ...ratios];

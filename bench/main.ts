@@ -9,6 +9,7 @@ import { hasEtcd, measureEtcdHandovers, withEtcd } from "./etcd.ts";
 import { type Footprint, measureFootprint, measureStarts } from "./footprint.ts";
 import { measureFullTable } from "./full-table.ts";
 import { withGroup } from "./group.ts";
+import { measureIdle } from "./idle.ts";
 import { measureLeaderCost } from "./leader-throughput.ts";
 import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
@@ -20,7 +21,7 @@ import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./s
 import { LEASE_MS, measureFailovers, measureHandovers } from "./leader-changes.ts";
 import { measureSyncs } from "./sync.ts";
 
-const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--baseline FILE]
+const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--pods N] [--baseline FILE]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
@@ -28,9 +29,10 @@ a crash of the lock-holding process, named locks and client overhead. To compare
 installed.
 
   --quick       use fewer runs (takes a few minutes)
-  --only NAME   run one benchmark: successor, leader, footprint, members, processes, locks, scale, interference,
-                clients, table, relay (needs haproxy)
+  --only NAME   run one benchmark: successor, leader, footprint, idle, members, processes, locks, scale,
+                interference, clients, table, relay (needs haproxy)
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
+  --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30)
   --baseline FILE
                 the dist/main.js of another version, which then takes turns in the benchmark "locks"
   --help        print this help
@@ -41,6 +43,7 @@ const { values } = parseArgs({
     quick: { type: "boolean" },
     only: { type: "string" },
     locks: { type: "string" },
+    pods: { type: "string" },
     baseline: { type: "string" },
     help: { type: "boolean" },
   },
@@ -118,6 +121,13 @@ async function footprint(): Promise<readonly Row[]> {
   });
 }
 
+function idleCost(): Promise<readonly Row[]> {
+  if (values.pods === undefined) return measureIdle(quick ? [3] : [3, 30], quick, log);
+  const size = Number(values.pods);
+  if (!Number.isInteger(size) || size < 2) throw new Error(`--pods must be an integer from 2, not ${values.pods}`);
+  return measureIdle([size], quick, log);
+}
+
 async function members(): Promise<readonly Row[]> {
   log("rolling restart without volumes …");
   const replacements = await measureRollingRestart(quick ? 2 : 10);
@@ -175,6 +185,7 @@ async function main(): Promise<void> {
   }
   if (wants("leader")) rows.push(...(await leader()));
   if (wants("footprint")) rows.push(...(await footprint()));
+  if (wants("idle")) rows.push(...(await idleCost()));
   if (wants("members")) rows.push(...(await members()));
   if (wants("processes")) rows.push(...(await processes()));
   if (wants("locks")) rows.push(...(await measureLibraries(quick, log, values.baseline)));

@@ -50,6 +50,11 @@ export class Driver {
     });
   }
 
+  get pid(): number {
+    if (this.#process.pid === undefined) throw new Error("the driver did not start");
+    return this.#process.pid;
+  }
+
   get hasEvent(): boolean {
     return this.#events.length > 0;
   }
