@@ -24,6 +24,7 @@ const SECTIONS: Readonly<Record<string, readonly Row[]>> = {
     ["Past leaders in `/history`", count(limits.MAX_HISTORY)],
     ["Revisions whose verdicts are remembered", count(limits.MAX_REVISIONS)],
     ["Unread log output, beyond which lines are dropped", mebibytes(limits.MAX_LOG_BUFFER_BYTES)],
+    ["Length of external text in a log line, beyond which it is truncated", count(limits.MAX_LOG_TEXT_LENGTH)],
   ],
   "HTTP requests to one sidecar": [
     ["Connections to the lock API", count(limits.MAX_HTTP_CONNECTIONS)],
@@ -53,9 +54,12 @@ const SECTIONS: Readonly<Record<string, readonly Row[]>> = {
   "Fixed times": [
     ["Lower rank of a pod whose application has failed as the leader", minutes(limits.FAILURE_MEMORY_MS)],
     ["Validity of the certificates that the chart issues", days(limits.CERTIFICATE_VALIDITY_MS)],
+    ["Remaining validity below which the certificate Job rotates at once", days(limits.CERTIFICATE_MIN_REMAINING_MS)],
+    ["Backdating of those certificates, to tolerate slow clocks", minutes(limits.CLOCK_SKEW_MS)],
     ["Interval between checks of the certificate files", seconds(limits.TLS_RELOAD_INTERVAL_MS)],
     ["Minimum interval between a group's Kubernetes Events", seconds(limits.EVENT_INTERVAL_MS)],
     ["Interval between keep-alive comments in an event stream", seconds(limits.WATCH_COMMENT_INTERVAL_MS)],
+    ["Timeout of a command's request for information", seconds(limits.COMMAND_TIMEOUT_MS)],
   ],
 };
 
