@@ -1,8 +1,8 @@
 /**
  * The input of one session connection: splits it into lines, and returns them as messages a few at a time.
  *
- * Messages keep their order, with one exception. A `renew` overtakes a backlog that is longer than one turn, or a burst
- * of requests would cost its own process the locks that it holds.
+ * Messages keep their order, with one exception. A `renew` overtakes the messages that must wait for a later turn, or a
+ * burst of requests would cost its own process the locks that it holds.
  */
 import { TenureError } from "../base/errors.ts";
 import { MAX_SESSION_MESSAGE_BYTES, MAX_SESSION_MESSAGES_PER_TURN } from "../base/limits.ts";
@@ -51,11 +51,18 @@ export class SessionInput {
     if (last.length > MAX_SESSION_MESSAGE_BYTES) lines.push(last);
     this.#partialLine = last.length > MAX_SESSION_MESSAGE_BYTES ? "" : last;
     this.#overtakeWithLastRenewal(lines);
-    // The renewal also keeps its place, where it reports the obstacles of the requests that precede it.
+    // The renewal also keeps its place, where it covers the requests that precede it.
     for (const line of lines) {
       this.#lines.push(line);
       this.#bytes += line.length + LINE_OVERHEAD_BYTES;
     }
+  }
+
+  /** Returns the `renew` that has just overtaken a backlog, once. Call this before the next `take`. */
+  takeOvertaking(): ClientMessage | null {
+    if (this.#overtaking?.isTaken !== false) return null;
+    this.#overtaking.isTaken = true;
+    return { op: "renew", at: this.#overtaking.at };
   }
 
   /** Removes up to `limit` lines. */
@@ -63,10 +70,6 @@ export class SessionInput {
     const lines = this.#lines.splice(0, limit);
     const messages: ClientMessage[] = [];
     const overtaking = this.#overtaking;
-    if (overtaking?.isTaken === false) {
-      overtaking.isTaken = true;
-      messages.push({ op: "renew", at: overtaking.at });
-    }
     for (const line of lines) {
       this.#bytes -= line.length + LINE_OVERHEAD_BYTES;
       const parsed = parse(line);
@@ -87,10 +90,12 @@ export class SessionInput {
 
   /** @param arriving the lines that are about to be appended. */
   #overtakeWithLastRenewal(arriving: readonly string[]): void {
-    if (this.#lines.length + arriving.length <= MAX_SESSION_MESSAGES_PER_TURN) return;
+    // Lines that are still queued have missed their turn.
+    const inTurn = this.isEmpty ? MAX_SESSION_MESSAGES_PER_TURN : 0;
+    if (arriving.length <= inTurn) return;
     const position = arriving.findLastIndex((line) => RENEW.test(line));
     const [line, lines] = [arriving[position], this.#lines.length + position];
-    const parsed = line !== undefined && lines > MAX_SESSION_MESSAGES_PER_TURN ? parse(line) : null;
+    const parsed = line !== undefined && lines >= inTurn ? parse(line) : null;
     if (parsed instanceof TenureError || parsed?.op !== "renew") return;
     this.#overtaking = { at: parsed.at, lines, isTaken: false };
   }

@@ -155,6 +155,9 @@ class SessionConnection {
     socket.on("data", (chunk: Buffer) => {
       if (this.#isClosed) return;
       this.#input.append(chunk);
+      // This renewal is answered even if the budget of the turn has been spent.
+      const renewal = this.#input.takeOvertaking();
+      if (renewal !== null) this.#session.receive([renewal]);
       if (this.hasInput) onInput();
       if (this.hasInput && !mayReadAhead()) socket.pause();
     });
@@ -207,19 +210,25 @@ class SessionConnection {
     this.close();
   }
 
-  /** Events that are produced together share one write. */
+  /** Events that are produced together share one write, but a `renewed` does not wait for those that follow it. */
   #send(event: SessionEvent): void {
     if (this.#output === "") queueMicrotask(() => this.#flush());
     this.#output += `${JSON.stringify(event)}\n`;
+    if (event.event === "renewed") this.#write();
     // The session cannot be closed from within its own call.
     if (event.event === "error" && event.id === undefined) queueMicrotask(() => this.close());
   }
 
-  #flush(): void {
-    if (this.#isClosed || this.#socket.destroyed) return;
+  #write(): void {
+    if (this.#output === "" || this.#isClosed || this.#socket.destroyed) return;
     // For a string, `writableLength` would count UTF-16 code units instead of bytes.
     this.#socket.write(Buffer.from(this.#output));
     this.#output = "";
+  }
+
+  #flush(): void {
+    if (this.#isClosed || this.#socket.destroyed) return;
+    this.#write();
     if (this.#socket.writableLength <= MAX_SESSION_OUTPUT_BYTES) return;
     this.#socket.destroy();
     this.close();

@@ -118,8 +118,8 @@ export const MAX_SESSION_MESSAGE_BYTES = 262_144;
 export const MAX_SESSION_INPUT_BYTES = 8_388_608;
 /** A session with more unread output is closed. It fits a grant for every request at the default limit. */
 export const MAX_SESSION_OUTPUT_BYTES = 16_777_216;
-/** Messages of all sessions that are processed in one event loop turn. They take a few tens of milliseconds at most. */
-export const MAX_SESSION_MESSAGES_PER_TURN = 256;
+/** Messages of all sessions that are processed in one event loop turn. At 100 millicores, they can take 130 ms. */
+export const MAX_SESSION_MESSAGES_PER_TURN = 64;
 /** A renewal reports the obstacles of all waiters of a session, unless another has done so within this time. */
 export const MIN_OBSTACLE_INTERVAL_MS = 40;
 /**

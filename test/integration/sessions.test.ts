@@ -1,7 +1,8 @@
 /** The session protocol on whole nodes in simulated time. */
 import * as v from "valibot";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { LockQueue } from "../../src/node/session/lock-queue.ts";
 import { jobRecord } from "../../src/schemas/state.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
@@ -113,6 +114,19 @@ describe("a waiting request", () => {
   it("is notified which pod holds the lock", async () => {
     const { b, world, first } = await contended();
     expect(b.all("waiting", 1)).toMatchObject([{ holder: world.self(first).name, reason: "follower" }]);
+  });
+
+  it("is examined only after the response to a renewal", async () => {
+    const { b, world } = await contended();
+    b.isFrozen = true;
+    await world.run(PROMPT_MS);
+    const earlier = b.all("renewed").length;
+    const examine = vi.spyOn(LockQueue.prototype, "reportObstacles");
+    onTestFinished(() => examine.mockRestore());
+    const responses: number[] = [];
+    examine.mockImplementation(() => void responses.push(b.all("renewed").length - earlier));
+    b.send({ op: "renew" });
+    expect(responses).toEqual([1]);
   });
 
   it("leaves the queue when it is released", async () => {

@@ -6,7 +6,7 @@ import { limitDuration, parseObject, readResponse, RESPONSE_TIMEOUT_MS } from ".
 
 /** No message of a sidecar comes close to this length. */
 const MAX_LINE_LENGTH = 1024 * 1024;
-/** The sidecar processes this many messages at a time. */
+/** More messages than this in one event-loop turn are a burst. */
 const MAX_MESSAGES_PER_TURN = 256;
 
 /** A message from the sidecar. Which fields are present depends on `event`. */

@@ -205,19 +205,21 @@ export class LockSession implements Session {
     if (this.#requests.delete(id)) this.#host.locks.countSessionRequests(-1);
   }
 
-  /** The cost of a renewal depends on the waiting requests, but not on the grants. */
+  /** The response comes first, because its cost depends on neither the grants nor the waiting requests. */
   #renew(now: Now): void {
-    const context = this.#context;
+    for (const grant of this.#context.dropped) this.#requests.get(grant.id)?.lose(grant);
+    this.#context.renew(now);
+    this.#reportObstacles(now);
+  }
+
+  #reportObstacles(now: Now): void {
     const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, this.#waiting.size * OBSTACLE_INTERVAL_PER_WAITER_MS);
-    if (now.monotonicMs - this.#lastObstaclesAt >= intervalMs) {
-      this.#lastObstaclesAt = now.monotonicMs;
-      context.locks.batchEach(this.#waiting, (target) => {
-        if (target.isWaiting) target.reportObstacles(now);
-        else this.#waiting.delete(target);
-      });
-    }
-    for (const grant of context.dropped) this.#requests.get(grant.id)?.lose(grant);
-    context.renew(now);
+    if (now.monotonicMs - this.#lastObstaclesAt < intervalMs) return;
+    this.#lastObstaclesAt = now.monotonicMs;
+    this.#context.locks.batchEach(this.#waiting, (target) => {
+      if (target.isWaiting) target.reportObstacles(now);
+      else this.#waiting.delete(target);
+    });
   }
 
   get #silentAt(): MonotonicMs {

@@ -13,12 +13,14 @@ function inputOf(messages: readonly object[]): SessionInput {
 
 it("keeps the order of a backlog that fits into one turn", () => {
   const messages = [...burst(TURN - 1), { op: "renew", at: 900 }];
-  expect(inputOf(messages).take(TURN).messages).toEqual(messages);
+  const input = inputOf(messages);
+  expect([input.takeOvertaking(), input.take(TURN).messages]).toEqual([null, messages]);
 });
 
 it("lets a renewal overtake a longer backlog, whose requests then count from its timestamp", () => {
   const input = inputOf([...burst(2 * TURN), { op: "renew", at: 900 }, acquire(9_999, 950)]);
-  expect(input.take(2).messages).toEqual([{ op: "renew", at: 900 }, acquire(1, 900), acquire(2, 900)]);
+  expect([input.takeOvertaking(), input.takeOvertaking()]).toEqual([{ op: "renew", at: 900 }, null]);
+  expect(input.take(2).messages).toEqual([acquire(1, 900), acquire(2, 900)]);
   const rest = input.take(Infinity).messages;
   expect(rest.slice(-3)).toEqual([acquire(2 * TURN, 900), { op: "renew", at: 900 }, acquire(9_999, 950)]);
   expect([input.isEmpty, input.bytes]).toEqual([true, 0]);
@@ -26,7 +28,7 @@ it("lets a renewal overtake a longer backlog, whose requests then count from its
 
 it("does not take a request for a renewal because of its name", () => {
   const input = inputOf([...burst(2 * TURN), { ...acquire(9_999, 950), name: "renew" }]);
-  expect(input.take(1).messages).toEqual([acquire(1)]);
+  expect(input.takeOvertaking()).toBeNull();
 });
 
 it("keeps only the releases of a client that has gone", () => {
@@ -49,7 +51,7 @@ it("parses one line of a chunk ahead of its turn, however many renewals and rele
     ]),
   );
   const whenRead = parse.mock.calls.length;
-  expect(input.take(0).messages).toEqual([{ op: "renew", at: 2 * TURN }]);
+  expect(input.takeOvertaking()).toEqual({ op: "renew", at: 2 * TURN });
   parse.mockClear();
   input.keepReleases();
   expect([whenRead, parse.mock.calls.length]).toEqual([1, 0]);
