@@ -22,6 +22,7 @@ const DEPENDENCIES = [
   ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
 ] as const;
 const JUNIT_TESTS = [
+  "BurstTest",
   "FakeSidecarTest",
   "InterruptTest",
   "LateTimerTest",

@@ -24,6 +24,9 @@ type session struct {
 	client *Client
 	id     string
 
+	// callerMu admits one call at a time to mu, so that renewing and receiving never queue behind a burst of calls.
+	callerMu sync.Mutex
+
 	mu      sync.Mutex
 	tickets map[int64]*sessionTicket
 	lastID  int64
@@ -58,9 +61,16 @@ func newSession(client *Client) *session {
 	return s
 }
 
+// lockForCall locks mu on behalf of a single request.
+func (s *session) lockForCall() {
+	s.callerMu.Lock()
+	defer s.callerMu.Unlock()
+	s.mu.Lock()
+}
+
 func (s *session) submit(request backend.Request) backend.Ticket {
 	ticket := &sessionTicket{session: s, request: request, grants: map[string]*sessionGrant{}}
-	s.mu.Lock()
+	s.lockForCall()
 	defer s.mu.Unlock()
 	s.enqueue(ticket)
 	return ticket
@@ -243,7 +253,7 @@ func (s *session) renewOnSchedule() {
 
 // confirm waits until the sidecar has processed all messages that were sent on the stream.
 func (s *session) confirm(stream *stream) {
-	s.mu.Lock()
+	s.lockForCall()
 	barrier := barrier{at: currentTimestamp(), passed: make(chan struct{})}
 	if s.stream == stream {
 		s.barriers = append(s.barriers, barrier)

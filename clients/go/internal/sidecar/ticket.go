@@ -186,7 +186,7 @@ func (t *sessionTicket) reject(err error) {
 	t.wasSent, t.rejection = true, err
 	s.client.reportRetry(t.request, err)
 	time.AfterFunc(retryDelay, func() {
-		s.mu.Lock()
+		s.lockForCall()
 		defer s.mu.Unlock()
 		if !t.isClosed {
 			s.enqueue(t)
@@ -207,7 +207,7 @@ func (t *sessionTicket) fallBack() {
 
 // route calls overSession with the mutex locked, or overPolling without it if the request has fallen back.
 func (t *sessionTicket) route(overSession func(), overPolling func(backend.Ticket)) {
-	t.session.mu.Lock()
+	t.session.lockForCall()
 	fallback := t.fallback
 	if fallback == nil && !t.isClosed {
 		overSession()

@@ -5,7 +5,7 @@ import sys
 import threading
 from collections.abc import Callable
 
-from ._reactor import mutex, reactor
+from ._reactor import caller_queue, mutex, reactor
 
 #: Checks that run in tight loops call `notice_fork` only if this is true, because it makes a system call.
 FORKS_WITHOUT_HOOKS = "uwsgi" in sys.modules
@@ -29,7 +29,8 @@ def notice_fork() -> None:
 
 def _reset() -> None:
     global _pid
-    mutex._at_fork_reinit()  # type: ignore[attr-defined]  # Its owner may be a thread of the parent.
+    for lock in (caller_queue, mutex):
+        lock._at_fork_reinit()  # type: ignore[attr-defined]  # Its owner may be a thread of the parent.
     with mutex:
         for handler in fork_handlers:
             handler()

@@ -12,7 +12,7 @@ from ._errors import LockLostError, LockTimeoutError
 from ._fork import notice_fork
 from ._hold import AsyncHold, Hold
 from ._names import check_name
-from ._reactor import mutex
+from ._reactor import caller_turn, mutex
 from ._request import OLD_VERSION, TRY_TIMEOUT, Request, Spec
 from ._runtime import monotonic
 from ._waiting import Notifier, Operation, Wait, block, suspend
@@ -136,7 +136,7 @@ class Lock:
 
     def _leave(self, owner: object) -> Hold:
         notice_fork()
-        with mutex:
+        with caller_turn(), mutex:
             for index in reversed(range(len(self._entered))):
                 # Frameworks may leave a context manager in another thread or task than the one that entered it.
                 if self._entered[index][0] == owner or len(self._entered) == 1:

@@ -26,6 +26,7 @@ from ._sockets import new_selector, receive_now, send_now
 
 logger = logging.getLogger("tenure")
 mutex = threading.RLock()
+caller_queue = threading.RLock()
 
 #: While timers are pending, the thread wakes at least this often, in seconds, so that it detects process pauses.
 _HEARTBEAT = 0.1
@@ -36,6 +37,12 @@ _MAX_RECOVERY = 1.0
 _MIN_TIMERS_TO_COMPACT = 1024
 #: The pause after an unexpected error, in seconds, so that a persistent fault cannot starve the application.
 _FAILURE_DELAY = 0.1
+
+
+def caller_turn() -> "threading.RLock":
+    """Take this before the mutex, so that the background thread competes with only one of a burst of callers."""
+    # The first caller in the queue may be waiting for this thread.
+    return mutex if mutex._is_owned() else caller_queue  # type: ignore[attr-defined]
 
 
 def log_later(level: int, message: str) -> None:

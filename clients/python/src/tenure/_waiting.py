@@ -14,7 +14,7 @@ from math import inf
 from typing import NamedTuple, TypeVar, cast
 
 from ._fork import notice_fork
-from ._reactor import Timer, mutex, reactor
+from ._reactor import Timer, caller_turn, mutex, reactor
 from ._runtime import is_green_hub, monotonic
 
 T = TypeVar("T")
@@ -119,7 +119,7 @@ def can_block() -> bool:
 def block(operation: Operation[T]) -> T:
     notice_fork()
     while True:
-        with mutex:
+        with caller_turn(), mutex:
             try:
                 notifier, deadline, condition = next(operation)
             except StopIteration as done:
@@ -132,7 +132,7 @@ def block(operation: Operation[T]) -> T:
             is_notified = _acquire_by(gate, deadline)
         finally:
             if not is_notified:
-                with mutex:
+                with caller_turn(), mutex:
                     notifier.unsubscribe(gate.release)
 
 
@@ -142,7 +142,7 @@ async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
     loop = asyncio.get_running_loop()
     cancellation: asyncio.CancelledError | None = None
     while True:
-        with mutex:
+        with caller_turn(), mutex:
             try:
                 notifier, deadline, condition = next(operation)
             except StopIteration as done:
@@ -164,7 +164,7 @@ async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
                 raise
             cancellation = error
         finally:
-            with mutex:
+            with caller_turn(), mutex:
                 if timer:
                     timer.cancel()
                 notifier.unsubscribe(wake)

@@ -44,6 +44,8 @@ final class Session implements Transport {
     private final List<Entry> retries = new ArrayList<>();
     /** Threads that wait for a renewal, by the timestamp of their request. */
     private final TreeMap<Long, CountDownLatch> barriers = new TreeMap<>();
+    /** Admits one caller at a time to the session's monitor, so that a renewal never queues behind a burst of calls. */
+    private final Object callerQueue = new Object();
 
     private SessionConnection connection;
     /** The greeting of the current connection, or null until it has arrived. */
@@ -73,11 +75,21 @@ final class Session implements Transport {
     }
 
     @Override
-    public synchronized Request open(Spec spec, Listener listener) {
+    public Request open(Spec spec, Listener listener) {
         if (spec.name() == null) return Poller.start(address, spec, listener);
         Entry entry = new Entry(spec, listener);
-        submit(entry);
+        call(() -> submit(entry));
         return entry;
+    }
+
+    /** Runs the action of a single request under the session's monitor. */
+    private void call(Runnable action) {
+        // A listener already has the monitor, and the first thread in the queue may be waiting for it.
+        synchronized (Thread.holdsLock(this) ? this : callerQueue) {
+            synchronized (this) {
+                action.run();
+            }
+        }
     }
 
     /** Sends the request under a new ID, or leaves it to be sent when the connection opens. */
@@ -289,7 +301,7 @@ final class Session implements Transport {
 
         @Override
         public void release(Lease lease) {
-            synchronized (Session.this) {
+            call(() -> {
                 if (isClosed || !leases.remove(lease.name(), lease)) return;
                 renewable.remove(lease);
                 if (spec.isShare()) {
@@ -298,36 +310,36 @@ final class Session implements Transport {
                     sendRelease(KEEP_UNCHANGED, null);
                     submit(this);
                 }
-            }
+            });
         }
 
         @Override
         public void abandon(Lease lease) {
-            synchronized (Session.this) {
+            call(() -> {
                 lease.lose();
                 renewable.remove(lease);
                 if (isClosed || leases.get(lease.name()) != lease) return;
                 sendOp("abandon", spec.isShare() ? ",\"name\":" + Json.quote(lease.name()) : "");
-            }
+            });
         }
 
         @Override
         public void declineMore() {
-            synchronized (Session.this) {
+            call(() -> {
                 if (!acceptsMore) return;
                 acceptsMore = false;
                 if (poller != null) poller.declineMore();
                 else if (entries.containsKey(id)) sendShare(List.of());
-            }
+            });
         }
 
         @Override
         public void close(long keepMs, Outcome outcome) {
-            synchronized (Session.this) {
+            call(() -> {
                 isClosed = true;
                 if (poller != null) poller.close(keepMs, outcome);
                 else sendRelease(keepMs, outcome);
-            }
+            });
         }
 
         @Override
@@ -342,11 +354,14 @@ final class Session implements Transport {
                 return;
             }
             CountDownLatch barrier = new CountDownLatch(1);
-            synchronized (Session.this) {
-                if (connection == null) return;
-                sendRenew();
-                barriers.put(lastTimestampMicros, barrier);
-            }
+            call(() -> {
+                if (connection == null) {
+                    barrier.countDown();
+                } else {
+                    sendRenew();
+                    barriers.put(lastTimestampMicros, barrier);
+                }
+            });
             Threads.awaitUninterruptibly(barrier, CONFIRM_TIMEOUT);
         }
 
