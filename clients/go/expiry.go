@@ -122,7 +122,7 @@ func (h *Hold) signalLoss(reason error) {
 		return
 	}
 	if reason != errMaxHold && reason != errStopping {
-		h.warnOfPause()
+		h.warnOfPause(reason)
 	}
 	h.cancel(reason)
 	h.timer.Reset(time.Until(h.deadline))

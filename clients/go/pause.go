@@ -43,7 +43,7 @@ func (h *Hold) postponeForPause(due time.Time) time.Time {
 }
 
 // warnOfPause explains a loss that follows a pause beyond the deadline.
-func (h *Hold) warnOfPause() {
+func (h *Hold) warnOfPause(reason error) {
 	if h.pauses == nil {
 		return
 	}
@@ -55,9 +55,13 @@ func (h *Hold) warnOfPause() {
 	if h.grant.Name == "" { // Only the default lock is polled with continuous=true.
 		setting = "TENURE_RENEWAL_TIMEOUT"
 	}
-	const format = "tenure: %s was lost after this process was paused or blocked for %.1f s. " +
-		"To tolerate longer pauses, raise %s in the sidecar"
-	message := fmt.Sprintf(format, describeLock(h.grant.Name), pause.Length.Seconds(), setting)
+	advice := "To tolerate longer pauses, raise " + setting + " in the sidecar"
+	if reason == errNotRenewed { // A timeout of the sidecar can be the cause only if the sidecar has ended the hold.
+		advice = "No renewal arrived in time. " +
+			"Give this process and its sidecar more CPU, or request fewer locks at once"
+	}
+	const format = "tenure: %s was lost after this process was paused or blocked for %.1f s. %s"
+	message := fmt.Sprintf(format, describeLock(h.grant.Name), pause.Length.Seconds(), advice)
 	logging, done := context.WithTimeout(context.Background(), warningTimeout)
 	h.warned = logging.Done()
 	go func() {

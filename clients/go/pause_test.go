@@ -163,7 +163,7 @@ func TestTimeOfALossWithoutAResponse(t *testing.T) {
 			expectEqual(t, name, time.Since(start), test.lostAt)
 			expectEqual(t, name, errors.Is(hold.Err(), ErrLost), true)
 			const warning = `the lock "a" was lost after this process was paused or blocked for 6.0 s. ` +
-				"To tolerate longer pauses, raise TENURE_APPLICATION_TIMEOUT in the sidecar"
+				"No renewal arrived in time."
 			expectEqual(t, name, strings.Count(b.logged.String(), warning), test.warnings)
 			expectEqual(t, name, strings.Count(b.logged.String(), "WARN"), test.warnings)
 		})

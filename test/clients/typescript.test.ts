@@ -150,7 +150,7 @@ it("a later stall does not conceal the pause that outlasted the deadline", async
      }
      logLossAfterPause({ name: "a", deadlineMs, owner: { endpoint: {} } });`,
   );
-  expect(stderr).toMatch(/was lost after this process was paused or blocked for [1-9]/u);
+  expect(stderr).toMatch(/was lost after this process was paused or blocked for [1-9].* No renewal arrived in time/u);
 });
 
 it("a job succeeds only if its work has run to completion", async () => {

@@ -70,7 +70,8 @@ class CheckTest(unittest.TestCase):
         with self.assertLogs("tenure") as logs, patch("tenure._hold._RETURN_TIME", 20):
             tenure.try_run("a", work, on_overrun=overrun.set)
         self.assertFalse(overrun.wait(0.05))
-        self.assertRegex(str(logs.output), "was lost after this process was paused.*TENURE_APPLICATION_TIMEOUT")
+        self.assertRegex(str(logs.output), "was lost after this process was paused.*No renewal arrived in time")
+        self.assertNotIn("TENURE_APPLICATION_TIMEOUT", str(logs.output))
 
     def test_a_loss_among_many_threads_names_the_interpreter_lock(self) -> None:
         def work(hold: tenure.Hold) -> None:
@@ -97,7 +98,42 @@ class CheckTest(unittest.TestCase):
         self.shorten_lease()
         with self.assertLogs("tenure") as logs, patch("threading.active_count", return_value=99):
             tenure.try_run("a", work)
-        self.assertRegex(str(logs.output), r"paused or blocked for [1-9].*TENURE_APPLICATION_TIMEOUT")
+        self.assertRegex(str(logs.output), r"paused or blocked for [1-9].*No renewal arrived in time")
+
+
+class BurstTest(unittest.TestCase):
+    def test_only_one_of_a_burst_of_callers_competes_with_the_background_thread(self) -> None:
+        self.enterContext(FakeSidecar())
+        arrivals = threading.Semaphore(0)
+        competitors: list[int] = []
+
+        class CountedMutex:
+            def __enter__(self) -> None:
+                if not mutex.acquire(blocking=False):
+                    competitors.append(threading.get_ident())
+                    mutex.acquire()
+
+            def __exit__(self, *_: object) -> None:
+                mutex.release()
+
+        def call(name: str) -> None:
+            lock = tenure.lock(name)
+            arrivals.release()
+            with lock:
+                pass
+
+        # A thread that has announced its arrival now runs until it blocks.
+        self.addCleanup(sys.setswitchinterval, sys.getswitchinterval())
+        sys.setswitchinterval(60)
+        threads = [threading.Thread(target=call, args=[f"a/{index}"]) for index in range(20)]
+        with patch("tenure._waiting.mutex", CountedMutex()), patch("tenure._waiting.notice_fork"), mutex:
+            for thread in threads:
+                thread.start()
+                arrivals.acquire()
+            count = len(competitors)
+        for thread in threads:
+            thread.join()
+        self.assertEqual(count, 1)
 
 
 class SocketTest(unittest.TestCase):

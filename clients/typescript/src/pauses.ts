@@ -43,18 +43,19 @@ export function graceEndMs(deadlineMs: number): number {
   return endMs + (leftMs > 0 ? Math.min(Math.max(leftMs / 2, MIN_GRACE_MS), MAX_GRACE_MS) : MAX_GRACE_MS);
 }
 
-/** Names the setting to raise if a pause has outlasted the deadline of this lost grant. */
-export function logLossAfterPause({ name, deadlineMs, owner }: Grant): void {
+/** Explains the loss of this grant if a pause has outlasted its deadline. */
+export function logLossAfterPause({ name, deadlineMs, isLost, owner }: Grant): void {
   if (owner.endpoint === null) return;
   detectPause();
   const longest = pauses.find(({ endMs }) => endMs >= deadlineMs);
   if (longest === undefined) return;
   const seconds = (longest.lengthMs / 1_000).toFixed(1);
   const setting = owner.endpoint.isContinuous ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
-  log(
-    `${describeLock(name)} was lost after this process was paused or blocked for ${seconds} s. ` +
-      `To tolerate longer pauses, raise ${setting} in the sidecar`,
-  );
+  // A timeout of the sidecar can be the cause only if the sidecar has ended the hold.
+  const advice = isLost
+    ? `To tolerate longer pauses, raise ${setting} in the sidecar`
+    : "No renewal arrived in time. Give this process and its sidecar more CPU, or request fewer locks at once";
+  log(`${describeLock(name)} was lost after this process was paused or blocked for ${seconds} s. ${advice}`);
 }
 
 /** A pause lasts until the event loop runs timers again, so this also detects one that is still in progress. */

@@ -100,7 +100,7 @@ final class LateTimerTest {
         assertTrue(hold.isLost());
         assertThrows(LockLostException.class, hold::close);
         assertEquals(1, log.count(WARNING, "the lock \"silent\" was lost after this process was paused or blocked"));
-        assertEquals(1, log.count(WARNING, "raise TENURE_APPLICATION_TIMEOUT in the sidecar"));
+        assertEquals(1, log.count(WARNING, "No renewal arrived in time"));
     }
 
     /** Ends the lease now, and waits until the heartbeat is late. */

@@ -48,11 +48,14 @@ final class PauseGrace {
         double seconds = (double) pause.length() / Clock.SECOND;
         // Only the default lock is polled with continuous=true.
         String setting = lease.name() == null ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
+        // A timeout of the sidecar can be the cause only if the sidecar has ended the hold.
+        String advice = lease.isLost() ? "To tolerate longer pauses, raise " + setting + " in the sidecar"
+                : "No renewal arrived in time. "
+                        + "Give this process and its sidecar more CPU, or request fewer locks at once";
         warned = new CountDownLatch(1);
         Threads.startDaemon("tenure-log", () -> {
             Log.inCaller(Level.WARNING, String.format(Locale.ROOT, "%s was lost after this process was paused or "
-                    + "blocked for %.1f s. To tolerate longer pauses, raise %s in the sidecar",
-                    Names.describe(lease.name()), seconds, setting));
+                    + "blocked for %.1f s. %s", Names.describe(lease.name()), seconds, advice));
             warned.countDown();
         });
     }
