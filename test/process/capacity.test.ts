@@ -1,8 +1,8 @@
 /**
- * Named locks at their documented limits: a full table of the longest names, with mutual TLS, the flags of the image
- * and the TypeScript client. support/loaded-group.ts lists what must hold throughout.
+ * Named locks at their documented limits: a full table of the longest names, with mutual TLS, the flags of the image,
+ * the default timing and the TypeScript client. support/loaded-group.ts lists what must hold throughout.
  *
- * It keeps two cores busy while leases must be renewed, so this file runs alone (vitest.config.ts).
+ * After a leader crash, holders have a margin of less than a second, so this file runs alone (vitest.config.ts).
  */
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_NAME_BYTES, MAX_LOCKS, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
@@ -10,12 +10,12 @@ import type { LockListResponse } from "../../src/ports/named-locks.ts";
 import { retryTimeouts } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { expectWithin } from "../support/timeout.ts";
-import { LEASE_MS, LoadedGroup } from "./support/loaded-group.ts";
+import { LoadedGroup } from "./support/loaded-group.ts";
 
 retryTimeouts();
 
-/** A grace period would last 2.5 leases from the last heartbeat, which is at most 0.2 leases before the handover. */
-const SHORTER_THAN_GRACE_MS = 2 * LEASE_MS;
+/** A grace period would last 5 s from the last heartbeat before the handover, which is at most 0.4 s earlier. */
+const SHORTER_THAN_GRACE_MS = 4_000;
 const HELD = 'tenure_locks{state="held"}';
 
 /** Each quote takes two bytes in a message, so these names make the largest messages. */

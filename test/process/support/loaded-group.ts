@@ -1,5 +1,5 @@
 /**
- * Three pods as the chart runs them: sidecars with mutual TLS, each beside an application.
+ * Three pods as the chart runs them: sidecars with mutual TLS and the default timing, each beside an application.
  *
  * Throughout the test, every running sidecar must respond on `/leader` and stay within the chart's memory limit, no
  * running application may lose a lock, and the tokens of each lock must rise. Each wait ends at the first failure.
@@ -18,15 +18,10 @@ import { expectNoViolation } from "../../support/violation.ts";
 import { type HolderEvent, LockHolder } from "./lock-holder.ts";
 
 const POLL_MS = 100;
-/**
- * Twice the default. Whether three pods can serve a full table within the default lease depends on the speed of the
- * machine that they share, so `npm run bench -- --only table` measures that.
- */
-export const LEASE_MS = 4_000;
-/** A sidecar that is silent for this long cannot keep any leadership. */
-const RESPONSE_TIMEOUT_MS = LEASE_MS;
-/** A burst of requests can stretch the lease fourfold, and with it the grace period after a crash, to ten leases. */
-const WAIT_TIMEOUT_MS = 20 * LEASE_MS;
+/** The default lease duration. A sidecar that is silent for this long cannot keep any leadership. */
+const RESPONSE_TIMEOUT_MS = 2_000;
+/** A burst of requests can stretch the lease fourfold, and with it the grace period after a crash, to 20 s. */
+const WAIT_TIMEOUT_MS = 40_000;
 const MIB = 1_048_576;
 const VALUES = join(import.meta.dirname, "..", "..", "..", "charts", "tenure", "values.yaml");
 
@@ -58,8 +53,7 @@ export class LoadedGroup {
 
   static async start(): Promise<LoadedGroup> {
     // The chart runs a native sidecar, which receives SIGTERM after the application has stopped.
-    const env = { TENURE_SIGTERM: "handover", TENURE_LEASE_DURATION: `${LEASE_MS}ms` };
-    const group = await startGroup({ size: 3, secure: true, defaultTiming: true, env });
+    const group = await startGroup({ size: 3, secure: true, defaultTiming: true, env: { TENURE_SIGTERM: "handover" } });
     const pods = new LoadedGroup(group);
     onTestFinished(async () => {
       pods.#watched.clear();

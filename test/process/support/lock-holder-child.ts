@@ -4,8 +4,6 @@ import type { HolderCommand, HolderEvent } from "./lock-holder.ts";
 
 /** How often the holder of a partition checks whether the partition should move. */
 const WANTED_POLL_MS = 500;
-/** These holders stop at once, so nearly all of a lock's lifetime is available for a failover. */
-const STOP_MS = 500;
 
 const stopping = new AbortController();
 const releases = new Map<string, () => void>();
@@ -38,7 +36,7 @@ function ignoreLoss(error: unknown): void {
 
 process.on("message", (command: HolderCommand) => {
   if (command.do === "acquire") {
-    calls.push(...command.names.map((name) => withLock(name, holdLock, { stopMs: STOP_MS }).catch(ignoreLoss)));
+    calls.push(...command.names.map((name) => withLock(name, holdLock).catch(ignoreLoss)));
   } else if (command.do === "share") {
     calls.push(run(holdPartition, { share: command.set, of: command.of, signal: stopping.signal }));
   } else {
