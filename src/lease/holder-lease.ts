@@ -137,9 +137,9 @@ export class HolderLease {
     return this.#backing(voters)?.stretch ?? 1;
   }
 
-  /** The members with a recorded acknowledgement, including this node. */
-  get acknowledged(): readonly MemberId[] {
-    return [...this.#acked.keys()];
+  /** The number of members with a recorded acknowledgement, including this node. */
+  get acknowledgedCount(): number {
+    return this.#acked.size;
   }
 
   /** Discards the acknowledgements of all other members, so that membership churn does not leak memory. */

@@ -46,6 +46,9 @@ const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
   "configurationCommitted",
 ]);
 
+/** In a large group, the learners' replies within this part of a heartbeat interval share one pass over the members. */
+const SHARED_PASS_HEARTBEATS = 1 / 32;
+
 /** The subset of the node's ports and settings that a replica uses. */
 export type ReplicaDependencies = Omit<NodeDependencies, "storage" | "transport"> & {
   readonly storage: Pick<Storage, "append" | "saveSnapshot">;
@@ -118,6 +121,7 @@ export class Replica {
   readonly #runner: CoreRunner;
   readonly #holderWatch: HolderWatch;
   readonly #statusTimer: DeadlineTimer;
+  readonly #sharedPass: Debouncer;
   readonly #shutdown: GracefulShutdown;
   /** The policy that was last submitted to the core, if this incarnation supports tickets. */
   #ticketPolicy: TicketPolicy | undefined;
@@ -159,7 +163,8 @@ export class Replica {
         if (whole !== null) this.#unsent.send(to, whole);
       },
       onAcquired: changed,
-      afterBatch: (batch, now) => this.#afterBatch(batch, now),
+      afterBatch: (batch, now, inputs) =>
+        this.#isRoutine(batch, inputs, now) ? this.#afterRoutineBatch() : this.#afterBatch(batch, now),
       fail,
     });
     const perform = (input: Input): Promise<void> => this.#runner.perform(input);
@@ -180,14 +185,10 @@ export class Replica {
       namedLocks: pod.locks,
       jobs: pod.jobs,
     });
-    this.#statusTimer = new DeadlineTimer(
-      clock,
-      (now) => this.lock.nextChangeAt(now),
-      () => {
-        handovers.releaseIfOwnerGone(clock.now());
-        changed();
-      },
-    );
+    this.#statusTimer = this.#createStatusTimer();
+    this.#sharedPass = new Debouncer(clock, SHARED_PASS_HEARTBEATS * timing.heartbeatIntervalMs, () => {
+      this.offer({ kind: "tick" });
+    });
   }
 
   start(): void {
@@ -375,6 +376,17 @@ export class Replica {
     return this.#runner.stop();
   }
 
+  #createStatusTimer(): DeadlineTimer {
+    return new DeadlineTimer(
+      this.#clock,
+      (now) => this.lock.nextChangeAt(now),
+      () => {
+        this.handovers.releaseIfOwnerGone(this.#clock.now());
+        this.#options.changed();
+      },
+    );
+  }
+
   #createHandovers(): HandoverDriver {
     return new HandoverDriver({
       ...this.#options,
@@ -436,6 +448,25 @@ export class Replica {
     });
   }
 
+  /** Whether the batch has only recorded replies of learners, and no membership change is waiting for them. */
+  #isRoutine(batch: readonly Effects[], inputs: readonly Input[], now: Now): boolean {
+    const isLearnerReply = (input: Input): boolean =>
+      input.kind === "message" &&
+      input.message.kind === "appendReply" &&
+      this.core.configuration.voters.every(({ id }) => id !== input.from.id);
+    return inputs.every(isLearnerReply) && batch.every(hasNoEffect) && this.joinRequests.postponeIfSettled(now);
+  }
+
+  /**
+   * `#afterBatch` visits every member, so a pass for each reply would make a heartbeat quadratic in their number. Only
+   * a running handover or shutdown cannot wait for the shared pass.
+   */
+  #afterRoutineBatch(): void {
+    this.#shutdown.wake();
+    this.handovers.tick();
+    this.#sharedPass.trigger();
+  }
+
   #afterBatch(batch: readonly Effects[], now: Now): void {
     const { observe, changed, afterBatch: after } = this.#options;
     for (const { events } of batch) {
@@ -467,6 +498,10 @@ export class Replica {
     this.#options.pod.backoff.onTenure(seen.holder, released, now.monotonicMs);
     this.#options.observe({ kind: "tenureSeen", ...seen });
   }
+}
+
+function hasNoEffect({ persist, snapshot, send, apply, events }: Effects): boolean {
+  return persist === null && snapshot === null && send.length + apply.length + events.length === 0;
 }
 
 function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolicy: TicketPolicy | undefined): Core {

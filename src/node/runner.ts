@@ -36,7 +36,7 @@ export interface RunnerOptions {
   /** The default lock has been acquired. Called before all other effects, because a long poll may be waiting. */
   readonly onAcquired: () => void;
   /** Called after each batch of steps. The entries that they appended may not be durable yet. */
-  readonly afterBatch: (batch: readonly Effects[], now: Now) => void;
+  readonly afterBatch: (batch: readonly Effects[], now: Now, inputs: readonly Input[]) => void;
   /** Called when storage or the protocol has failed. The process must exit. */
   readonly fail: (error: unknown) => void;
 }
@@ -152,7 +152,8 @@ export class CoreRunner {
     this.#queue = [];
     // Promises are measured from the receipt of a message, so this time must not precede any arrival (L2, L5).
     const steppedAt = clock.now();
-    const results = batch.map(({ input }) => core.step(input, steppedAt));
+    const inputs = batch.map(({ input }) => input);
+    const results = inputs.map((input) => core.step(input, steppedAt));
     // Holding the lock never depends on a write of this batch (L6, L7).
     if (results.some(({ events }) => events.some(({ kind }) => kind === "holding"))) {
       onAcquired();
@@ -175,7 +176,7 @@ export class CoreRunner {
       for (const outgoing of messages) this.#held.sendOrHold(outgoing);
       void this.#writes.flush();
     }
-    afterBatch(results, now);
+    afterBatch(results, now, inputs);
     for (const queued of batch) queued.done?.();
     return now;
   }

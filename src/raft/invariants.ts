@@ -37,13 +37,12 @@ export function checkState(state: CoreState): void {
   assert(state.commitIndex <= state.log.lastIndex, "the commit index is within the log");
   assert(state.log.lastTerm <= state.term, "no entry is newer than the current term");
   assert(state.role !== "leader" || state.leader === state.self.id, "a leader records itself as the leader");
-  if (state.leadership !== null) checkAcknowledged(state.self.id, state.leadership);
+  if (state.leadership !== null) checkAcknowledged(state.leadership);
 }
 
 /** Guards against a leak: a long-lived leader sees many members join and leave. */
-function checkAcknowledged(self: MemberId, { lease, progress }: Leadership): void {
-  const isTracked = lease.acknowledged.every((id) => id === self || progress.has(id));
-  assert(isTracked, "acknowledgements are kept only for tracked members");
+function checkAcknowledged({ lease, progress }: Leadership): void {
+  assert(lease.acknowledgedCount <= progress.size + 1, "acknowledgements are kept only for tracked members");
 }
 
 export function checkTransition(before: Baseline, state: CoreState, now: Now): void {

@@ -31,7 +31,8 @@ export function openRound(state: CoreState, leadership: Leadership, now: Now, ou
   state.makePromise(now, { leaseDurationMs: state.leaderLeaseMs, baseLeaseMs: timing.leaseDurationMs }, out);
   pledgeAsLeader(state, leadership, now);
   leadership.nextRoundAt = monotonicMs(now.monotonicMs + timing.heartbeatIntervalMs);
-  for (const progress of trackedMembers(state, leadership)) sendAppend(state, progress, now, out);
+  const ineligible = ineligibleOf(state);
+  for (const progress of trackedMembers(state, leadership)) sendAppend(state, progress, now, out, ineligible);
 }
 
 /** Returns the progress of every other member of the latest configuration, creating it for new members. */
@@ -70,7 +71,13 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
   });
 }
 
-export function sendAppend(state: CoreState, progress: Progress, now: Now, out: Outbox): void {
+export function sendAppend(
+  state: CoreState,
+  progress: Progress,
+  now: Now,
+  out: Outbox,
+  ineligible: readonly MemberId[] = ineligibleOf(state),
+): void {
   const prevIndex = logIndex(progress.next - 1);
   if (prevIndex < state.log.baseIndex) return sendSnapshot(state, progress, now, out);
   const prevTerm = state.log.termAt(prevIndex);
@@ -88,7 +95,7 @@ export function sendAppend(state: CoreState, progress: Progress, now: Now, out: 
     commitIndex: state.commitIndex,
     ...state.leaseTerms(now),
     holding: heldClaim(state, now),
-    ineligible: ineligibleOf(state),
+    ineligible,
     ...(!state.wantsLock && { isIdle: true }),
     ...(now.holderMs >= (state.groupLeaseEnd ?? Infinity) && { isGroupLeaseExpired: true }),
     ...(cause !== null && { cause }),

@@ -109,10 +109,9 @@ export function rankMembers(state: CoreState, now: Now): readonly Member[] {
 function rankSuccessors(state: CoreState, to: string | null, now: Now): readonly Progress[] {
   const { leadership } = state;
   if (leadership === null) return [];
-  const candidates = trackedMembers(state, leadership).filter(
-    (progress) =>
-      state.isVoter(progress.member.id) && progress.lastContactAt !== null && canTakeOver(state, progress, to, now),
-  );
+  const candidates = state.voterIds
+    .flatMap((id) => leadership.progress.get(id) ?? [])
+    .filter((progress) => progress.lastContactAt !== null && canTakeOver(state, progress, to, now));
   if (candidates.length < 2) return candidates;
   const ranking = new Ranking(state, now);
   return candidates.toSorted(

@@ -102,10 +102,7 @@ export class JoinRequests {
     if (this.#pending.size === 0 && core.isMembershipStable && now.monotonicMs < this.#settledUntilMs) return null;
     this.#expireRequests(now);
     this.#acceptCommitted();
-    if (now.monotonicMs < this.#nextCheckAtMs && !seats.isAwaited) {
-      this.#options.reconcileLater();
-      return null;
-    }
+    if (this.postponeIfSettled(now)) return null;
     // A demotion is allowed whenever any change is.
     if (!core.mayChange(now, "demote")) return null;
     const members = core.members;
@@ -120,6 +117,13 @@ export class JoinRequests {
     if (wanted !== null) return this.#propose(wanted, view, now);
     if (core.mayChange(now)) this.#postponeNextCheck(view, now);
     return null;
+  }
+
+  /** Schedules the next evaluation and returns true, if the policy of a large group has just found nothing to change. */
+  postponeIfSettled(now: Now): boolean {
+    const isSettled = now.monotonicMs < this.#nextCheckAtMs && !this.#options.seats.isAwaited;
+    if (isSettled) this.#options.reconcileLater();
+    return isSettled;
   }
 
   #propose(wanted: MemberChange, view: CoreView, now: Now): MemberChange | null {

@@ -66,6 +66,8 @@ interface Group extends MembershipInput {
   readonly voters: readonly PeerState[];
   /** The learners that could be promoted now, in order of preference. */
   readonly standbys: readonly PeerState[];
+  /** The newest learner of each pod name. */
+  readonly newestLearners: ReadonlyMap<string, PeerState>;
 }
 
 /** Returns the next change, or null if none is needed. */
@@ -139,11 +141,11 @@ function promoteSuccessor(group: Group): MemberChange | null {
  * Removes a member that has reached the eviction timeout, or whose pod has returned as a new incarnation that has
  * caught up. A stopping leader waits only one lease duration, because only the last member can release the group.
  */
-function removeLost({ view, self, others, voters, timing }: Group): MemberChange | null {
+function removeLost({ view, self, others, voters, newestLearners, timing }: Group): MemberChange | null {
   const liveVoters = [self, ...voters.filter(({ isCaughtUp }) => isCaughtUp).map(({ member }) => member)];
   const lost = others.find((other) => {
     const hasLiveVoter = liveVoters.some(({ name }) => name === other.member.name);
-    const isReplaced = hasLiveVoter || newestLearner(others, other)?.isCaughtUp === true;
+    const isReplaced = hasLiveVoter || newestLearners.get(other.member.name)?.isCaughtUp === true;
     const isEvictedEarly = other.sinceContactMs > timing.leaseDurationMs && (isReplaced || view.leaving);
     return (isEvictedEarly || other.sinceContactMs > evictionTimeoutMs(timing)) && canDrop(voters, other);
   });
@@ -299,10 +301,6 @@ function byPreference(a: PeerState, b: PeerState): number {
   );
 }
 
-function newestLearner(others: readonly PeerState[], { member }: PeerState): PeerState | undefined {
-  return others.findLast((other) => !other.isVoter && other.member.name === member.name);
-}
-
 /** Scales with the lease duration, because longer leases have longer heartbeat intervals. */
 function evictionTimeoutMs({ leaseDurationMs }: LeaseTiming): number {
   return Math.max(MEMBER_EVICTION_TIMEOUT_MS, 4 * leaseDurationMs);
@@ -317,13 +315,14 @@ function groupOf(input: MembershipInput): Group {
   });
   const voters = others.filter(({ isVoter }) => isVoter);
   const hasVoter = (name: string): boolean => name === self.name || voters.some(({ member }) => member.name === name);
+  const newestLearners = new Map(others.filter(({ isVoter }) => !isVoter).map((other) => [other.member.name, other]));
   const standbys = others
-    .filter((other) => other.isCaughtUp && !other.leaving && newestLearner(others, other) === other)
+    .filter((other) => other.isCaughtUp && !other.leaving && newestLearners.get(other.member.name) === other)
     .filter(({ member, locksOnly }) => !locksOnly && !hasVoter(member.name))
     // On a tie the newest wins, so that a rolling update does not give seats to the pods that it stops next.
     .toReversed()
     .toSorted(byPreference);
-  return { ...input, others, voters, standbys };
+  return { ...input, others, voters, standbys, newestLearners };
 }
 
 function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, peer: PeerView): PeerState {
