@@ -4,14 +4,10 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import type { Settings } from "../../../src/config/variables.ts";
-import { namedLockTtlMs, usableLeaseMs } from "../../../src/lease/timing.ts";
+import { usableLeaseMs } from "../../../src/lease/timing.ts";
 
 const PAGE = join(import.meta.dirname, "..", "..", "..", "docs", "operations", "tuning.md");
-const ROW = new RegExp(
-  String.raw`^\| (?<lease>[\d.]+) s \| (?<usable>\d+) ms \| (?<heartbeat>[\d.]+) ms \| (?<stall>\d+) ms ` +
-    String.raw`\| (?<next>.*) ms \| (?<named>[\d.]+) s \|$`,
-  "gmu",
-);
+const ROW = /^\| (?<lease>[\d.]+) s \| (?<usable>\d+) ms \| (?<heartbeat>[\d.]+) ms \| (?<stall>\d+) ms \|$/gmu;
 
 /** The settings of a sidecar that has this lease duration and default timing otherwise. */
 function settingsWith(leaseDuration: string): Settings {
@@ -25,17 +21,15 @@ describe("the table of lease durations", () => {
   const rows = [...readFileSync(PAGE, "utf8").matchAll(ROW)].map(({ groups }) => groups ?? {});
 
   it("has the expected rows", () => {
-    expect(rows.map(({ lease }) => lease)).toEqual(["0.3", "0.5", "1", "2", "5", "15"]);
+    expect(rows.map(({ lease }) => lease)).toEqual(["0.3", "1", "2", "5", "15"]);
   });
 
-  it.each(rows)("is correct for $lease s", ({ lease, usable, heartbeat, stall, next, named }) => {
+  it.each(rows)("is correct for $lease s", ({ lease, usable, heartbeat, stall }) => {
     const { leaseDurationMs: leaseMs, heartbeatIntervalMs: heartbeatMs, clockDrift } = settingsWith(`${lease}s`);
     const usableMs = usableLeaseMs(leaseMs, clockDrift);
     expect(Number(usable)).toBe(Math.floor(usableMs));
     expect(Number(heartbeat)).toBe(heartbeatMs);
     // A client library stops a quarter of the usable lease early, and its last response can be an eighth old.
     expect(Number(stall)).toBe(Math.floor((5 / 8) * usableMs - heartbeatMs));
-    expect(next).toBe(`${leaseMs - heartbeatMs} to ${leaseMs}`);
-    expect(Number(named) * 1_000).toBe(namedLockTtlMs(leaseMs));
   });
 });
