@@ -53,7 +53,7 @@ async function measure(size: number): Promise<{ readonly perReply: number; reado
   return { perReply: Math.max(...replies), perMember: inputs.reduce((sum, work) => sum + work) / size / 4 };
 }
 
-it("a learner's reply takes as much work among 24 members as among 12, and a heartbeat no more per member", async () => {
+it("the work for a learner's reply, and for each member in a heartbeat, does not grow with the group", async () => {
   const [small, large] = [await measure(12), await measure(24)];
   expect(large.perReply).toBe(small.perReply);
   expect(large.perMember).toBeLessThanOrEqual(small.perMember);
@@ -73,7 +73,7 @@ it("the locks of a learner in a large group are renewed within an eighth of a he
   let lateMs = 0;
   for (let elapsedMs = 0; elapsedMs < H; elapsedMs += 1) {
     for (const client of clients) client.send({ op: "renew" });
-    const [voterMs = NaN, learnerMs = NaN] = clients.map(({ deadlineMs }) => deadlineMs);
+    const [voterMs = Number.NaN, learnerMs = Number.NaN] = clients.map(({ deadlineMs }) => deadlineMs);
     expect(learnerMs).toBeGreaterThan(world.clock.nowMs);
     if (learnerMs < voterMs - H / 2) lateMs += 1;
     await world.run(1, 1);

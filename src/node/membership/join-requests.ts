@@ -119,7 +119,7 @@ export class JoinRequests {
     return null;
   }
 
-  /** Schedules the next evaluation and returns true, if the policy of a large group has just found nothing to change. */
+  /** If the policy of a large group has just found nothing to change, schedules its next run and returns true. */
   postponeIfSettled(now: Now): boolean {
     const isSettled = now.monotonicMs < this.#nextCheckAtMs && !this.#options.seats.isAwaited;
     if (isSettled) this.#options.reconcileLater();
