@@ -80,3 +80,15 @@ it("the locks of a learner in a large group are renewed within an eighth of a he
   }
   expect(lateMs).toBeLessThan(H / 8);
 });
+
+it("a learner of a large group that leaves just after a heartbeat is removed before the next", async () => {
+  const world = await NodeWorld.formed(12);
+  await world.run(3 * D);
+  const core = present(world.core(world.leader()), "the leader has a core");
+  const learner = world.ordinals().find((pod) => world.self(pod).id === core.configuration.learners[0]?.id);
+  const { round } = core.leadershipView();
+  while (core.leadershipView().round === round) await world.run(1, 1);
+  void world.leave(present(learner, "the group has a learner"));
+  await world.run(H / 4, 1);
+  expect(core.members).toHaveLength(11);
+});
