@@ -46,7 +46,7 @@ it.each<Scene>([
   { kind: "Deployment", replicas: 3, oldPods: 3, client: "library" },
   { kind: "Deployment", replicas: 3, oldPods: 1, client: "tenure-run" },
   { kind: "Deployment", replicas: 3, oldPods: 0, client: "library" },
-  { kind: "Deployment", replicas: 8, oldPods: 2, client: "library" },
+  { kind: "Deployment", replicas: 8, oldPods: 4, client: "library" },
   { kind: "StatefulSet", replicas: 4, oldPods: 1, client: "library" },
 ])("case %#: $replicas replicas, $oldPods old", async (scene) => {
   const [ordinary, verified] = [await play(scene, false), await play(scene, true)];
