@@ -63,6 +63,9 @@ class Blocking:
     def commit(self):
         self.connection.commit()
 
+    def rollback(self):
+        self.connection.rollback()
+
     def close(self):
         self.connection.close()
 
@@ -95,6 +98,9 @@ class Async(Blocking):
 
     def commit(self):
         wait(self.connection.commit())
+
+    def rollback(self):
+        wait(self.connection.rollback())
 
     def close(self):
         closing = self.connection.close()

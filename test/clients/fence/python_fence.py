@@ -164,14 +164,44 @@ class Cases:
         elif self.kind == "Django":
             self.db.connection.close_if_unusable_or_obsolete()
 
-    def test_fails_after_a_commit_through_the_driver(self):
-        if self.kind == "psycopg2 autocommit":
-            return  # The driver ignores the call.
-        # psycopg and Django refuse the call themselves.
-        is_refused = self.kind in ("psycopg", "psycopg autocommit", "psycopg async", "Django")
-        with lock() as hold, self.assertRaises(Exception) as raised, self.db.fenced(FENCE, hold):
+    def can_commit(self):
+        """psycopg and Django refuse the call in a block, and psycopg2 ignores it in autocommit mode."""
+        return self.kind not in ("psycopg", "psycopg autocommit", "psycopg async", "psycopg2 autocommit", "Django")
+
+    def test_accepts_a_final_commit(self):
+        if not self.can_commit():
+            return
+        with lock() as hold, self.db.fenced(FENCE, hold):
+            self.db.query(DEPOSIT)
             self.db.commit()
-        self.assertEqual(isinstance(raised.exception, tenure.FenceError), not is_refused)
+            ADMIN.query("UPDATE tenure_fence SET token = token + 1")
+        self.db.query(DEPOSIT)
+        self.db.commit()
+        self.assertEqual(balance(), 2)
+
+    def test_accepts_no_other_ending_through_the_driver(self):
+        if not self.can_commit():
+            return
+        db = self.db
+        steps = {"write": lambda: db.query(DEPOSIT), "commit": db.commit, "rollback": db.rollback}
+        steps["abort"] = lambda: db.query("ROLLBACK") if IS_MYSQL else self.play("fail", "SELECT 1 / 0", None)
+        errors = (tenure.FenceError, sqlalchemy.exc.InvalidRequestError)
+        endings = {"commit write": 1, "commit write commit": 1, "rollback": 0, "rollback write commit": 0}
+        for ending, stored in {**endings, "abort commit": 0}.items():
+            ADMIN.query("UPDATE account SET balance = 0")
+            with self.subTest(ending):
+                with lock() as hold, self.assertRaises(errors), db.fenced(FENCE, hold):
+                    for step in ["write", *ending.split()]:
+                        steps[step]()
+                self.assertEqual(balance(), stored)
+
+    def test_respects_a_read_only_session(self):
+        if self.kind != "psycopg2" or not HAS_SESSIONS:
+            return
+        self.db.query("SET default_transaction_read_only = on")
+        self.db.commit()
+        with lock() as hold:
+            self.assertRaisesRegex(Exception, "read-only", self.deposit, hold)
 
     def test_commits_an_open_savepoint_and_warns_of_a_second_bind(self):
         if self.kind != "SQLAlchemy Session":

@@ -11,13 +11,12 @@ from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from math import ceil
 from types import TracebackType
-from typing import Any
 from weakref import WeakKeyDictionary
 
 from . import _fence_sql as sql
 from ._durations import Duration, check_duration
 from ._errors import FenceError, SupersededError
-from ._fence_drivers import Driver, complete, driver_for
+from ._fence_drivers import Driver, Row, complete, driver_for
 from ._hold import AsyncHold, Hold
 from ._names import describe_lock
 
@@ -102,6 +101,7 @@ class _Transaction:
         self._hold = hold
         self._values = values
         self._first_claim = first_claim
+        self._transaction_id: object = None
         self._context = self._run()
 
     def __enter__(self) -> None:
@@ -141,30 +141,11 @@ class _Transaction:
                 await self._query(sql.MYSQL_LIMIT_IDLE_TIME)
                 stack.push_async_callback(self._restore_idle_time)
             await stack.enter_async_context(await self._begin())
-            yield
-            if not await self._is_intact():
-                raise FenceError(
-                    "the transaction was rolled back or committed inside the block, and only what your own code has "
-                    "committed is saved; do not commit or roll back in the block, and let errors leave it or run the "
-                    "statement in a savepoint"
-                )
+            async with driver.block(self._transaction_id):
+                yield
 
-    async def _query(self, statement: str) -> Any:
+    async def _query(self, statement: str) -> Row | None:
         return await self._driver.query(statement.format_map(self._values), self._values)
-
-    async def _is_intact(self) -> bool:
-        """Whether a commit would commit the transaction that has passed the check."""
-        if not await self._driver.prepare_commit():
-            return False
-        try:
-            if self._driver.dialect is sql.POSTGRESQL:
-                return await self._query(sql.POSTGRESQL_IS_MARKED) is not None
-            await self._query(sql.MYSQL_REQUIRE_MARK)
-        except Exception as error:
-            if sql.code_of(error) in sql.TRANSACTION_ENDED:
-                return False
-            raise
-        return True
 
     async def _restore_idle_time(self) -> None:
         with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.
@@ -213,8 +194,11 @@ class _Transaction:
             await self._query(self._driver.dialect.claim)
 
     async def _check(self) -> int | None:
-        stored = await self._query(self._driver.dialect.check)
-        return None if stored is None else int(stored)
+        row = await self._query(self._driver.dialect.check)
+        if row is None:
+            return None
+        self._transaction_id = row[1]
+        return int(row[0])
 
     def _require_own(self, stored: int | None) -> None:
         hold = self._hold

@@ -5,19 +5,21 @@ The interface is asynchronous. For a blocking connection its coroutines never su
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Coroutine, Mapping
+from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, suppress
 from functools import cache
 from importlib import import_module
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
 
+from . import _fence_sql as statements
 from ._errors import FenceError
 from ._fence_sql import MYSQL, POSTGRESQL, TRANSACTION_IN_PROGRESS, Dialect, code_of
 from ._reactor import logger
 
 T = TypeVar("T")
 Values = Mapping[str, object]
+Row = Sequence[Any]
 
 _PARAMETER = re.compile(r":(\w+)")
 _DIALECTS = {
@@ -26,6 +28,13 @@ _DIALECTS = {
 }
 # The transaction states of libpq.
 _IN_TRANSACTION, _ABORTED = 2, 3
+#: The status of a psycopg2 connection that will send BEGIN before its next statement.
+_READY = 1
+_ENDED = (
+    "the transaction was rolled back or committed before the end of the block, and only what your own code has "
+    "committed is saved; leave the commit to the fence, and let errors leave the block or run the statement in a "
+    "savepoint"
+)
 
 
 def complete(coroutine: Coroutine[Any, Any, T]) -> T:
@@ -69,7 +78,54 @@ class Driver(ABC):
     #: Whether a statement outside `transaction` is committed immediately.
     is_autocommit = False
 
-    async def prepare_commit(self) -> bool:
+    @asynccontextmanager
+    async def block(self, _transaction_id: object, /) -> AsyncIterator[None]:
+        """Surrounds the application's block, and fails unless the transaction that has passed the check outlasts it."""
+        yield
+        await self._require_intact()
+
+    @asynccontextmanager
+    async def _block_with_own_commit(self, target: Any) -> AsyncIterator[None]:
+        """Lets a block end with `target.commit()`, which gets the same check as the fence's own commit."""
+        original, is_own_attribute = target.commit, "commit" in vars(target)
+        count_at_commit: int | None = None
+
+        async def commit() -> None:
+            nonlocal count_at_commit
+            if count_at_commit is None:
+                await self._require_intact()
+                await _resolve(original())
+                count_at_commit = await self._count_statements()
+            elif await self._count_statements() != count_at_commit:
+                raise FenceError(_ENDED)
+
+        target.commit = commit if self.is_async else lambda: complete(commit())
+        try:
+            yield
+        finally:
+            del target.commit
+            if is_own_attribute:
+                target.commit = original
+        await (self._require_intact() if count_at_commit is None else commit())
+
+    async def _count_statements(self) -> int:
+        """Returns a number that changes when the application runs a statement, unless a framework prevents that."""
+        return 0
+
+    async def _require_intact(self) -> None:
+        try:
+            if not await self._prepare_commit():
+                raise FenceError(_ENDED)
+            if self.dialect is MYSQL:
+                await self.query(statements.MYSQL_REQUIRE_MARK, {})
+            elif await self.query(statements.POSTGRESQL_IS_MARKED, {}) is None:
+                raise FenceError(_ENDED)
+        except Exception as error:
+            if code_of(error) in statements.TRANSACTION_ENDED:
+                raise FenceError(_ENDED) from None
+            raise
+
+    async def _prepare_commit(self) -> bool:
         """Returns false if a framework knows that the transaction has failed or ended."""
         return True
 
@@ -82,8 +138,8 @@ class Driver(ABC):
     async def in_transaction(self) -> bool: ...
 
     @abstractmethod
-    async def query(self, sql: str, values: Values) -> Any:
-        """Returns the first column of the first row, or None."""
+    async def query(self, sql: str, values: Values) -> Row | None:
+        """Returns the first row."""
 
     @abstractmethod
     def transaction(self) -> AbstractAsyncContextManager[None]:
@@ -108,7 +164,7 @@ class _DbApi(Driver):
             raise
         return False
 
-    async def query(self, sql: str, values: Values) -> Any:
+    async def query(self, sql: str, values: Values) -> Row | None:
         cursor = await _resolve(self._cursor())
         try:
             arguments = [values[name] for name in _PARAMETER.findall(sql)]
@@ -118,7 +174,7 @@ class _DbApi(Driver):
             await _resolve(cursor.close())
         if not rows:
             return None
-        return next(iter(rows[0].values())) if isinstance(rows[0], Mapping) else rows[0][0]
+        return tuple(rows[0].values() if isinstance(rows[0], Mapping) else rows[0])
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -154,6 +210,59 @@ class _DbApi(Driver):
         return cursor.execute(sql, arguments)
 
 
+class _MySql(_DbApi):
+    _own_statements = 0
+
+    def block(self, _transaction_id: object) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
+        return self._block_with_own_commit(self._connection)
+
+    async def _count_statements(self) -> int:
+        row = await self.query(statements.MYSQL_COUNT_STATEMENTS, {})
+        self._own_statements += 1
+        return int(row[1]) - self._own_statements if row else 0
+
+
+class _Psycopg2(_DbApi):
+    """Lets a block end with `commit()`, although that method cannot be replaced.
+
+    The driver begins read-only transactions, and the fence makes its own writable. Nothing after them can write.
+    """
+
+    _prefix = ""
+
+    @asynccontextmanager
+    async def connect(self) -> AsyncIterator[None]:
+        readonly = self._connection.readonly
+        if self.is_autocommit or readonly:
+            yield
+            return
+        self._prefix = statements.POSTGRESQL_READ_WRITE
+        if readonly is None:
+            self._prefix += statements.POSTGRESQL_DEFAULT_ACCESS
+        self._connection.readonly = True
+        try:
+            yield
+        finally:
+            with suppress(Exception):  # The connection is closed. The outcome of the transaction stands.
+                self._connection.readonly = readonly
+
+    @asynccontextmanager
+    async def block(self, transaction_id: object) -> AsyncIterator[None]:
+        try:
+            yield
+        except Exception as error:
+            if code_of(error) == statements.READ_ONLY:
+                raise FenceError(_ENDED) from error
+            raise
+        if self.is_autocommit or self._connection.status != _READY:
+            await self._require_intact()
+        elif await self.query(statements.POSTGRESQL_HAS_COMMITTED, {"id": transaction_id}) is None:
+            raise FenceError(_ENDED)
+
+    def _execute(self, cursor: Any, sql: str, arguments: list[object]) -> Any:
+        return cursor.execute(self._prefix + sql if self._connection.status == _READY else sql, arguments)
+
+
 class _Psycopg(_DbApi):
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -178,7 +287,7 @@ class _Django(_DbApi):
     def __init__(self, connection: Any) -> None:
         super().__init__(connection, _dialect_of(connection.vendor))
 
-    async def prepare_commit(self) -> bool:
+    async def _prepare_commit(self) -> bool:
         return not self._connection.needs_rollback
 
     async def in_transaction(self) -> bool:
@@ -201,7 +310,10 @@ class _SqlAlchemy(Driver):
         self._has_engine = hasattr(self._connection, "raw_connection")
         self._is_running = False
 
-    async def prepare_commit(self) -> bool:
+    def block(self, _transaction_id: object) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
+        return self._block_with_own_commit(self._target)
+
+    async def _prepare_commit(self) -> bool:
         if not self._connection.in_transaction() or (self._is_session and not self._target.is_active):
             return False
         # In MySQL, releasing the fence's savepoint also removes later ones, which the commit would then miss.
@@ -229,14 +341,15 @@ class _SqlAlchemy(Driver):
     async def in_transaction(self) -> bool:
         return bool(self._target.in_transaction() or (not self._has_engine and self._connection.in_transaction()))
 
-    async def query(self, sql: str, values: Values) -> Any:
+    async def query(self, sql: str, values: Values) -> Row | None:
         statement = import_module("sqlalchemy").text(sql)
         if not self._is_running:
             with self._connection.begin():
                 self._connection.execute(statement, values)
             return None
         result = self._connection.execute(statement, values)
-        return result.scalar() if result.returns_rows else None
+        row: Row | None = result.first() if result.returns_rows else None
+        return row
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -266,8 +379,8 @@ class _AsyncSqlAlchemy(Driver):
         self._inner = _SqlAlchemy(getattr(target, "sync_session", None) or target.sync_connection)
         self.dialect = self._inner.dialect
 
-    async def prepare_commit(self) -> bool:
-        return bool(await self._run(self._inner.prepare_commit()))
+    def block(self, transaction_id: object) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
+        return self._enter(self._inner.block(transaction_id))
 
     def connect(self) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
         return self._enter(self._inner.connect())
@@ -275,8 +388,9 @@ class _AsyncSqlAlchemy(Driver):
     async def in_transaction(self) -> bool:
         return await self._inner.in_transaction()
 
-    async def query(self, sql: str, values: Values) -> Any:
-        return await self._run(self._inner.query(sql, values))
+    async def query(self, sql: str, values: Values) -> Row | None:
+        row: Row | None = await self._run(self._inner.query(sql, values))
+        return row
 
     def transaction(self) -> AbstractAsyncContextManager[None]:
         return self._enter(self._inner.transaction())
@@ -305,7 +419,7 @@ def driver_for(connection: Any) -> Driver:
         if package == "sqlalchemy" and hasattr(connection, "in_transaction"):
             return _AsyncSqlAlchemy(connection) if hasattr(connection, "run_sync") else _SqlAlchemy(connection)
         if package in _DIALECTS and hasattr(connection, "commit"):
-            return (_Psycopg if package == "psycopg" else _DbApi)(connection, _DIALECTS[package])
+            return {"psycopg": _Psycopg, "psycopg2": _Psycopg2}.get(package, _MySql)(connection, _DIALECTS[package])
     raise TypeError(
         "the fence needs a connection of psycopg, psycopg2, PyMySQL, MySQLdb, aiomysql or Django, or a SQLAlchemy "
         f"Connection or Session, not {type(connection).__module__}.{type(connection).__qualname__}; with another "

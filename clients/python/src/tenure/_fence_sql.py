@@ -19,6 +19,7 @@ _MARK = "set_config('tenure.fenced', 'on', true), set_config('tenure.checked', '
 CONFLICT = {"40001", "40P01", 1213}
 MISSING_TABLE = {"42P01", 1146}
 TRANSACTION_IN_PROGRESS = 1568
+READ_ONLY = "25006"
 #: PostgreSQL's failed transaction, and MySQL's missing savepoint.
 TRANSACTION_ENDED = {"25P02", 1305}
 
@@ -30,7 +31,7 @@ class Dialect:
     create_table: str
     #: Raises the stored token, unless it is already higher.
     claim: str
-    #: Reads the stored token, and blocks the claims of later holders until the transaction ends.
+    #: Reads the stored token and the transaction's ID, and blocks the claims of later holders until it ends.
     check: str
 
 
@@ -41,7 +42,7 @@ POSTGRESQL = Dialect(
     claim=f"WITH raised AS (UPDATE tenure_fence SET token = :token WHERE {_ROW} AND token < :token), "
     "inserted AS (INSERT INTO tenure_fence (scope, resource, token) SELECT :scope, :resource, :token "
     f"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE {_ROW}) ON CONFLICT DO NOTHING) SELECT {_LIMIT_IDLE_TIME}",
-    check=f"SELECT token, {_MARK}, {_LIMIT_IDLE_TIME} FROM tenure_fence WHERE {_ROW} FOR SHARE",
+    check=f"SELECT token, txid_current(), {_MARK}, {_LIMIT_IDLE_TIME} FROM tenure_fence WHERE {_ROW} FOR SHARE",
 )
 
 MYSQL = Dialect(
@@ -49,7 +50,7 @@ MYSQL = Dialect(
     "PRIMARY KEY (scope, resource)) ENGINE=InnoDB",
     claim="INSERT INTO tenure_fence (scope, resource, token) VALUES (:scope, :resource, :token) "
     "ON DUPLICATE KEY UPDATE token = GREATEST(token, :token)",
-    check=f"SELECT token FROM tenure_fence WHERE {_ROW} LOCK IN SHARE MODE",
+    check=f"SELECT token, NULL FROM tenure_fence WHERE {_ROW} LOCK IN SHARE MODE",
 )
 
 # MySQL has no timeout that applies to one transaction, so the fence changes that of the session.
@@ -66,6 +67,15 @@ MYSQL_RESTORE_IDLE_TIME = (
 MYSQL_MARK = "SAVEPOINT tenure_fence"
 MYSQL_REQUIRE_MARK = "RELEASE SAVEPOINT tenure_fence"
 POSTGRESQL_IS_MARKED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'"
+
+# These show that a block has ended with its own commit.
+MYSQL_COUNT_STATEMENTS = "SHOW SESSION STATUS LIKE 'Questions'"
+POSTGRESQL_HAS_COMMITTED = "SELECT 1 WHERE txid_status(:id) = 'committed'"
+
+POSTGRESQL_READ_WRITE = "SET TRANSACTION READ WRITE; "
+POSTGRESQL_DEFAULT_ACCESS = (
+    "SELECT set_config('transaction_read_only', current_setting('default_transaction_read_only'), true); "
+)
 
 
 def code_of(error: BaseException | None) -> object:
