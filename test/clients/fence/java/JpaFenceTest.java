@@ -1,5 +1,6 @@
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import jakarta.persistence.CascadeType;
@@ -9,6 +10,7 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.Version;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.logging.Logger;
@@ -18,6 +20,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
@@ -38,6 +41,13 @@ final class JpaFenceTest extends DatabaseTest {
         @OneToMany(mappedBy = "parent", cascade = CascadeType.ALL) List<Account> children = new ArrayList<>();
     }
 
+    @Entity(name = "versioned")
+    public static class Versioned {
+        @Id int id;
+        int balance;
+        @Version int version;
+    }
+
     private static final DataSource SOURCE = new DriverManagerDataSource(URL);
     private static EntityManagerFactory factory;
 
@@ -48,7 +58,7 @@ final class JpaFenceTest extends DatabaseTest {
         LocalContainerEntityManagerFactoryBean bean = new LocalContainerEntityManagerFactoryBean();
         bean.setDataSource(SOURCE);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-        bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName()));
+        bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName(), Versioned.class.getName()));
         bean.afterPropertiesSet();
         factory = bean.getObject();
     }
@@ -89,10 +99,32 @@ final class JpaFenceTest extends DatabaseTest {
                 assertNull(view.find(Account.class, 1));
                 assertEquals(2, view.find(Account.class, 2).children.size());
             });
-            // Hibernate cannot cascade a refresh to a row that is gone.
             execute(observer, "DELETE FROM account WHERE id = 3");
-            assertRefused("open-in-view=false", () -> fenced(() -> {}));
+            fenced(() -> assertEquals(1, view.find(Account.class, 2).children.size()));
         }
+    }
+
+    @Test
+    void doesNotLoseAChangeToACollectionFromBeforeTheRefresh() throws Exception {
+        try (EntityManager view = entities) {
+            List<Account> children = view.find(Account.class, 2).children;
+            assertEquals(1, children.size());
+            assertRefused("collection", () -> fenced(() -> children.add(new Account())));
+        }
+    }
+
+    @Test
+    void keepsTheProtectionOfAVersion() throws Exception {
+        execute(observer, "CREATE TABLE versioned (id INT PRIMARY KEY, balance INT, version INT)");
+        execute(observer, "INSERT INTO versioned VALUES (1, 0, 0)");
+        try (EntityManager view = entities) {
+            Versioned account = view.find(Versioned.class, 1);
+            int increased = account.balance + 1;
+            execute(observer, "UPDATE versioned SET balance = 10, version = 1");
+            fenced(() -> assertEquals(10, account.balance));
+            assertThrows(OptimisticLockingFailureException.class, () -> fenced(() -> account.balance = increased));
+        }
+        assertEquals("10", query(observer, "SELECT balance FROM versioned"));
     }
 
     @Test

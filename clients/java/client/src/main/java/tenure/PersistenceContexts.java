@@ -2,9 +2,13 @@ package tenure;
 
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.stream.IntStream;
 
@@ -19,6 +23,7 @@ final class PersistenceContexts {
             "Load entities only after join, and set spring.jpa.open-in-view=false or clear the EntityManager before it";
     /** Covers a few helper methods between {@code doWork} and the fence. */
     private static final int MAX_FRAMES = 16;
+    private static final int MANY_ENTITIES = 100;
     /** The key of each session's latest join. No other holder can have written since, if that key joins again. */
     private static final Map<Object, Object> REFRESHED = Collections.synchronizedMap(new WeakHashMap<>());
 
@@ -29,8 +34,10 @@ final class PersistenceContexts {
      *
      * @param resources what Spring has bound to this thread
      * @param key identifies the hold and the fence's row
+     * @return the collections that Hibernate has replaced, for {@link #requireUnchanged}
      */
-    static void refresh(Collection<?> resources, Object key) {
+    static List<Object> refresh(Collection<?> resources, Object key) {
+        List<Object> replaced = new ArrayList<>();
         for (Object resource : resources.toArray()) {
             if (!isHolder(resource.getClass())) continue;
             // Spring's proxy of the entity manager does not report a transaction that its manager has begun.
@@ -38,10 +45,17 @@ final class PersistenceContexts {
             if (!session.getClass().getName().startsWith("org.hibernate.")) {
                 Log.warnOnce("provider", "join can refresh only the entities of Hibernate. " + REMEDY);
             } else if ((boolean) call(session, "isJoinedToTransaction") && !key.equals(REFRESHED.get(session))) {
-                refreshSession(session);
+                replaced.addAll(refreshSession(session));
                 REFRESHED.put(session, key);
             }
         }
+        return replaced;
+    }
+
+    /** Hibernate would silently ignore a change to a collection that a refresh has replaced. */
+    static void requireUnchanged(List<Object> replaced) {
+        if (replaced.stream().noneMatch(collection -> (boolean) call(collection, "isDirty"))) return;
+        throw new FenceException("a collection was modified after join had replaced it. Get it from its entity again");
     }
 
     /** This is not an error, because a function that uses only JDBC, or flushes, is correct. */
@@ -58,19 +72,63 @@ final class PersistenceContexts {
         return type != null && (type.getName().equals(HOLDER) || isHolder(type.getSuperclass()));
     }
 
-    private static void refreshSession(Object session) {
+    private static List<Object> refreshSession(Object session) {
         Map.Entry<?, ?>[] entities = entitiesOf(session);
-        if (entities.length == 0) return;
+        if (entities.length == 0) return List.of();
+        if (entities.length > MANY_ENTITIES) {
+            Log.warnOnce("entities", "join is slow, because it refreshes " + entities.length + " entities. " + REMEDY);
+        }
         for (Map.Entry<?, ?> each : entities) refuseLostUpdate(session, each.getKey(), each.getValue());
         // Refreshing would discard pending changes.
         call(session, "flush");
         entities = entitiesOf(session);
+        Set<Object> deleted = Collections.newSetFromMap(new IdentityHashMap<>());
+        Map<Object, Object> versions = new IdentityHashMap<>();
         for (Map.Entry<?, ?> each : entities) {
-            if (readRow(session, each.getValue()) == null) call(session, "detach", each.getKey());
+            versions.put(each.getKey(), call(each.getValue(), "getVersion"));
+            if (readRow(session, each.getValue()) == null) deleted.add(each.getKey());
         }
+        List<Object> collections = new ArrayList<>();
+        for (Map.Entry<?, ?> each : entities) collections.addAll(unlink(each.getKey(), each.getValue(), deleted));
+        for (Object entity : deleted) call(session, "detach", entity);
         for (Map.Entry<?, ?> each : entities) {
             if ((boolean) call(session, "contains", each.getKey())) call(session, "refresh", each.getKey());
         }
+        Object context = call(session, "getPersistenceContext");
+        for (Map.Entry<?, ?> each : entitiesOf(session)) {
+            keepVersion(each.getKey(), each.getValue(), versions.get(each.getKey()));
+        }
+        collections.removeIf(collection -> call(context, "getCollectionEntry", collection) != null);
+        collections.forEach(collection -> call(collection, "clearDirty"));
+        return collections;
+    }
+
+    /** Removes references to deleted rows, because a refresh fails if it cascades to one. Returns the collections. */
+    private static List<Object> unlink(Object entity, Object entry, Set<Object> deleted) {
+        Object persister = call(entry, "getPersister");
+        Object[] values = (Object[]) call(persister, "getPropertyValues", entity);
+        List<Object> collections = new ArrayList<>();
+        for (int i = 0; i < values.length; i++) {
+            if (deleted.contains(values[i])) {
+                values[i] = null;
+                call(persister, "setPropertyValues", entity, values);
+            } else if (values[i] != null && values[i].getClass().getName().startsWith("org.hibernate.collection.")) {
+                collections.add(values[i]);
+                if (deleted.isEmpty() || !(boolean) call(values[i], "wasInitialized")) continue;
+                Object elements = values[i] instanceof Map<?, ?> map ? map.values() : values[i];
+                ((Collection<?>) elements).removeIf(deleted::contains);
+            }
+        }
+        return collections;
+    }
+
+    /** The application may rely on the version to reject a change that it has computed from the earlier state. */
+    private static void keepVersion(Object entity, Object entry, Object version) {
+        if (version == null || version.equals(call(entry, "getVersion"))) return;
+        if (call(entry, "getLoadedState") == null) return; // The entity is read-only.
+        Object lockMode = call(entry, "getLockMode");
+        call(entry, "forceLocked", entity, version);
+        call(entry, "setLockMode", lockMode);
     }
 
     /** Returns each entity with its {@code EntityEntry}. */
@@ -78,10 +136,10 @@ final class PersistenceContexts {
         return ((Map.Entry<?, ?>[]) call(call(session, "getPersistenceContext"), "reentrantSafeEntityEntries")).clone();
     }
 
-    /** A pending change is safe only if its row is still as Hibernate loaded it. */
+    /** A pending change is safe only if its row is still as Hibernate loaded it. With a version, Hibernate checks. */
     private static void refuseLostUpdate(Object session, Object entity, Object entry) {
         Object loaded = call(entry, "getLoadedState");
-        if (loaded == null || !(boolean) call(entry, "isExistsInDatabase")) return;
+        if (loaded == null || !(boolean) call(entry, "isExistsInDatabase") || call(entry, "getVersion") != null) return;
         Object persister = call(entry, "getPersister");
         Object current = call(persister, "getPropertyValues", entity);
         if (call(persister, "findDirty", current, loaded, entity, session) == null) return;
@@ -108,6 +166,8 @@ final class PersistenceContexts {
             throw new NoSuchMethodException(target.getClass().getName() + "." + name);
         } catch (ReflectiveOperationException failure) {
             Throwable cause = failure instanceof InvocationTargetException ? failure.getCause() : failure;
+            // The application may handle this error of its own changes, such as a conflict of versions.
+            if (name.equals("flush") && cause instanceof RuntimeException error) throw error;
             throw new FenceException("could not refresh the entities in join: " + cause + ". " + REMEDY, cause);
         }
     }

@@ -27,6 +27,7 @@ final class SpringTransaction implements InvocationHandler {
     private FencedTransaction transaction;
     /** Whether {@link #join} has returned normally. */
     private boolean isJoined;
+    private List<Object> replacedCollections = List.of();
 
     private SpringTransaction(Object key) {
         this.key = key;
@@ -49,7 +50,8 @@ final class SpringTransaction implements InvocationHandler {
         } catch (SQLException error) {
             throw translate(error);
         }
-        PersistenceContexts.refresh(((Map<?, ?>) call(MANAGER, "getResourceMap")).values(), key);
+        Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
+        joined.replacedCollections = PersistenceContexts.refresh(resources.values(), key);
         joined.isJoined = true;
     }
 
@@ -78,6 +80,7 @@ final class SpringTransaction implements InvocationHandler {
         if (!isJoined) {
             throw new FenceException("the transaction cannot commit, because join failed. Let its exception propagate");
         }
+        PersistenceContexts.requireUnchanged(replacedCollections);
         try {
             transaction.verify();
         } catch (SQLException error) {
