@@ -24,8 +24,14 @@ const CLAIM =
   "WITH raised AS (UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
   "INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
   "WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING";
-/** Returns a row only in the transaction that ran the check. Other code may set `tenure.fenced`, but not this. */
-const IS_CHECKED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'";
+const ENDED = "tenure: the fenced transaction has ended";
+/**
+ * Commits only the transaction that ran the check, in one round trip. In any other, the first statement fails by
+ * reading a setting that does not exist. Other code may set `tenure.fenced`, but not `tenure.checked`.
+ */
+const COMMIT =
+  "SELECT current_setting(CASE current_setting('tenure.checked', true) " +
+  `WHEN 'on' THEN 'tenure.checked' ELSE '${ENDED}' END); COMMIT`;
 /** Returns a row only if this statement is the first of its transaction. */
 const PROBE = "SELECT 1 WHERE transaction_timestamp() = statement_timestamp()";
 
@@ -77,9 +83,13 @@ export class PostgresDialect implements Dialect {
   }
 
   async commit(): Promise<boolean> {
-    if (!(await this.#returnsRow(IS_CHECKED))) return false;
-    // In a failed transaction, COMMIT rolls back without an error.
-    return (await this.connection.query("COMMIT")).command === "COMMIT";
+    try {
+      await this.connection.query(COMMIT);
+      return true;
+    } catch (error) {
+      if (fieldOf(error, "code") === FAILED_TRANSACTION || String(error).includes(ENDED)) return false;
+      throw error;
+    }
   }
 
   async rollback(): Promise<void> {
