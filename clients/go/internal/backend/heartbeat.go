@@ -3,14 +3,18 @@ package backend
 // This file detects pauses of the process.
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
 )
 
 const (
-	// beatInterval bounds the error in the length of a pause.
-	beatInterval = 100 * time.Millisecond
+	// The interval between beats bounds the error in the length of a pause. Each beat wakes several threads.
+	defaultBeatInterval = 100 * time.Millisecond
+	minBeatInterval     = 25 * time.Millisecond
+	maxBeatInterval     = 200 * time.Millisecond
+	beatsPerLease       = 10
 	// A beat that is later than pauseThreshold indicates a pause rather than ordinary scheduling delay.
 	pauseThreshold = 100 * time.Millisecond
 	// MaxResponseWait is the longest wait for the sidecar after a pause.
@@ -40,6 +44,8 @@ type Heartbeat struct {
 	mu    sync.Mutex
 	users int
 	timer *time.Timer
+	// leaseInterval is zero until SetLease is called.
+	leaseInterval time.Duration
 	// seenAt is the latest time at which the process is known to have run.
 	seenAt time.Time
 	last   Pause
@@ -52,7 +58,7 @@ func (h *Heartbeat) StartHeartbeat() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.users++; h.users == 1 {
-		h.seenAt, h.last, h.timer = time.Now(), Pause{}, time.AfterFunc(beatInterval, h.beat)
+		h.seenAt, h.last, h.timer = time.Now(), Pause{}, time.AfterFunc(h.interval(), h.beat)
 	}
 }
 
@@ -63,6 +69,19 @@ func (h *Heartbeat) StopHeartbeat() {
 	if h.users--; h.users == 0 {
 		h.timer.Stop()
 	}
+}
+
+// SetLease fits the interval to the usable lease of the default lock, which is the shortest of all locks. A pause that
+// is too short to be detected must also be too short to reach the stop time. The call counts as a beat.
+func (h *Heartbeat) SetLease(lease time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	interval := min(max(lease/beatsPerLease, minBeatInterval), maxBeatInterval)
+	if h.users > 0 {
+		h.observe()
+		h.timer.Reset(interval)
+	}
+	h.leaseInterval = interval
 }
 
 // LastPause returns the latest pause, or the zero value. Goroutines resume in any order, so it also detects a pause
@@ -96,13 +115,15 @@ func (h *Heartbeat) beat() {
 	defer h.mu.Unlock()
 	if h.users > 0 {
 		h.observe()
-		h.timer.Reset(beatInterval)
+		h.timer.Reset(h.interval())
 	}
 }
 
+func (h *Heartbeat) interval() time.Duration { return cmp.Or(h.leaseInterval, defaultBeatInterval) }
+
 func (h *Heartbeat) observe() {
 	now := time.Now()
-	if gap := now.Sub(h.seenAt); gap > beatInterval+pauseThreshold {
+	if gap := now.Sub(h.seenAt); gap > h.interval()+pauseThreshold {
 		h.last = Pause{End: now, Length: gap}
 		h.longest = append(slices.DeleteFunc(h.longest, func(p Pause) bool { return p.Length <= gap }), h.last)
 		go h.OnPause()

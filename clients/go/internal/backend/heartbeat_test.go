@@ -50,3 +50,27 @@ func TestALaterStallDoesNotConcealALongPause(t *testing.T) {
 		}
 	})
 }
+
+func TestHeartbeatDetectsEveryPauseThatCanReachTheStopTime(t *testing.T) {
+	for _, lease := range []time.Duration{245 * time.Millisecond, 409 * time.Millisecond, 1636 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			heartbeat := Heartbeat{OnPause: func() {}}
+			heartbeat.SetLease(time.Hour)
+			heartbeat.StartHeartbeat()
+			defer heartbeat.StopHeartbeat()
+			time.Sleep(maxBeatInterval - time.Millisecond)
+			heartbeat.SetLease(lease)
+			time.Sleep(lease)
+			synctest.Wait()
+			if pause := heartbeat.LastPause(); pause.Length != 0 {
+				t.Fatalf("got %v without a pause, after the lease changed to %v", pause, lease)
+			}
+			// A response leaves about 70% of the lease until the stop time.
+			heartbeat.timer.Stop()
+			time.Sleep(lease * 6 / 10)
+			if heartbeat.LastPause().Length == 0 {
+				t.Errorf("a pause of 60%% of a lease of %v was not detected", lease)
+			}
+		})
+	}
+}

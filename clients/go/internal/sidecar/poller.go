@@ -265,6 +265,9 @@ func (p *poller) deny(status lockStatus) {
 // apply turns a response into events, and returns the duration of the next long poll.
 func (p *poller) apply(status lockStatus, sentAt time.Time, wasIdle bool) time.Duration {
 	remaining, lease := milliseconds(status.RemainingMs), milliseconds(max(0, status.LeaseMs))
+	if lease > 0 && p.request.Name == "" {
+		p.client.SetLease(lease)
+	}
 	wait, countFrom := idleWait, sentAt
 	if len(status.Locks) > 0 && status.WaitedMs != nil {
 		// The next renewal ends the poll, and the time that the poll waits is not lost.
