@@ -46,6 +46,8 @@ export class LeaseChecks {
   tenures = 0;
   readonly #promises = new Map<MemberId, Promises>();
   readonly #states = new WeakMap<NodeProcess, HolderState>();
+  /** Runs from each sidecar's latest response, as if its client had then sent a long poll with `after`. */
+  readonly #stopwatches = new WeakMap<NodeProcess, { readonly sentMs: number; readonly read: () => number }>();
 
   constructor(context: CheckContext) {
     this.#context = context;
@@ -119,6 +121,21 @@ export class LeaseChecks {
     const before = state.lastTokens.get(application) ?? null;
     if (before !== null && before !== token) state.endedToken = before;
     state.lastTokens.set(application, token);
+    this.#checkWait(sidecar);
+  }
+
+  /** A client adds `waitedMs` to its deadline, so the slowest permitted clock must have measured at least as much. */
+  #checkWait(sidecar: NodeProcess): void {
+    const { scheduler, clocksInBound, driftBound } = this.#context;
+    const stopwatch = this.#stopwatches.get(sidecar);
+    this.#stopwatches.set(sidecar, { sentMs: scheduler.nowMs, read: sidecar.application.startStopwatch() });
+    if (stopwatch === undefined || !clocksInBound) return;
+    const excessMs = stopwatch.read() - (scheduler.nowMs - stopwatch.sentMs) * (1 - driftBound);
+    check(
+      excessMs <= ROUNDING_MS,
+      "deadline",
+      () => `n${sidecar.machine.position} overstates a wait by ${excessMs} ms`,
+    );
   }
 
   /** A tenure that any view has shown as ended must not resume, even if no application saw that view (L6). */
