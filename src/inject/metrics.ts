@@ -41,6 +41,12 @@ function endpointsOf(manifest: Manifest, workload: Workload): readonly unknown[]
   });
 }
 
+/** The documented rule drops nothing if it was copied with another group's name. */
+function selectsLeader(rule: unknown, { name }: Group): boolean {
+  const named = /^(?<group>[a-z0-9-]+);$/u.exec(String(fieldOf(rule, "regex")))?.groups?.["group"];
+  return itemsOf(rule, "sourceLabels").includes(LEADER_LABEL) && (named ?? name) === name;
+}
+
 export function checkMetrics(workload: Workload, group: Group, report: Report): void {
   const { spec, pod, title, input } = workload;
   const replicas = spec.replicas ?? 1;
@@ -50,9 +56,7 @@ export function checkMetrics(workload: Workload, group: Group, report: Report): 
   const hasLabel = group.sidecar.env?.some(({ name, value }) => name === "TENURE_LEADER_LABEL" && value === "true");
   const isRepeated = (endpoint: unknown): boolean =>
     !["port", "targetPort", "portNumber"].some((key) => isSidecar(fieldOf(endpoint, key))) &&
-    !(
-      hasLabel && itemsOf(endpoint, "relabelings").some((rule) => itemsOf(rule, "sourceLabels").includes(LEADER_LABEL))
-    );
+    !(hasLabel && itemsOf(endpoint, "relabelings").some((rule) => selectsLeader(rule, group)));
   const isAnnotated = (object: unknown): boolean =>
     fieldOf(object, "metadata", "annotations", "prometheus.io/scrape") === "true" &&
     !isSidecar(fieldOf(object, "metadata", "annotations", "prometheus.io/port"));

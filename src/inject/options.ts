@@ -128,6 +128,8 @@ function problemWithRunOptions({ "run-option": options = [], image = "" }: Flags
   if (invalid !== undefined) {
     return `--run-option is "${invalid}": expected --NAME=VALUE, with one of these names: ${RUN_OPTIONS.join(", ")}`;
   }
+  const notBoolean = options.find((option) => /^--?probe-early=(?!(?:true|false)$)/u.test(option));
+  if (notBoolean !== undefined) return `--run-option is "${notBoolean}": expected --probe-early, without a value`;
   const isTooOld = /:v?0\.8(?:[-.@]|$)/u.test(image) && options.some((option) => /^--?probe-early/u.test(option));
   return isTooOld ? `--image is "${image}": --probe-early requires tenure 0.9.0 or later` : undefined;
 }

@@ -104,10 +104,15 @@ async function startPrometheus(jobs: readonly object[]): Promise<string> {
 describe("the documented remedy for repeated metrics", () => {
   needs("helm");
 
-  it("removes the warning", async () => {
-    const podMetricsEndpoints = [{ port: "http", relabelings: at(REMEDY, "relabelings") }];
+  it.each([
+    ["app-lock", 0],
+    ["another-group", 1],
+  ])("removes the warning only with the group's own name: %s", async (name, warnings) => {
+    const relabelings: unknown = JSON.parse(JSON.stringify(at(REMEDY, "relabelings")).replace("wiki-lock", name));
+    const podMetricsEndpoints = [{ port: "http", relabelings }];
     const monitor = object("monitoring.coreos.com/v1", "PodMonitor", { selector: {}, podMetricsEndpoints });
-    expect(findingsOf((await withValues({ leader: { label: true } }, [workload(), monitor])).report)).toEqual([]);
+    const { report } = await withValues({ leader: { label: true } }, [workload(), monitor]);
+    expect(findingsOf(report)).toHaveLength(warnings);
   });
 
   it("makes Prometheus count the program once, and keeps the targets of other programs", async (context) => {

@@ -290,6 +290,7 @@ describe("an ambiguous request", () => {
     ["--group=a --singleton --workload=a --workload=b", "needs its own group"],
     ["--group=a --singleton --command='a", "balanced quotes"],
     ["--group=a --image=a/tenure:0.7.1", "0.8.0 or later"],
+    ["--group=a --image=a --singleton --run-option=--probe-early=yes", "without a value"],
     ["--group=a --image=a:0.8.0 --singleton --run-option=--probe-early", "0.9.0 or later"],
     ["--group=a --ignore=ud", "expected one of per-pod-storage"],
     ["--group=a --singleton --run-option=--bogus=1", '--run-option is "--bogus=1"'],
