@@ -104,7 +104,7 @@ BEGIN
   BEGIN
     RAISE 'tenure: % on %.% is outside a fenced transaction', TG_OP, TG_TABLE_SCHEMA, TG_TABLE_NAME
       USING ERRCODE = 'TN002',
-        HINT = 'Call tenure_fence first, in the same transaction. In a migration, run SET LOCAL tenure.fenced = on.';
+        HINT = 'Call tenure_fence first, in the same transaction. In a migration: BEGIN; SET LOCAL tenure.fenced = on';
   END $$;
 
   -- Makes a table reject writes from transactions that have not passed a fence. To undo it, drop the two triggers.

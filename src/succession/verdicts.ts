@@ -73,10 +73,10 @@ export function siblingsOf(record: RevisionRecord, list: VerdictList, verdict: V
   return list.filter((other) => other.verdict === verdict && other.workload === record.workload);
 }
 
-/** How a revision ranks as a successor. One that replaces no proven pod needs no trial, and ranks at 0 like those. */
-export function standingOf({ verdict }: RevisionRecord, replaced: VerdictList): number {
-  if (verdict === "failed") return -2;
-  return verdict === "untried" && replaced.length > 0 ? -1 : 0;
+/** How a revision ranks as a successor. One that needs no trial ranks at 0, like a proven or an unlisted one. */
+export function standingOf(record: RevisionRecord, list: VerdictList): number {
+  if (record.verdict === "failed") return -2;
+  return record.verdict === "untried" && siblingsOf(record, list, "proven").length > 0 ? -1 : 0;
 }
 
 function mergeRecords(a: RevisionRecord, b: RevisionRecord): RevisionRecord {

@@ -105,7 +105,7 @@ describe("the documented remedy for repeated metrics", () => {
   needs("helm");
 
   it.each([
-    ["app-lock", 0],
+    ["lock", 0],
     ["another-group", 1],
   ])("removes the warning only with the group's own name: %s", async (name, warnings) => {
     const relabelings: unknown = JSON.parse(JSON.stringify(at(REMEDY, "relabelings")).replace("wiki-lock", name));

@@ -427,6 +427,13 @@ describe("a proven revision", () => {
     expect(cluster.podsOf("v2").map(({ isReady, starts }) => [isReady, starts])).toEqual([[false, 1]]);
   });
 
+  it("stays failed if its stalled leader returns", async () => {
+    const cluster = await provenBesideOld();
+    cluster.leader.freezeApplication(15_000);
+    await cluster.run(40_000);
+    expect([cluster.verdicts("v2"), cluster.serving]).toEqual([["failed"], "v1"]);
+  });
+
   it("regains its proof from a leader that was healthy before the verdict arrived", async () => {
     const template: Template = { ...V2, kind: "library", options: { trialDurationMs: 3_000 } };
     const cluster = await runningTrial(template);
@@ -494,7 +501,7 @@ describe("no trial is awaited", () => {
       await cluster.install({ name: "other", kind: "Deployment", replicas: 2, template: { ...V1, revision: "o1" } });
       cluster.workload.template = next;
       await cluster.untilComplete(6_000);
-      expect([cluster.verdicts("v1"), cluster.drains("trial")]).toEqual([["proven"], 0]);
+      expect([cluster.verdicts("v1"), cluster.verdicts("v2")]).toEqual([["proven"], ["untried"]]);
     },
   );
 

@@ -126,8 +126,14 @@ export class Trials {
   #judge(token: FencingToken | null, now: Now): void {
     const { node, pod, cause } = this.#options;
     const nowMs = now.monotonicMs;
-    const { own } = pod.revisions;
-    if (own?.verdict === "failed" && own.token === pod.failure?.token && this.#hasReturned(pod.failure, now))
+    const { own, wasProven } = pod.revisions;
+    // A revoked proof stays revoked. Otherwise each new trial would advance a release that keeps stalling.
+    if (
+      own?.verdict === "failed" &&
+      !wasProven &&
+      own.token === pod.failure?.token &&
+      this.#hasReturned(pod.failure, now)
+    )
       pod.revisions.judge(own, { verdict: "untried", reason: null, token: own.token });
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);

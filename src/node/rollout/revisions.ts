@@ -33,7 +33,8 @@ export class Revisions {
   readonly #options: RevisionsOptions;
   #records: VerdictList = [];
   #view: RolloutView | null = null;
-  #wasProven = false;
+  /** Whether this process has ever seen a proof of its own revision. */
+  wasProven = false;
   /** Whether the workload has working pods to protect. They may have left the group only to move to another node. */
   #protects = false;
   /** The JSON that was last saved, or is being saved. */
@@ -70,9 +71,7 @@ export class Revisions {
 
   /** The revisions that rank below the others as successors. */
   get standings(): ReadonlyMap<string, number> {
-    const all = this.#records.map(
-      (record) => [record.revision, standingOf(record, this.running(record, "proven"))] as const,
-    );
+    const all = this.#records.map((record) => [record.revision, standingOf(record, this.#records)] as const);
     return new Map(all.filter(([, standing]) => standing < 0));
   }
 
@@ -81,13 +80,19 @@ export class Revisions {
     return siblingsOf(record, this.#records, verdict).filter(({ revision }) => this.#podsOf(revision).length > 0);
   }
 
-  /** Why the pod must not be ready, or null. With `expectsView`, a Raft leader may yet list proven revisions. */
-  objection(expectsView: boolean): string | null {
+  /**
+   * Why the pod must not be ready, or null.
+   *
+   * @param expectsView A Raft leader may yet list proven revisions.
+   * @param isLeaderOlder The Raft leader starts a trial only beside proven pods.
+   */
+  objection(expectsView: boolean, isLeaderOlder: boolean): string | null {
     const { own } = this;
     // A revoked proof stops the rollout, but takes only the pod that crashed out of service.
-    if (own === undefined || own.verdict === "proven" || (this.#wasProven && own.pod !== this.#options.name))
+    if (own === undefined || own.verdict === "proven" || (this.wasProven && own.pod !== this.#options.name))
       return null;
-    if (!this.#protects && !(expectsView && this.#view === null)) return null;
+    const getsNoTrial = isLeaderOlder && own.verdict === "untried" && this.running(own, "proven").length === 0;
+    if ((!this.#protects || getsNoTrial) && !(expectsView && this.#view === null)) return null;
     const problem = own.verdict === "failed" ? `failed: ${own.reason}` : "has not led successfully yet";
     return `revision ${own.revision} ${problem}`;
   }
@@ -157,7 +162,7 @@ export class Revisions {
   #set(records: VerdictList): void {
     const { verdictStore } = this.#options;
     this.#records = records;
-    this.#wasProven ||= this.own?.verdict === "proven";
+    this.wasProven ||= this.own?.verdict === "proven";
     const text = JSON.stringify(records);
     if (verdictStore === undefined || text === this.#saved) return;
     this.#saved = text;

@@ -18,7 +18,7 @@ import type {
   PollTerms,
 } from "../../ports/application.ts";
 import { hasFailed, type OwnProgramReport, type RelayReport } from "../../ports/program.ts";
-import { MIN_REVISION_VERDICTS } from "../../ports/rollout.ts";
+import { MIN_REVISION_EVERY_TRIAL, MIN_REVISION_VERDICTS } from "../../ports/rollout.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
@@ -157,11 +157,13 @@ export class NodeApplication implements Application {
     const now = options.clock.now();
     const leaderId = replica?.core.lockView(now).leader;
     const leader = replica?.core.members.find(({ id }) => id === leaderId);
-    // An older leader starts no trial.
-    const isSupported = leader === undefined || peers.supportsRevision(MIN_REVISION_VERDICTS, leader);
+    const isOlder = (revision: number): boolean => leader !== undefined && !peers.supportsRevision(revision, leader);
     const hasLeader = replica !== null && (leaderId === this.#node.self?.id || !replica.lock.isLeaderless(now));
     const isLost = this.recovering() || this.#node.awaitsIncompatiblePeers;
-    return pod.revisions.objection(hasLeader ? isSupported : !isLost);
+    return pod.revisions.objection(
+      hasLeader ? !isOlder(MIN_REVISION_VERDICTS) : !isLost,
+      isOlder(MIN_REVISION_EVERY_TRIAL),
+    );
   }
 
   /** Whether the application may start although the pod is not ready, because its group is lost. */

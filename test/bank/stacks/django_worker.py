@@ -51,7 +51,7 @@ def transfer_under(*holds: tenure.Hold) -> None:
     # [readme]
     with transaction.atomic(), connection.cursor() as cursor:
         for hold in holds:
-            cursor.execute("SELECT tenure_fence('billing', %s, %s)", [hold.name, hold.token])
+            cursor.execute("SELECT tenure_fence('billing', %s, %s)", [hold.name or "", hold.token])
         transfer()
     # [/readme]
 

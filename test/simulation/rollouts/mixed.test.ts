@@ -67,3 +67,28 @@ it.each([
     serving === "v2",
   ]);
 });
+
+it.each([{}, { version: "0.8.0" }])(
+  "a pod whose old pods have gone becomes ready under another workload's leader %o",
+  async (sidecar) => {
+    const cluster = new RolloutCluster(new MixedHosts(1));
+    const other = { revision: "o1", behavior: "works", ...sidecar } as const;
+    await cluster.install({ name: "other", kind: "Deployment", replicas: 2, template: other });
+    const app = {
+      name: "app",
+      kind: "Deployment",
+      replicas: 1,
+      template: { ...OLD, options: { verifyRollouts: false } },
+    } as const;
+    await cluster.install(app);
+    cluster.isPaused = true;
+    const pod = await cluster.addPod(app, { revision: "v2", behavior: "neverRequests" });
+    await cluster.run(10_000);
+    expect(pod.passesProbe).toBe(false);
+    cluster.podOf("v1").terminate();
+    await cluster.run(5_000);
+    pod.behavior = "works";
+    await cluster.run(20_000);
+    expect(pod.isReady).toBe(true);
+  },
+);

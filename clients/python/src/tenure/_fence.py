@@ -133,7 +133,8 @@ class _Transaction:
         if await driver.in_transaction():
             raise FenceError(
                 "the connection is already in a transaction, which may have read outdated data; commit or roll "
-                "back first, and do not call fence.transaction() inside atomic(), begin() or another fence"
+                "back first, and do not call fence.transaction() inside atomic(), begin() or another fence; "
+                "for two locks, call the SQL function tenure_fence"
             )
         async with AsyncExitStack() as stack:
             await stack.enter_async_context(driver.connect())
