@@ -96,6 +96,7 @@ export class Trials {
     this.#nextSampleAtMs = now.monotonicMs + node.timing.heartbeatIntervalMs / 2;
     this.#token = token;
     if (pod.activity.wantsLock(now.monotonicMs)) revisions.noteDemand();
+    this.#retractFailure(now);
     this.#judge(token, now);
     const view = core.view(now);
     const { revision } = revisions;
@@ -126,15 +127,6 @@ export class Trials {
   #judge(token: FencingToken | null, now: Now): void {
     const { node, pod, cause } = this.#options;
     const nowMs = now.monotonicMs;
-    const { own, wasProven } = pod.revisions;
-    // A revoked proof stays revoked. Otherwise each new trial would advance a release that keeps stalling.
-    if (
-      own?.verdict === "failed" &&
-      !wasProven &&
-      own.token === pod.failure?.token &&
-      this.#hasReturned(pod.failure, now)
-    )
-      pod.revisions.judge(own, { verdict: "untried", reason: null, token: own.token });
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);
       const [isRetry, followsLoss] = [cause() === "transfer", this.#tenures[0]?.failure === null];
@@ -149,6 +141,14 @@ export class Trials {
     const [current, verdict] = [this.#tenures[0], pod.revisions.own?.verdict];
     const isUndecided = verdict === "untried" || (verdict === "failed" && current?.isRetry === true);
     this.#isOnTrial = isUndecided && current?.trial.token === token && current.trial.isOpen;
+  }
+
+  /** A revoked proof stays revoked, or each new trial would advance a release that keeps stalling. */
+  #retractFailure(now: Now): void {
+    const { revisions, failure } = this.#options.pod;
+    const { own, wasProven } = revisions;
+    if (own?.verdict === "failed" && !wasProven && own.token === failure?.token && this.#hasReturned(failure, now))
+      revisions.judge(own, { verdict: "untried", reason: null, token: own.token });
   }
 
   #conductIn(tenure: Tenure, now: Now): Conduct {

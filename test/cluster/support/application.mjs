@@ -29,10 +29,9 @@ async function stop() {
 }
 
 const stopping = new AbortController();
-process.once("SIGTERM", async () => {
+process.once("SIGTERM", () => {
   stopping.abort();
-  await stop();
-  process.exit();
+  void stop().then(() => process.exit());
 });
 
 // The backend of the leader Service.

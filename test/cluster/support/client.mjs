@@ -9,10 +9,12 @@ const TIMEOUT_MS = 30_000;
 
 const poll = () =>
   new Promise((resolve) => {
-    const request = get(process.argv[2], { agent: new Agent(), timeout: TIMEOUT_MS }, async (response) => {
+    const onResponse = async (response) => {
       const text = (await response.toArray()).join("");
       resolve(response.statusCode === 200 ? text.trim() : null);
-    });
+    };
+    const options = { agent: new Agent(), timeout: TIMEOUT_MS };
+    const request = get(process.argv[2], options, (response) => void onResponse(response));
     request.on("timeout", () => request.destroy()).on("error", () => resolve(null));
   });
 

@@ -51,4 +51,4 @@ async function write(writer) {
 }
 
 for (let writer = 0; writer < Number(writers); writer++) void write(writer);
-setInterval(async () => (await open())?.destroy(), INTERVAL_MS);
+setInterval(() => void open().then((socket) => socket?.destroy()), INTERVAL_MS);
