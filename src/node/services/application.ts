@@ -160,10 +160,8 @@ export class NodeApplication implements Application {
     const isOlder = (revision: number): boolean => leader !== undefined && !peers.supportsRevision(revision, leader);
     const hasLeader = replica !== null && (leaderId === this.#node.self?.id || !replica.lock.isLeaderless(now));
     const isLost = this.recovering() || this.#node.awaitsIncompatiblePeers;
-    return pod.revisions.objection(
-      hasLeader ? !isOlder(MIN_REVISION_VERDICTS) : !isLost,
-      isOlder(MIN_REVISION_EVERY_TRIAL),
-    );
+    const awaitsOlderLeader = isOlder(MIN_REVISION_EVERY_TRIAL) && pod.activity.wantsLock(now.monotonicMs);
+    return pod.revisions.objection(hasLeader ? !isOlder(MIN_REVISION_VERDICTS) : !isLost, awaitsOlderLeader);
   }
 
   /** Whether the application may start although the pod is not ready, because its group is lost. */

@@ -87,6 +87,7 @@ it.each([{}, { version: "0.8.0" }])(
     expect(pod.passesProbe).toBe(false);
     cluster.podOf("v1").terminate();
     await cluster.run(5_000);
+    expect(pod.passesProbe).toBe(false);
     pod.behavior = "works";
     await cluster.run(20_000);
     expect(pod.isReady).toBe(true);

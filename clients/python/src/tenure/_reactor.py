@@ -42,7 +42,9 @@ _FAILURE_DELAY = 0.1
 def caller_turn() -> "threading.RLock":
     """Take this before the mutex, so that the background thread competes with only one of a burst of callers."""
     # The first caller in the queue may be waiting for this thread.
-    return mutex if mutex._is_owned() else caller_queue  # type: ignore[attr-defined]
+    # Signal handlers run while the main thread waits, and may join a thread that needs its turn.
+    is_exempt = mutex._is_owned() or threading.current_thread() is threading.main_thread()  # type: ignore[attr-defined]
+    return mutex if is_exempt else caller_queue
 
 
 def log_later(level: int, message: str) -> None:
