@@ -144,7 +144,11 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     { what: "SIGTERM", signal: "SIGTERM", status: 0, cause: "resign" },
   ] as const)("gives the cause $cause after $what", { timeout: TIMEOUT_MS }, async ({ signal, status, cause }) => {
     const { worker } = await startPair({ ENDING: "1ms" });
-    const { manager } = await worker(0);
+    const { manager, sidecar: leader } = await worker(0);
+    // Otherwise the lock would stay in the leader's pod, and move later because that is idle.
+    const contenders = async (): Promise<number> =>
+      (await leader.cluster()).members.filter((each) => each.wantsLeadership === true).length;
+    await expect.poll(contenders, { timeout: TIMEOUT_MS }).toBe(2);
     manager.kill(signal);
     expect(await manager.exited).toBe(status);
     const { sidecar } = await worker(1);

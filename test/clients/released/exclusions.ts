@@ -20,8 +20,16 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
   },
 ];
 
+const lateRenewal = (name: string): Exclusion => ({
+  versions: ["0.8.0"],
+  name,
+  reason: "Corrected result: the warning advises a longer application timeout only if that timeout has ended the hold.",
+});
+
 /** Keyed by the name of the runner. */
 export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
+  Go: [lateRenewal("TestTimeOfALossWithoutAResponse")],
+  JUnit: [lateRenewal("aCheckEndsWithoutARenewalAndThePauseIsLoggedOnce()")],
   Vitest: [
     {
       versions: ["0.7.0"],
@@ -46,5 +54,7 @@ export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
       name: "test_outcomes.OutcomeTest.test_exits",
       reason: "Corrected result: a job that calls `sys.exit(0)` without a signal has succeeded, as it had in 0.7.0.",
     },
+    lateRenewal("test_checks.CheckTest.test_neither_a_later_stall_nor_many_threads_conceal_a_long_pause"),
+    lateRenewal("test_checks.CheckTest.test_work_that_stops_at_a_late_loss_is_no_overrun"),
   ],
 };
