@@ -93,6 +93,8 @@ export class NodeWorld {
     this.after(durationMs, () => {
       env.isFaultPhase = false;
       env.network.settings = env.swarm.healthyLink;
+      // An isolated machine would otherwise stay cut off from the API server for several group leases.
+      env.api.cutOff.clear();
     });
   }
 
