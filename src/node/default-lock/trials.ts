@@ -214,10 +214,10 @@ export class Trials {
 
   #offerStandings(): void {
     const { pod, offer } = this.#options;
-    const { standings, isVerified } = pod.revisions;
-    const text = JSON.stringify([...standings]);
-    if (text !== this.#offered && offer({ kind: "setStandings", standings, prefersOwnRevision: isVerified }))
-      this.#offered = text;
+    const { standings, own } = pod.revisions;
+    const prefersOwnRevision = own?.verdict === "proven";
+    const text = JSON.stringify([prefersOwnRevision, ...standings]);
+    if (text !== this.#offered && offer({ kind: "setStandings", standings, prefersOwnRevision })) this.#offered = text;
   }
 
   /** The best successor comes first. */

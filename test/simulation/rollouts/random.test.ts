@@ -54,51 +54,55 @@ function faultsOf({ rates, link, healthyLink, diskMs, diskFault, apiFault, dnsFa
   };
 }
 
-it.each(SEEDS)("verified rollouts neither deadlock nor misjudge a release, with seed %i", async (seed) => {
-  const prng = new Prng(seed);
-  const [isFaulty, isMixed] = [seed % 3 === 1, seed % 3 === 2];
-  const world = isMixed ? new MixedHosts(seed) : new CurrentHosts(SLOTS, seed, isFaulty ? faultsOf : undefined);
-  let releases = 0;
-  const release = (behavior: Behavior, mayBeOlder = isMixed): Template => {
-    releases += 1;
-    const kind = behavior === "hangs" ? "tenure-run" : prng.pick(["tenure-run", "library"] as const);
-    const older = mayBeOlder && prng.happens(0.5) ? { version: "0.8.0" } : {};
-    const [ignoresDrain, exitsOnLoss] = [seed % 4 === 0, kind === "library" && prng.happens(0.5)];
-    return { revision: `${behavior.toLowerCase()}-${releases}`, behavior, kind, ignoresDrain, exitsOnLoss, ...older };
-  };
-  const cluster = await new RolloutCluster<Hosts>(world).install({
-    name: "app",
-    kind: prng.pick(["Deployment", "StatefulSet"] as const),
-    replicas: 1 + prng.below(3),
-    minReadyMs: prng.pick([0, 10_000]),
-    template: { ...release("works"), options: { verifyRollouts: prng.happens(0.8) } },
-  });
-  if (prng.happens(0.3)) {
-    const template = release(prng.pick(["works", "neverRequests"] as const));
-    cluster.workloads.push({ name: "other", kind: "Deployment", replicas: 1, template });
-  }
-  if (isFaulty && world instanceof CurrentHosts) world.injectFaults(FAULT_PHASE_MS);
-  for (let step = 0; step < STEPS; step += 1) {
-    if (step % 4 === 0) cluster.workload.template = release(prng.happens(0.4) ? "works" : prng.pick(BROKEN));
-    else prng.pick(DISTURBANCES)(cluster, prng);
-    await cluster.run(prng.logUniform(500, 15_000));
-  }
-  // A group that has lost its quorum without a ticket waits for its group lease.
-  await cluster.run(isFaulty ? FAULT_PHASE_MS : 15_000);
-  await cluster.until(
-    "a group",
-    () => cluster.pods.every(({ api }) => /^(?:holder|follower)$/u.test(api?.status().reason ?? "")),
-    900_000,
-  );
-  cluster.workload.template = release("works", false);
-  await cluster.untilComplete(400_000);
-  await cluster.run(30_000);
-  const { tenures } = cluster;
-  await cluster.run(20_000);
-  expect(cluster.tenures).toBe(tenures);
-  expect(cluster.serving).toMatch(/^works/u);
-  expect(cluster.drains("trial")).toBeLessThanOrEqual(3 * releases);
-  const isWrong = ({ revision, verdict }: (typeof cluster.judgements)[number]): boolean =>
-    revision.startsWith("works") ? verdict === "failed" && !isMixed : verdict === "proven";
-  expect(cluster.judgements.filter(isWrong)).toEqual([]);
-});
+/** In seed 136, a release that keeps resigning has become ready, and must not keep a fixed one from its trial. */
+it.each([...new Set([...SEEDS, 136])])(
+  "verified rollouts neither deadlock nor misjudge a release, with seed %i",
+  async (seed) => {
+    const prng = new Prng(seed);
+    const [isFaulty, isMixed] = [seed % 3 === 1, seed % 3 === 2];
+    const world = isMixed ? new MixedHosts(seed) : new CurrentHosts(SLOTS, seed, isFaulty ? faultsOf : undefined);
+    let releases = 0;
+    const release = (behavior: Behavior, mayBeOlder = isMixed): Template => {
+      releases += 1;
+      const kind = behavior === "hangs" ? "tenure-run" : prng.pick(["tenure-run", "library"] as const);
+      const older = mayBeOlder && prng.happens(0.5) ? { version: "0.8.0" } : {};
+      const [ignoresDrain, exitsOnLoss] = [seed % 4 === 0, kind === "library" && prng.happens(0.5)];
+      return { revision: `${behavior.toLowerCase()}-${releases}`, behavior, kind, ignoresDrain, exitsOnLoss, ...older };
+    };
+    const cluster = await new RolloutCluster<Hosts>(world).install({
+      name: "app",
+      kind: prng.pick(["Deployment", "StatefulSet"] as const),
+      replicas: 1 + prng.below(3),
+      minReadyMs: prng.pick([0, 10_000]),
+      template: { ...release("works"), options: { verifyRollouts: prng.happens(0.8) } },
+    });
+    if (prng.happens(0.3)) {
+      const template = release(prng.pick(["works", "neverRequests"] as const));
+      cluster.workloads.push({ name: "other", kind: "Deployment", replicas: 1, template });
+    }
+    if (isFaulty && world instanceof CurrentHosts) world.injectFaults(FAULT_PHASE_MS);
+    for (let step = 0; step < STEPS; step += 1) {
+      if (step % 4 === 0) cluster.workload.template = release(prng.happens(0.4) ? "works" : prng.pick(BROKEN));
+      else prng.pick(DISTURBANCES)(cluster, prng);
+      await cluster.run(prng.logUniform(500, 15_000));
+    }
+    // A group that has lost its quorum without a ticket waits for its group lease.
+    await cluster.run(isFaulty ? FAULT_PHASE_MS : 15_000);
+    await cluster.until(
+      "a group",
+      () => cluster.pods.every(({ api }) => /^(?:holder|follower)$/u.test(api?.status().reason ?? "")),
+      900_000,
+    );
+    cluster.workload.template = release("works", false);
+    await cluster.untilComplete(400_000);
+    await cluster.run(30_000);
+    const { tenures } = cluster;
+    await cluster.run(20_000);
+    expect(cluster.tenures).toBe(tenures);
+    expect(cluster.serving).toMatch(/^works/u);
+    expect(cluster.drains("trial")).toBeLessThanOrEqual(3 * releases);
+    const isWrong = ({ revision, verdict }: (typeof cluster.judgements)[number]): boolean =>
+      revision.startsWith("works") ? verdict === "failed" && !isMixed : verdict === "proven";
+    expect(cluster.judgements.filter(isWrong)).toEqual([]);
+  },
+);
