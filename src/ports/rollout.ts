@@ -23,8 +23,7 @@ export interface RevisionStatus {
 
 /** The advice for a proven revision that has a reason. */
 export const SHARED_CAUSE =
-  "If that persists, a rollback will not help. Check what both share, " +
-  "such as a mounted ConfigMap or Secret, or migrated data";
+  "If that persists, a rollback will not help. Check their shared data, and any mounted ConfigMap or Secret";
 
 /** The leader, while its revision is on trial. */
 export interface TrialStatus {

@@ -152,7 +152,7 @@ export class Trials {
   }
 
   #conductIn(tenure: Tenure, now: Now): Conduct {
-    const [{ token }, { sinceMs }] = [tenure.trial, tenure];
+    const { token } = tenure.trial;
     const { pod, lock } = this.#options;
     const { activity, programs } = pod;
     const nowMs = now.monotonicMs;
@@ -168,7 +168,7 @@ export class Trials {
       isLeading: status.token === token,
       isPodStopping: pod.stopping,
       wantsLock: activity.wantsLock(nowMs) || activity.isPollingWithoutTimeout,
-      activeAtMs: nowMs - idleMs >= sinceMs ? nowMs - idleMs : null,
+      activeAtMs: nowMs - idleMs >= tenure.sinceMs ? nowMs - idleMs : null,
       hasClientId: status.client !== null,
       program: run && {
         readySinceMs: run.state === "ready" ? nowMs - run.forMs : null,
@@ -242,9 +242,8 @@ export class Trials {
       const target = replacementOf(this.#candidates, this.#standingOf(revisions.revision))?.member.name;
       // A program that is not ready has no work to finish, and may hang.
       const isWorking = (pod.programs.runOf(token)?.state ?? "ready") === "ready";
-      return target === undefined
-        ? null
-        : { cause: "trial_failed", target, drainTimeoutMs: isWorking ? drainTimeoutMs : 0 };
+      if (target === undefined) return null;
+      return { cause: "trial_failed", target, drainTimeoutMs: isWorking ? drainTimeoutMs : 0 };
     }
     for (const { member, revision, standing, hasClientId } of this.#candidates) {
       const record = findRecord(revisions.records, revision);

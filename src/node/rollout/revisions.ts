@@ -20,6 +20,8 @@ import {
 import type { NodeOptions } from "../options.ts";
 import { revisionInName, workloadInName } from "../revision.ts";
 
+const STALLED_AFTER_TRIALS = 3;
+
 export type RevisionsOptions = Pick<
   NodeOptions,
   "locksOnly" | "name" | "observer" | "podRevision" | "verdictStore" | "verifyRollouts"
@@ -107,8 +109,8 @@ export class Revisions {
   /** The verdict for the metrics. Repeated interruptions stall a rollout as a failure does, and need the same alert. */
   get reportedVerdict(): Verdict | null {
     const { own } = this;
-    const isStalled = own?.verdict === "untried" && own.trials >= 3 && this.#view?.trial?.revision !== own.revision;
-    return isStalled ? "failed" : (own?.verdict ?? null);
+    const isWaiting = own?.verdict === "untried" && this.#view?.trial?.revision !== own.revision;
+    return isWaiting && own.trials >= STALLED_AFTER_TRIALS ? "failed" : (own?.verdict ?? null);
   }
 
   /** Resolves once everything has been saved. */
