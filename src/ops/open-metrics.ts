@@ -1,6 +1,7 @@
 /**
  * Content negotiation for `/metrics`. A scraper that explicitly prefers OpenMetrics 1.0.0 receives it; every other
- * client receives the Prometheus text format.
+ * client receives the Prometheus text format. prom-client's own OpenMetrics output is not used, because rendering it
+ * removes `_total` from the counters themselves, which renames them in every later scrape of the text format.
  */
 import { Registry } from "prom-client";
 

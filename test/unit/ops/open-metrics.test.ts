@@ -1,4 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { type Metric, type OpenMetricsContentType, Registry } from "prom-client";
+import { describe, expect, it, vi } from "vitest";
+import { legacyMetrics } from "../../../src/compat/metrics.ts";
 import { createMetrics } from "../../../src/ops/metrics.ts";
 import { negotiateFormat } from "../../../src/ops/open-metrics.ts";
 import { nodeSample } from "../../support/node-sample.ts";
@@ -27,19 +29,28 @@ describe("OpenMetrics", () => {
     expect(negotiateFormat(accept, "").contentType.startsWith(OPEN_METRICS)).toBe(isSelected);
   });
 
-  it("has the same samples, and names counter families without _total", async () => {
+  it("has the same samples as the text format, and equals prom-client's own output", async () => {
+    const rendering = vi.spyOn(Registry.prototype, "metrics");
     const metrics = createMetrics({
       sample: nodeSample,
       ready: () => true,
       version: "1.2.3",
       alerting: watchOptions(),
+      extra: legacyMetrics(null),
     });
     const text = await metrics.render();
     const { body } = negotiateFormat(OPEN_METRICS, text);
     const samplesOf = (of: string): readonly string[] => of.split("\n").filter((line) => /^\w/u.test(line));
     expect(samplesOf(body)).toEqual(samplesOf(text));
     expect(body).toContain("\n# TYPE tenure_tenures counter\ntenure_tenures_total 0\n");
-    expect(body).not.toMatch(/\n\n|# (?:HELP|TYPE) \w+_total /u);
-    expect(body.endsWith("\n# EOF\n")).toBe(true);
+
+    const own = new Registry<OpenMetricsContentType>();
+    own.setContentType(Registry.OPENMETRICS_CONTENT_TYPE);
+    const registry = rendering.mock.contexts[0] as Registry;
+    rendering.mockRestore();
+    for (const { name } of metrics.describe()) own.registerMetric(registry.getSingleMetric(name) as Metric);
+    expect(body).toBe(await own.metrics());
+    // Once prom-client stops renaming the counters, its output can replace the conversion.
+    expect(await metrics.render()).toContain("\ntenure_tenures 0\n");
   });
 });
