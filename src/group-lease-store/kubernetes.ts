@@ -5,7 +5,8 @@
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_LEASE_DURATION_MS, MAX_LEASE_JOBS_BYTES, MAX_TOKEN_BASE } from "../base/limits.ts";
-import { connectToKubernetes, type KubernetesApi } from "../kubernetes/api.ts";
+import { connectToKubernetes } from "../kubernetes/api.ts";
+import type { Fields, KubernetesApi, V1Lease, V1LeaseSpec, V1ObjectMeta, Wire } from "../kubernetes/api.ts";
 import { ceilingOf } from "../lease/token.ts";
 import {
   type GroupLeaseStore,
@@ -33,14 +34,14 @@ const LeaseSchema = v.object({
     uid: v.string(),
     resourceVersion: v.string(),
     annotations: v.optional(v.record(v.string(), v.string()), {}),
-  }),
+  } satisfies Fields<V1ObjectMeta>),
   spec: v.object({
     holderIdentity: v.optional(v.string(), ""),
     leaseDurationSeconds: v.optional(v.number(), 0),
     leaseTransitions: v.optional(v.number(), 0),
     renewTime: v.optional(v.string(), ""),
-  }),
-});
+  } satisfies Fields<V1LeaseSpec>),
+} satisfies Fields<V1Lease>);
 type Lease = v.InferOutput<typeof LeaseSchema>;
 type RawAnnotations = Lease["metadata"]["annotations"];
 
@@ -102,9 +103,9 @@ export class KubernetesGroupLease implements GroupLeaseStore {
     const body = this.#bodyOf(record, version);
     const lease =
       version === null
-        ? await this.#request(() => this.#api.create(this.#collectionPath, body), ["kubernetes_conflict"])
+        ? await this.#request(() => this.#api.create<V1Lease>(this.#collectionPath, body), ["kubernetes_conflict"])
         : await this.#request(
-            () => this.#api.patch(`${this.#collectionPath}/${this.#name}`, body),
+            () => this.#api.patch<V1Lease>(`${this.#collectionPath}/${this.#name}`, body),
             ["kubernetes_conflict", "kubernetes_not_found"],
           );
     return lease === null ? null : versionOf(lease);
@@ -184,7 +185,7 @@ export class KubernetesGroupLease implements GroupLeaseStore {
   }
 
   /** Builds a body that is valid both for creating the Lease and as a merge patch. */
-  #bodyOf(record: GroupRecord, version: string | null): object {
+  #bodyOf(record: GroupRecord, version: string | null): Wire<V1Lease> {
     const { holder } = record;
     const [uid, resourceVersion] = version?.split("/") ?? [];
     const previous = version === null ? null : this.#lastSeen;
@@ -218,7 +219,7 @@ function renewTimeAfter(previous: string): string {
   return new Date(nowMs === Date.parse(previous) ? nowMs + 1 : nowMs).toISOString().replace("Z", "000Z");
 }
 
-function annotationsOf(record: GroupRecord, renewTime: string, isPatch: boolean): object {
+function annotationsOf(record: GroupRecord, renewTime: string, isPatch: boolean): Wire<V1ObjectMeta["annotations"]> {
   // In a merge patch, null removes an annotation. A new object simply lacks it.
   const absent = isPatch ? null : undefined;
   return {

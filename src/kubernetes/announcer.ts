@@ -6,27 +6,20 @@
 import { messageOf, TenureError } from "../base/errors.ts";
 import type { Observer } from "../ports/observer.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
-import { ElectionEvents } from "./election-events.ts";
+import { ElectionEvents, type ElectionEventsOptions } from "./election-events.ts";
 import { LeaderMarks, type MarkSettings } from "./leader-marks.ts";
 import { updateLeaderService } from "./leader-service.ts";
 import { ProgramEvents } from "./program-events.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
 
-export interface AnnouncerOptions {
+export interface AnnouncerOptions extends Omit<ElectionEventsOptions, "api" | "lease"> {
   /** The name of the leader Service, or null to manage none. */
   readonly service: string | null;
   /** The Lease to attach Events to, or null to create none. */
   readonly lease: string | null;
   /** How to mark the leader's pod. If absent, it is not marked. */
   readonly marks?: MarkSettings | undefined;
-  readonly pod: string;
   readonly podUid?: string | null;
-  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
-  readonly token: () => number | null;
-  /** Whether the lock is free, as far as this pod knows. */
-  readonly isVacant: () => boolean;
-  /** Why the current tenure began, if that is known. */
-  readonly cause?: () => string | null;
   readonly onError: (error: TenureError, where: string) => void;
   /** A path prefix for the service account directory, for tests. */
   readonly root?: string;

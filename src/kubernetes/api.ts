@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { request, type RequestOptions } from "node:https";
+import type { KubernetesObject, V1Status } from "@kubernetes/client-node";
 import * as v from "valibot";
 import { assert } from "../base/assert.ts";
 import { messageOf, TenureError, type ErrorCode } from "../base/errors.ts";
@@ -13,17 +14,21 @@ import { exchange, type HttpResponse } from "../net/exchange.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { sendHedged, type Send } from "./hedged-request.ts";
 
+export type { V1Lease, V1LeaseSpec, V1ObjectMeta } from "@kubernetes/client-node";
+
+/** A model of the client library as it is sent, with times as strings. In a merge patch, null removes a field. */
+export type Wire<T> = T extends Date ? string : { readonly [K in keyof T]: Wire<T[K]> | null | undefined };
+/** The validators for some fields of a model. */
+export type Fields<T> = { readonly [K in keyof T]?: v.GenericSchema<Wire<T[K]> | undefined, unknown> };
+
 /** Paths are relative to the server's root, for example `/api/v1/namespaces/default/secrets/app`. */
 export interface KubernetesApi {
   /** The namespace of this pod. */
   readonly namespace: string;
   readonly get: (path: string) => Promise<unknown>;
-  readonly create: (path: string, body: object) => Promise<unknown>;
-  /**
-   * Applies a JSON merge patch, in which null removes a field. Fails with `kubernetes_conflict` if `metadata` contains
-   * a `resourceVersion` or `uid` that no longer matches the object.
-   */
-  readonly patch: (path: string, body: object) => Promise<unknown>;
+  readonly create: <T = KubernetesObject>(path: string, body: NoInfer<Wire<T>> & object) => Promise<unknown>;
+  /** Applies a JSON merge patch. Fails with `kubernetes_conflict` if its `resourceVersion` or `uid` is outdated. */
+  readonly patch: <T = KubernetesObject>(path: string, body: NoInfer<Wire<T>> & object) => Promise<unknown>;
 }
 
 export interface KubernetesOptions {
@@ -113,8 +118,8 @@ function requireServiceAccount(directory: string): void {
   );
 }
 
-const StatusSchema = v.object({ kind: v.literal("Status"), message: v.string() });
-const ObjectSchema = v.object({ metadata: v.object({ name: v.string() }) });
+const StatusSchema = v.object({ kind: v.literal("Status"), message: v.string() } satisfies Fields<V1Status>);
+const ObjectSchema = v.object({ metadata: v.object({ name: v.string() }) } satisfies Fields<KubernetesObject>);
 /** The server's own message is only "Unauthorized". */
 const CAUSES_OF_401 =
   " (the API server is shutting down, the token has expired, or the pod or its service account was deleted)";

@@ -3,7 +3,7 @@
  * so two pods can carry them for a moment.
  */
 import { TenureError } from "../base/errors.ts";
-import type { KubernetesApi } from "./api.ts";
+import type { KubernetesApi, V1ObjectMeta, Wire } from "./api.ts";
 import { patchPodMetadata } from "./patch-pod.ts";
 
 export interface MarkSettings {
@@ -82,7 +82,7 @@ export class LeaderMarks {
     }
   }
 
-  #metadata(isLeader: boolean): object {
+  #metadata(isLeader: boolean): Wire<V1ObjectMeta> {
     const { label, deletionCost } = this.#options;
     const cost = isLeader ? String(deletionCost) : null;
     return {

@@ -3,9 +3,10 @@
  * its fencing token. Each write is conditional on the resourceVersion that was read, so a delayed write cannot
  * overwrite that of a newer holder.
  */
+import type { V1Service, V1ServiceSpec } from "@kubernetes/client-node";
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
-import type { KubernetesApi } from "./api.ts";
+import type { Fields, KubernetesApi, Wire } from "./api.ts";
 import { patchPodMetadata } from "./patch-pod.ts";
 
 export interface LeaderServiceOptions {
@@ -27,8 +28,8 @@ const SELECT_NO_POD = { [MEMBER_LABEL]: "Nobody" };
 const StringMap = v.optional(v.record(v.string(), v.string()), {});
 const ServiceSchema = v.object({
   metadata: v.object({ uid: v.string(), resourceVersion: v.string(), annotations: StringMap }),
-  spec: v.object({ selector: StringMap }),
-});
+  spec: v.object({ selector: StringMap } satisfies Fields<V1ServiceSpec>),
+} satisfies Fields<V1Service>);
 type Service = v.InferOutput<typeof ServiceSchema>;
 
 /**
@@ -53,7 +54,7 @@ async function update(api: KubernetesApi, path: string, { pod, token }: LeaderSe
   const isSelected = selector[key] === pod;
   const ownToken = token();
   if (ownToken === null) {
-    if (isSelected) await api.patch(path, selectorPatch(service, SELECT_NO_POD));
+    if (isSelected) await api.patch<V1Service>(path, selectorPatch(service, SELECT_NO_POD));
     return;
   }
   const publishedToken = Number(service.metadata.annotations[TOKEN_ANNOTATION] ?? 0);
@@ -61,7 +62,7 @@ async function update(api: KubernetesApi, path: string, { pod, token }: LeaderSe
   rejectForeignService(service, publishedToken, ownToken);
   // The member label identifies the pod rather than its role, and so never needs to be removed.
   if (key === MEMBER_LABEL) await patchPodMetadata(api, pod, { labels: { [MEMBER_LABEL]: pod } });
-  await api.patch(path, selectorPatch(service, { [key]: pod }, ownToken));
+  await api.patch<V1Service>(path, selectorPatch(service, { [key]: pod }, ownToken));
 }
 
 /**
@@ -87,9 +88,9 @@ function rejectForeignService({ metadata, spec }: Service, publishedToken: numbe
 /** Builds a merge patch that replaces the selector. A merge patch must remove the existing keys individually. */
 function selectorPatch(
   { metadata, spec }: Service,
-  selector: Readonly<Record<string, string>>,
+  selector: V1ServiceSpec["selector"],
   token?: number,
-): object {
+): Wire<V1Service> {
   const { uid, resourceVersion } = metadata;
   const cleared = Object.fromEntries(Object.keys(spec.selector).map((key) => [key, null]));
   const annotations = token === undefined ? undefined : { [TOKEN_ANNOTATION]: String(token) };

@@ -1,18 +1,19 @@
 /** Changes the labels and annotations of a pod with whichever permission the sidecar has. */
+import type { V1ObjectMeta, V1Pod } from "@kubernetes/client-node";
 import { TenureError } from "../base/errors.ts";
-import type { KubernetesApi } from "./api.ts";
+import type { KubernetesApi, Wire } from "./api.ts";
 
 /**
  * Applies a merge patch to the pod's metadata. The status subresource needs the narrower permission, but a namespace
  * administrator can grant access only to the pod itself.
  */
-export async function patchPodMetadata(api: KubernetesApi, pod: string, metadata: object): Promise<void> {
+export async function patchPodMetadata(api: KubernetesApi, pod: string, metadata: Wire<V1ObjectMeta>): Promise<void> {
   const path = `/api/v1/namespaces/${api.namespace}/pods/${pod}`;
   try {
-    await api.patch(`${path}/status`, { metadata });
+    await api.patch<V1Pod>(`${path}/status`, { metadata });
   } catch (error) {
     if (!isForbidden(error)) throw error;
-    await api.patch(path, { metadata }).catch((fallbackError: unknown) => {
+    await api.patch<V1Pod>(path, { metadata }).catch((fallbackError: unknown) => {
       // If both are forbidden, report the narrower permission as the missing one.
       throw isForbidden(fallbackError) ? error : fallbackError;
     });

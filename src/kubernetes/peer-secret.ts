@@ -5,10 +5,11 @@
  * rotation therefore has three phases: trust the new CA, switch to the new certificate, and remove the old CA.
  */
 import { X509Certificate } from "node:crypto";
+import type { V1Secret } from "@kubernetes/client-node";
 import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
 import { CERTIFICATE_MIN_REMAINING_MS } from "../base/limits.ts";
-import type { KubernetesApi } from "./api.ts";
+import type { Fields, KubernetesApi } from "./api.ts";
 import { makePeerCertificate } from "./x509.ts";
 
 const Base64 = v.pipe(
@@ -18,7 +19,7 @@ const Base64 = v.pipe(
 const SecretSchema = v.object({
   metadata: v.object({ resourceVersion: v.string() }),
   data: v.object({ "ca.crt": Base64, "tls.crt": Base64 }),
-});
+} satisfies Fields<V1Secret>);
 type Secret = v.InferOutput<typeof SecretSchema>;
 
 export interface PeerSecretOptions {
@@ -90,7 +91,7 @@ async function read(options: PeerSecretOptions): Promise<Secret | null> {
 
 async function create(options: PeerSecretOptions): Promise<void> {
   const { ca, certificate, key } = await makePeerCertificate(options.service);
-  await options.api.create(pathOf(options), {
+  await options.api.create<V1Secret>(pathOf(options), {
     apiVersion: "v1",
     kind: "Secret",
     metadata: { name: options.name },
@@ -101,14 +102,10 @@ async function create(options: PeerSecretOptions): Promise<void> {
 }
 
 /** Fails with `kubernetes_conflict` if the Secret has changed since `existing` was read. */
-async function write(
-  options: PeerSecretOptions,
-  existing: Secret,
-  data: Readonly<Record<string, string>>,
-): Promise<Secret> {
+async function write(options: PeerSecretOptions, existing: Secret, data: Record<string, string>): Promise<Secret> {
   const { resourceVersion } = existing.metadata;
-  const patch = { metadata: { resourceVersion }, data: encode(data) };
-  return v.parse(SecretSchema, await options.api.patch(`${pathOf(options)}/${options.name}`, patch));
+  const patch = { metadata: { resourceVersion }, data: encode(data) } satisfies V1Secret;
+  return v.parse(SecretSchema, await options.api.patch<V1Secret>(`${pathOf(options)}/${options.name}`, patch));
 }
 
 function encode(data: Readonly<Record<string, string>>): Record<string, string> {
