@@ -9,10 +9,12 @@ import { messageOf, TenureError } from "../base/errors.ts";
 import { isSafePlain, resolvePlain } from "./scalars.ts";
 
 /**
- * Bounds the values of one document, and those that aliases add to the whole input. The largest object that an API
- * server accepts has fewer.
+ * Bounds the values of one document, and those that excessive aliases add to the whole input. The largest object that
+ * an API server accepts has fewer.
  */
 const MAX_VALUES = 2_000_000;
+/** Aliases are excessive if they multiply a document's nodes by more than this, which kubectl and Helm also refuse. */
+const MAX_ALIAS_FACTOR = 100;
 /** Ends the expansion of an alias that contains itself. Custom resource definitions reach a depth of about 40. */
 const MAX_DEPTH = 200;
 
@@ -116,7 +118,7 @@ function withComments(node: yaml.Node, original: unknown): yaml.Node {
 export class ManifestDocument {
   readonly source: Source;
   readonly value: unknown;
-  /** How many values the input's aliases have added up to the end of this document, at least. */
+  /** How many values the input's excessive aliases have added up to the end of this document. */
   readonly expansion: number;
   readonly #text: string;
   readonly #parsed: yaml.Document;
@@ -126,11 +128,10 @@ export class ManifestDocument {
   readonly #origins = new WeakMap<object, yaml.YAMLMap | yaml.YAMLSeq>();
   readonly #maxSteps: number;
   #steps = 0;
+  #nodes = 0;
 
   /** @param expansion that of the previous document */
   constructor(source: Source, expansion = 0) {
-    // Without aliases, a document has fewer values than characters.
-    this.#maxSteps = Math.min(MAX_VALUES, MAX_VALUES - expansion + source.text.length + 1);
     this.source = source;
     this.#text = source.text.replaceAll("\r\n", "\n");
     try {
@@ -149,8 +150,10 @@ export class ManifestDocument {
       if (error instanceof RangeError) throw invalidInput(source, `nested too deeply: ${messageOf(error)}`);
       throw error;
     }
+    const allowance = MAX_ALIAS_FACTOR * (this.#nodes + 1);
+    this.#maxSteps = Math.min(MAX_VALUES, MAX_VALUES - expansion + allowance);
     this.value = this.#read(this.#parsed.contents, 0);
-    this.expansion = expansion + Math.max(this.#steps - source.text.length - 1, 0);
+    this.expansion = expansion + Math.max(this.#steps - allowance, 0);
   }
 
   /** An error that points to the value at `path` within `parent`, which is part of `value`. */
@@ -201,6 +204,7 @@ export class ManifestDocument {
     const anchors = new Map<string, yaml.Node>();
     yaml.visit(this.#parsed, {
       Node: (_, node) => {
+        this.#nodes++;
         if (yaml.isAlias(node)) {
           const target = anchors.get(node.source);
           if (target === undefined) throw this.#invalid(node, `the alias *${node.source} has no anchor before it`);

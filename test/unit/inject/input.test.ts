@@ -160,7 +160,12 @@ describe("invalid input", () => {
 
   it("with aliases is limited as a whole, although each document is within the limit", async () => {
     const aliased = `---\n{apiVersion: v1, kind: A, a0: &a0 a, ${aliases.split(", ").slice(0, 6).join(", ")}}\n`;
-    expect(await refused(aliased.repeat(40))).toContain("document 3, line 6: the input expands to more than");
+    expect(await refused(aliased.repeat(40))).toContain("document 4, line 8: the input expands to more than");
+  });
+
+  it("does not include many documents whose aliases kubectl accepts", () => {
+    const aliased = `---\n{apiVersion: v1, kind: A, a: &a [${"a,".repeat(300)}], b: [${"*a,".repeat(100)}]}\n`;
+    expect(new Manifests(Buffer.from(aliased.repeat(75))).objects).toHaveLength(75);
   });
 
   it("with a directive is reported", async () => {
