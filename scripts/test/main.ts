@@ -13,7 +13,9 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { SHORT_RUN } from "../../test/short-run.ts";
+import { createBackgroundCgroup } from "./background.ts";
 import { type ExitResult, run } from "./spawn.ts";
 import { nameOf, planRetries, withoutFailures } from "./retry.ts";
 import { countByReason, isAllowedInCi, reasonOf } from "./skips.ts";
@@ -26,7 +28,8 @@ const BIN = join(ROOT, "node_modules", ".bin");
 const SLOWEST_FILE_COUNT = 20;
 /** These limits keep the repeated failures to a few screens. */
 const REPEATED_FAILURE_COUNT = 10;
-const REPEATED_MESSAGE_LENGTH = 600;
+const REPEATED_LINE_LENGTH = 300;
+const REPEATED_MESSAGE_LENGTH = 3_000;
 
 interface Step {
   readonly name: string;
@@ -219,15 +222,23 @@ function printSlowest(files: TestSummary["files"]): void {
   }
 }
 
+/** Cuts out the middle, because the cause of a failure often follows a long command line or a long output. */
+function shorten(text: string, length: number): string {
+  return text.length <= length ? text : `${text.slice(0, length / 2)} [...] ${text.slice(-length / 2)}`;
+}
+
+function summaryOf(message: string): string {
+  const lines = stripVTControlCharacters(message).split("\n");
+  return shorten(lines.map((line) => shorten(line, REPEATED_LINE_LENGTH)).join("\n"), REPEATED_MESSAGE_LENGTH);
+}
+
 /** Repeats the failures at the end of the output, which may be the only part that a CI system keeps. */
 export function failureLines(failures: readonly Failure[]): readonly string[] {
   return failures
     .slice(0, REPEATED_FAILURE_COUNT)
     .flatMap((failure) => [
       `\nFAILED: ${nameOf(failure) || "an error outside any test"}`,
-      ...(failure.messages ?? [])
-        .slice(0, 2)
-        .map((message) => message.slice(0, REPEATED_MESSAGE_LENGTH).replaceAll(/^/gmu, "  ")),
+      ...(failure.messages ?? []).slice(0, 2).map((message) => summaryOf(message).replaceAll(/^/gmu, "  ")),
     ]);
 }
 
@@ -266,6 +277,7 @@ async function main(options: readonly string[]): Promise<void> {
   const startedMs = performance.now();
   const steps = isFiltered ? [STALE_BUILD] : [TYPES, PAGE_TYPES, LINT, FORMAT, BUILD];
   const outcomes = await Promise.all(steps.map((step) => runStep(step, isFiltered)));
+  if (options.includes("--all")) createBackgroundCgroup();
   const firstRuns: FirstRun[] = [];
   for (const stage of stagesOf(options)) firstRuns.push(...(await runStage(stage)));
   const evaluations: Evaluation[] = [];

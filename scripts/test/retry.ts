@@ -9,8 +9,8 @@
  */
 import type { Failure, TestSummary } from "./reporter.ts";
 
-/** More failures than this are unlikely to be caused by load. */
-const MAX_RETRIED_FAILURES = 5;
+/** More failed tests or suites than this are unlikely to be caused by load. */
+const MAX_RETRIES = 5;
 
 /** In these projects, each test depends on the state that the previous one left, so the whole suite is retried. */
 const WHOLE_SUITE_PROJECTS: ReadonlySet<string> = new Set(["cluster", "nodes"]);
@@ -25,7 +25,7 @@ export interface Retry {
 
 /** Returns the retries that the policy allows for a run. */
 export function planRetries({ failures }: TestSummary): readonly Retry[] {
-  if (failures.length > MAX_RETRIED_FAILURES || failures.some(({ isRetryable }) => isRetryable !== true)) return [];
+  if (failures.some(({ isRetryable }) => isRetryable !== true)) return [];
   const retries = new Map<string, Retry>();
   for (const failure of failures) {
     const title = WHOLE_SUITE_PROJECTS.has(failure.project) ? failure.title?.slice(0, 1) : failure.title;
@@ -33,7 +33,7 @@ export function planRetries({ failures }: TestSummary): readonly Retry[] {
     const { failures: others = [] } = retries.get(name) ?? {};
     retries.set(name, { name, failures: [...others, failure], args: argumentsFor(failure, title ?? null) });
   }
-  return [...retries.values()];
+  return retries.size > MAX_RETRIES ? [] : [...retries.values()];
 }
 
 export function nameOf({ file, title }: Failure): string {

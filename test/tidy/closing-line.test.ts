@@ -164,4 +164,11 @@ describe("the end of the output", () => {
       "  socket hang up",
     ]);
   });
+
+  it("keeps the cause that follows a long command line or a long output", () => {
+    const messages = [`Command failed: ${"x".repeat(5_000)}\nError: not ready`, `${"ok\n".repeat(5_000)}1 failed`];
+    const [, command, output] = failureLines([{ project: "", file: "", title: null, messages }]);
+    expect(command).toMatch(/^ {2}Command failed: .{0,400}\n {2}Error: not ready$/u);
+    expect(output).toMatch(/^.{0,6000}1 failed$/su);
+  });
 });

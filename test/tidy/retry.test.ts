@@ -117,6 +117,7 @@ describe("retry policy", () => {
     const one = failure("process");
     expect(planRetries(summaryOf([one, failure("cluster"), failure("cluster")]))).toHaveLength(2);
     expect(planRetries(summaryOf([one, { project: "process", file: "a.test.ts", title: null }]))).toEqual([]);
-    expect(planRetries(summaryOf([one, one, one, one, one, one]))).toEqual([]);
+    expect(planRetries(summaryOf(Array.from({ length: 6 }, () => failure("cluster"))))).toHaveLength(1);
+    expect(planRetries(summaryOf(Array.from("abcdef", (file) => ({ ...one, file }))))).toEqual([]);
   });
 });
