@@ -114,8 +114,8 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      // These tests mostly wait, so three can run concurrently even on two cores.
-      { test: { name: "cluster", include: [CLUSTER_TESTS], exclude: [...BREAK_NODES], maxWorkers: 3, ...CLUSTER } },
+      // Starting pods keeps two cores busy. A third file would add little throughput, and would starve the others.
+      { test: { name: "cluster", include: [CLUSTER_TESTS], exclude: [...BREAK_NODES], maxWorkers: 2, ...CLUSTER } },
       {
         test: {
           name: "nodes",

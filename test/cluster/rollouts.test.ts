@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse, HistoryResponse } from "../../src/ports/application.ts";
 import { CHART } from "../chart/support/helm.ts";
 import { retryTimeouts } from "../support/safety.ts";
-import { expectWithin, waitFor } from "../support/timeout.ts";
+import { expectWithin, Timeout, waitFor } from "../support/timeout.ts";
 import { clusterSkipReason, CODE, IMAGE, Namespace } from "./support/kubernetes.ts";
 
 retryTimeouts();
@@ -13,9 +13,10 @@ const reason = clusterSkipReason();
 const SETTINGS = "{}";
 const TIMEOUT_MS = 120_000;
 const POLL_MS = 1_000;
+const CLIENT_INTERVAL_MS = 250;
 const TRIAL_MS = 4_000;
-/** What the readiness probe allows. It is also the shortest timeout that a trial can have. */
-const TRIAL_TIMEOUT_MS = 10_000;
+/** What the readiness probe allows. A good release must start within this time, also on a busy machine. */
+const TRIAL_TIMEOUT_MS = 15_000;
 /** How soon the old version must lead again. Its own startup time, which a busy machine multiplies, comes on top. */
 const RETURN_MS = 5_000;
 
@@ -63,7 +64,11 @@ class Installation {
         image: IMAGE,
         command: ["node", `${CODE}/release.mjs`, ...args],
         ports: [{ name: "http", containerPort: 8080 }],
-        readinessProbe: { httpGet: { port: "http", path: "/ready" }, periodSeconds: 1, failureThreshold: 10 },
+        readinessProbe: {
+          httpGet: { port: "http", path: "/ready" },
+          periodSeconds: 1,
+          failureThreshold: TRIAL_TIMEOUT_MS / 1_000,
+        },
         volumes: [
           { name: "code", configMap: { name: "code" } },
           { name: "settings", configMap: { name } },
@@ -108,8 +113,9 @@ class Installation {
   state(): Promise<ClusterResponse & HistoryResponse> {
     const read = async (): Promise<ClusterResponse & HistoryResponse> => {
       const [, pod = ""] = (await this.lines<Change>("client")).at(-1)?.body?.split(" ") ?? [];
-      const request = `Promise.all(["cluster", "history"].map(async (route) =>
-        (await fetch("http://127.0.0.1:4040/" + route)).json()))
+      // Loading `fetch` would take CPU time from the leader's sidecar.
+      const request = `Promise.all(["cluster", "history"].map((route) => new Promise((resolve) =>
+        http.get("http://127.0.0.1:4040/" + route, (body) => resolve(require("stream/consumers").json(body))))))
         .then(([a, b]) => console.log(JSON.stringify({ ...a, ...b })))`;
       const text = await this.namespace.kubectl("exec", pod, "-c", "tenure", "--", "node", "-e", request);
       return JSON.parse(text) as ClusterResponse & HistoryResponse;
@@ -169,10 +175,16 @@ class Installation {
 
 describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` (${reason})`}`, () => {
   let installations: Installation[] = [];
-  /** Lets both kinds finish, so that a failure in one does not disturb the next test of the other. */
+  let failure: { readonly error: unknown } | null = null;
+  /** Each step needs the state that the previous one left, so a failure is repeated instead of causing others. */
   async function forBoth(step: (installation: Installation) => Promise<void>): Promise<void> {
-    const results = await Promise.allSettled(installations.map(step));
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    if (failure === null) {
+      const results = await Promise.allSettled(installations.map(step));
+      const errors = results.flatMap((result): unknown[] => (result.status === "rejected" ? [result.reason] : []));
+      // A timeout of one kind must not hide a failed assertion of the other.
+      if (errors.length > 0) failure = { error: errors.find((error) => !(error instanceof Timeout)) ?? errors[0] };
+    }
+    if (failure !== null) throw failure.error;
   }
 
   beforeAll(async () => {
@@ -181,9 +193,13 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
     installations = await Promise.all(["Deployment", "StatefulSet"].map(create));
     await forBoth(async (app) => {
       await app.deploy(["1"], SETTINGS, "--wait");
+      // A name would cost a DNS lookup for every connection.
+      const addressOf = (service: string): Promise<string> =>
+        app.namespace.kubectl("get", "service", service, "-o=jsonpath={.spec.clusterIP}");
+      const [relay, leader] = await Promise.all([addressOf("app-relay"), addressOf("app-leader")]);
       await Promise.all([
-        app.namespace.start("writer", ["app-relay", "1", "8080"]),
-        app.namespace.start("client", ["http://app-leader:8080/"]),
+        app.namespace.start("writer", [relay, "1", "8080"]),
+        app.namespace.start("client", [`http://${leader}:8080/`, String(CLIENT_INTERVAL_MS)]),
       ]);
       // The first installation has no pod to protect, so its pods are ready before their revision is proven.
       await waitFor(
@@ -194,7 +210,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
     });
   });
 
-  afterAll(() => forBoth((app) => app.namespace.remove()));
+  afterAll(() => Promise.all(installations.map(({ namespace }) => namespace.remove())));
 
   it("completes a good release with no more changes of leader than an ordinary rollout", () =>
     forBoth(async (app) => {

@@ -47,8 +47,14 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
 
   it("scales to zero and back, because the last pod releases the group lease", async () => {
     const holder = await group.nextHolder(null);
+    const logs = Promise.all(
+      ["app-0", "app-1", "app-2"].map((pod) =>
+        kubectl("logs", "--follow", pod, "-c", "tenure", "--prefix", "--tail=0").catch(String),
+      ),
+    );
     await scale(0);
-    expect(await kubectl("get", "lease", "app-peers", "-o", "yaml")).toContain('tenure/released: "true"');
+    const released = await kubectl("get", "lease", "app-peers", "-o=jsonpath={.metadata.annotations.tenure/released}");
+    expect(released, `the sidecars logged:\n${(await logs).join("")}`).toBe("true");
     await scale(3);
     await group.nextHolder(holder, 15_000);
   });

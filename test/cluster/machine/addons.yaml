@@ -65,6 +65,7 @@ spec:
         - name: coredns
           image: coredns:1
           args: [-conf, /etc/coredns/Corefile]
+          resources: { requests: { cpu: 100m } }
           readinessProbe: { httpGet: { path: /ready, port: 8181 } }
           livenessProbe: { httpGet: { path: /health, port: 8080 }, initialDelaySeconds: 60 }
           volumeMounts: [{ name: config, mountPath: /etc/coredns }]

@@ -4,7 +4,8 @@
  */
 import { createSocket } from "node:dgram";
 import { appendFile } from "node:fs/promises";
-import { createServer } from "node:http";
+import { createServer, request } from "node:http";
+import { json } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 
 const { POD: name, JOURNAL: journal, LOCK = "http://127.0.0.1:4040" } = process.env;
@@ -19,13 +20,21 @@ function sendReport(report) {
   return new Promise((resolve) => socket.send(line, 9999, journal, resolve));
 }
 
+/** `fetch` would take several times as much CPU time, in every pod. */
+const call = (method, path) =>
+  new Promise((resolve, reject) => {
+    request(`${LOCK}${path}`, { method, signal: AbortSignal.timeout(1_000) }, (response) => resolve(json(response)))
+      .on("error", reject)
+      .end();
+  });
+
 let token = null;
 let reportedUntilMs = 0;
 
 /** Reports that the current token will not be used again, then resigns. */
 async function stop() {
   if (token !== null) await sendReport({ report: "stop", token, atMs: nowMs() });
-  await fetch(`${LOCK}/resign`, { method: "POST", signal: AbortSignal.timeout(1_000) }).catch(() => null);
+  await call("POST", "/resign").catch(() => null);
 }
 
 const stopping = new AbortController();
@@ -38,9 +47,7 @@ process.once("SIGTERM", () => {
 createServer((_, response) => response.end(name)).listen(8080);
 
 while (!stopping.signal.aborted) {
-  const response = await fetch(`${LOCK}/leader`, { signal: AbortSignal.timeout(1_000) })
-    .then((reply) => reply.json())
-    .catch(() => ({ isLeader: false }));
+  const response = await call("GET", "/leader").catch(() => ({ isLeader: false }));
   if (stopping.signal.aborted) break;
   const untilMs = response.isLeader ? Number(response.deadlineMonotonicNs) / 1e6 : 0;
   const fromMs = nowMs();

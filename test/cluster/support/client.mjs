@@ -5,6 +5,7 @@
 import { Agent, get } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 
+const [url, intervalMs = 50] = process.argv.slice(2);
 const TIMEOUT_MS = 30_000;
 
 const poll = () =>
@@ -14,7 +15,7 @@ const poll = () =>
       resolve(response.statusCode === 200 ? text.trim() : null);
     };
     const options = { agent: new Agent(), timeout: TIMEOUT_MS };
-    const request = get(process.argv[2], options, (response) => void onResponse(response));
+    const request = get(url, options, (response) => void onResponse(response));
     request.on("timeout", () => request.destroy()).on("error", () => resolve(null));
   });
 
@@ -23,5 +24,5 @@ for (;;) {
   const body = await poll();
   if (body !== last) console.log(JSON.stringify({ atMs: Date.now(), body }));
   last = body;
-  await delay(50);
+  await delay(Number(intervalMs));
 }

@@ -109,13 +109,12 @@ export class Group {
    * can still reach it under the name of its replacement, so only the IP address distinguishes the two.
    */
   currentHolder(timeoutMs: number): Promise<Claim> {
-    const request = 'fetch("http://127.0.0.1:4040/leader").then((response) => response.text()).then(console.log)';
     return waitFor(
       async () => {
         const claim = await this.nextHolder(null);
-        const response = await this.namespace.kubectl("exec", claim.name, "-c", "tenure", "--", "node", "-e", request);
+        const response = await this.namespace.get(claim.name, "/leader");
         const address = await this.namespace.kubectl("get", "pod", claim.name, "-o", "jsonpath={.status.podIP}");
-        expect(JSON.parse(response)).toMatchObject({ isLeader: true, token: claim.token, address });
+        expect(response).toMatchObject({ isLeader: true, token: claim.token, address });
         return claim;
       },
       timeoutMs,

@@ -30,6 +30,14 @@ const PROGRAMS = [
   "writer.mjs",
 ];
 
+/** Without a request, a container gets 2 shares of a busy CPU while a sidecar gets 51, and can stall for seconds. */
+const DEFAULT_REQUESTS = {
+  apiVersion: "v1",
+  kind: "LimitRange",
+  metadata: { name: "default-requests" },
+  spec: { limits: [{ type: "Container", defaultRequest: { cpu: "100m" } }] },
+};
+
 export const IMAGE = process.env["TEST_CLUSTER_IMAGE"] ?? "";
 /** The path of the test/cluster/machine script, if that script started the cluster. */
 const MACHINE = process.env["TEST_CLUSTER_MACHINE"] ?? "";
@@ -91,6 +99,7 @@ export class Namespace {
   static async create(prefix: string): Promise<Namespace> {
     const namespace = new Namespace([prefix, process.pid].filter((part) => part !== "").join("-"));
     await run("kubectl", ["create", "namespace", namespace.name]);
+    await namespace.create(DEFAULT_REQUESTS);
     // A controller creates the default service account, and pods are rejected until it exists.
     await waitFor(() => namespace.kubectl("get", "serviceaccount", "default"), TIMEOUT_MS, 200);
     const files = PROGRAMS.map((file) => `--from-file=${join(import.meta.dirname, file)}`);
@@ -119,6 +128,12 @@ export class Namespace {
     await this.kubectl("run", program, `--image=${IMAGE}`, `--overrides=${JSON.stringify({ spec })}`);
     await this.kubectl("wait", "--for=condition=Ready", `pod/${program}`, "--timeout=120s");
     return this.kubectl("get", "pod", program, "-o", "jsonpath={.status.podIP}");
+  }
+
+  /** Sends a GET request to the pod's own sidecar. `fetch` would take several times as much CPU time to load. */
+  async get(pod: string, path: string): Promise<unknown> {
+    const request = `http.get("http://127.0.0.1:4040${path}", (response) => response.pipe(process.stdout))`;
+    return JSON.parse(await this.kubectl("exec", pod, "-c", "tenure", "--", "node", "-e", request));
   }
 
   /** Assigns a pod that no scheduler is responsible for to a node. */
