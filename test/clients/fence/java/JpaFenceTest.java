@@ -1,21 +1,29 @@
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import jakarta.persistence.CascadeType;
+import jakarta.persistence.CollectionTable;
+import jakarta.persistence.ElementCollection;
+import jakarta.persistence.Embeddable;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
+import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.Table;
 import jakarta.persistence.Version;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.hibernate.Session;
+import org.hibernate.annotations.DynamicUpdate;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,8 +45,25 @@ final class JpaFenceTest extends DatabaseTest {
     public static class Account {
         @Id int id;
         int balance;
+        String note;
+        Address address;
         @ManyToOne Account parent;
+        @ElementCollection @CollectionTable(name = "tag", joinColumns = @JoinColumn(name = "id")) Set<String> tags;
         @OneToMany(mappedBy = "parent", cascade = CascadeType.ALL) List<Account> children = new ArrayList<>();
+    }
+
+    @Embeddable
+    public static class Address {
+        String city;
+    }
+
+    @Entity(name = "Dynamic")
+    @Table(name = "account")
+    @DynamicUpdate
+    public static class Dynamic {
+        @Id int id;
+        int balance;
+        @ManyToOne Dynamic parent;
     }
 
     @Entity(name = "versioned")
@@ -58,7 +83,8 @@ final class JpaFenceTest extends DatabaseTest {
         LocalContainerEntityManagerFactoryBean bean = new LocalContainerEntityManagerFactoryBean();
         bean.setDataSource(SOURCE);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-        bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName(), Versioned.class.getName()));
+        bean.setManagedTypes(PersistenceManagedTypes.of(
+                Account.class.getName(), Dynamic.class.getName(), Versioned.class.getName()));
         bean.afterPropertiesSet();
         factory = bean.getObject();
     }
@@ -70,9 +96,11 @@ final class JpaFenceTest extends DatabaseTest {
 
     @BeforeEach
     void createAccounts() throws Exception {
-        execute(observer, "DROP TABLE IF EXISTS account");
-        execute(observer, "CREATE TABLE account (id INT PRIMARY KEY, balance INT, parent_id INT)");
-        execute(observer, "INSERT INTO account VALUES (1, 0, NULL), (2, 0, NULL), (3, 0, 2)");
+        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned");
+        execute(observer, "CREATE TABLE tag (id INT, tags VARCHAR(9))");
+        execute(observer,
+                "CREATE TABLE account (id INT PRIMARY KEY, balance INT, parent_id INT, note TEXT, city TEXT)");
+        execute(observer, "INSERT INTO account (id, balance, parent_id) VALUES (1, 0, NULL), (2, 0, NULL), (3, 0, 2)");
         entities = factory.createEntityManager();
     }
 
@@ -94,7 +122,7 @@ final class JpaFenceTest extends DatabaseTest {
             view.find(Account.class, 1);
             assertEquals(1, view.find(Account.class, 2).children.size());
             execute(observer, "DELETE FROM account WHERE id = 1");
-            execute(observer, "INSERT INTO account VALUES (4, 0, 2)");
+            execute(observer, "INSERT INTO account (id, balance, parent_id) VALUES (4, 0, 2)");
             fenced(() -> {
                 assertNull(view.find(Account.class, 1));
                 assertEquals(2, view.find(Account.class, 2).children.size());
@@ -105,12 +133,41 @@ final class JpaFenceTest extends DatabaseTest {
     }
 
     @Test
-    void doesNotLoseAChangeToACollectionFromBeforeTheRefresh() throws Exception {
+    void refreshesACollectionFromBeforeJoinAndSavesItsChanges() throws Exception {
         try (EntityManager view = entities) {
-            List<Account> children = view.find(Account.class, 2).children;
+            Account account = view.find(Account.class, 2);
+            List<Account> children = account.children;
+            Set<String> tags = account.tags;
             assertEquals(1, children.size());
-            assertRefused("collection", () -> fenced(() -> children.add(new Account())));
+            for (int id : List.of(4, 6)) {
+                execute(observer, "INSERT INTO account (id, balance, parent_id) VALUES (" + id + ", 0, 2)");
+                execute(observer, "INSERT INTO tag VALUES (2, 'old" + id + "')");
+                fenced(() -> {
+                    assertSame(children, account.children);
+                    assertEquals(id - 2, children.size());
+                    Account child = new Account();
+                    child.id = id + 1;
+                    child.parent = account;
+                    children.add(child);
+                    assertTrue(tags.remove("old" + id) && tags.add("new" + id));
+                });
+            }
         }
+        assertEquals("5", query(observer, "SELECT count(*) FROM account WHERE parent_id = 2"));
+        assertEquals("new4new6", query(observer, "SELECT concat(min(tags), max(tags)) FROM tag"));
+    }
+
+    @Test
+    void keepsAnEmbeddedObjectUnlessItIsOutdated() throws Exception {
+        execute(observer, "UPDATE account SET city = 'a'");
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 1);
+            Address address = account.address;
+            fenced(() -> address.city += "b");
+            execute(observer, "UPDATE account SET city = concat(city, 'c')");
+            fenced(() -> account.address.city += "d");
+        }
+        assertEquals("abcd", query(observer, "SELECT city FROM account WHERE id = 1"));
     }
 
     @Test
@@ -128,7 +185,7 @@ final class JpaFenceTest extends DatabaseTest {
     }
 
     @Test
-    void savesAnEarlierChangeOnlyIfItsRowIsUnchanged() throws Exception {
+    void savesAnEarlierChangeOnlyIfItsColumnIsUnchanged() throws Exception {
         try (EntityManager view = entities) {
             Account account = view.find(Account.class, 3);
             account.balance = 1;
@@ -139,6 +196,23 @@ final class JpaFenceTest extends DatabaseTest {
             assertRefused("open-in-view=false", () -> fenced(() -> {}));
         }
         assertEquals("10", balanceOf(3));
+    }
+
+    @Test
+    void savesAnEarlierChangeWithoutUndoingThatOfAnotherColumn() throws Exception {
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 1);
+            account.note = "paid";
+            view.find(Dynamic.class, 3).balance = 5;
+            execute(observer, "UPDATE account SET balance = 10 WHERE id = 1");
+            execute(observer, "UPDATE account SET parent_id = NULL WHERE id = 3");
+            fenced(() -> account.balance++);
+            account.note = "late";
+            execute(observer, "UPDATE account SET parent_id = 2 WHERE id = 1");
+            assertRefused("modified before join", () -> fenced(() -> {}));
+        }
+        assertEquals("11paid2", query(observer, "SELECT concat(balance, note, parent_id) FROM account WHERE id = 1"));
+        assertEquals("5", query(observer, "SELECT balance FROM account WHERE id = 3 AND parent_id IS NULL"));
     }
 
     @Test

@@ -1,12 +1,13 @@
 package tenure;
 
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
-import java.util.ArrayList;
+import java.lang.reflect.Modifier;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.IdentityHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.WeakHashMap;
@@ -19,6 +20,7 @@ import java.util.stream.IntStream;
  */
 final class PersistenceContexts {
     private static final String HOLDER = "org.springframework.orm.jpa.EntityManagerHolder";
+    private static final String KEY = "org.hibernate.engine.spi.CollectionKey";
     private static final String REMEDY =
             "Load entities only after join, and set spring.jpa.open-in-view=false or clear the EntityManager before it";
     /** Covers a few helper methods between {@code doWork} and the fence. */
@@ -34,10 +36,8 @@ final class PersistenceContexts {
      *
      * @param resources what Spring has bound to this thread
      * @param key identifies the hold and the fence's row
-     * @return the collections that Hibernate has replaced, for {@link #requireUnchanged}
      */
-    static List<Object> refresh(Collection<?> resources, Object key) {
-        List<Object> replaced = new ArrayList<>();
+    static void refresh(Collection<?> resources, Object key) {
         for (Object resource : resources.toArray()) {
             if (!isHolder(resource.getClass())) continue;
             // Spring's proxy of the entity manager does not report a transaction that its manager has begun.
@@ -45,17 +45,10 @@ final class PersistenceContexts {
             if (!session.getClass().getName().startsWith("org.hibernate.")) {
                 Log.warnOnce("provider", "join can refresh only the entities of Hibernate. " + REMEDY);
             } else if ((boolean) call(session, "isJoinedToTransaction") && !key.equals(REFRESHED.get(session))) {
-                replaced.addAll(refreshSession(session));
+                refreshSession(session);
                 REFRESHED.put(session, key);
             }
         }
-        return replaced;
-    }
-
-    /** Hibernate would silently ignore a change to a collection that a refresh has replaced. */
-    static void requireUnchanged(List<Object> replaced) {
-        if (replaced.stream().noneMatch(collection -> (boolean) call(collection, "isDirty"))) return;
-        throw new FenceException("a collection was modified after join had replaced it. Get it from its entity again");
     }
 
     /** This is not an error, because a function that uses only JDBC, or flushes, is correct. */
@@ -72,13 +65,13 @@ final class PersistenceContexts {
         return type != null && (type.getName().equals(HOLDER) || isHolder(type.getSuperclass()));
     }
 
-    private static List<Object> refreshSession(Object session) {
+    private static void refreshSession(Object session) {
         Map.Entry<?, ?>[] entities = entitiesOf(session);
-        if (entities.length == 0) return List.of();
+        if (entities.length == 0) return;
         if (entities.length > MANY_ENTITIES) {
             Log.warnOnce("entities", "join is slow, because it refreshes " + entities.length + " entities. " + REMEDY);
         }
-        for (Map.Entry<?, ?> each : entities) refuseLostUpdate(session, each.getKey(), each.getValue());
+        for (Map.Entry<?, ?> each : entities) preventLostUpdate(session, each.getKey(), each.getValue());
         // Refreshing would discard pending changes.
         call(session, "flush");
         entities = entitiesOf(session);
@@ -88,38 +81,86 @@ final class PersistenceContexts {
             versions.put(each.getKey(), call(each.getValue(), "getVersion"));
             if (readRow(session, each.getValue()) == null) deleted.add(each.getKey());
         }
-        List<Object> collections = new ArrayList<>();
-        for (Map.Entry<?, ?> each : entities) collections.addAll(unlink(each.getKey(), each.getValue(), deleted));
+        Map<Object, Object[]> earlier = new IdentityHashMap<>();
+        for (Map.Entry<?, ?> each : entities) {
+            earlier.put(each.getKey(), unlink(each.getKey(), each.getValue(), deleted));
+        }
         for (Object entity : deleted) call(session, "detach", entity);
         for (Map.Entry<?, ?> each : entities) {
             if ((boolean) call(session, "contains", each.getKey())) call(session, "refresh", each.getKey());
         }
-        Object context = call(session, "getPersistenceContext");
         for (Map.Entry<?, ?> each : entitiesOf(session)) {
+            if (!earlier.containsKey(each.getKey())) continue;
             keepVersion(each.getKey(), each.getValue(), versions.get(each.getKey()));
+            keepReferences(session, each.getKey(), each.getValue(), earlier.get(each.getKey()));
         }
-        collections.removeIf(collection -> call(context, "getCollectionEntry", collection) != null);
-        collections.forEach(collection -> call(collection, "clearDirty"));
-        return collections;
     }
 
-    /** Removes references to deleted rows, because a refresh fails if it cascades to one. Returns the collections. */
-    private static List<Object> unlink(Object entity, Object entry, Set<Object> deleted) {
+    /** Removes references to deleted rows, because a refresh fails if it cascades to one. Returns the properties. */
+    private static Object[] unlink(Object entity, Object entry, Set<Object> deleted) {
         Object persister = call(entry, "getPersister");
         Object[] values = (Object[]) call(persister, "getPropertyValues", entity);
-        List<Object> collections = new ArrayList<>();
         for (int i = 0; i < values.length; i++) {
             if (deleted.contains(values[i])) {
                 values[i] = null;
                 call(persister, "setPropertyValues", entity, values);
-            } else if (values[i] != null && values[i].getClass().getName().startsWith("org.hibernate.collection.")) {
-                collections.add(values[i]);
-                if (deleted.isEmpty() || !(boolean) call(values[i], "wasInitialized")) continue;
+            } else if (!deleted.isEmpty() && isCollection(values[i]) && (boolean) call(values[i], "wasInitialized")) {
                 Object elements = values[i] instanceof Map<?, ?> map ? map.values() : values[i];
                 ((Collection<?>) elements).removeIf(deleted::contains);
             }
         }
-        return collections;
+        return values;
+    }
+
+    private static boolean isCollection(Object value) {
+        return value != null && value.getClass().getName().startsWith("org.hibernate.collection.");
+    }
+
+    /**
+     * A refresh replaces an entity's collections and mutable values, and Hibernate would ignore changes through the
+     * caller's references. The originals are therefore put back, unless a value is outdated.
+     */
+    private static void keepReferences(Object session, Object entity, Object entry, Object[] earlier) {
+        Object persister = call(entry, "getPersister");
+        Object[] values = (Object[]) call(persister, "getPropertyValues", entity);
+        Object[] loaded = (Object[]) call(entry, "getLoadedState");
+        Object[] types = (Object[]) call(persister, "getPropertyTypes");
+        for (int i = 0; i < values.length; i++) {
+            if (values[i] == earlier[i] || values[i] == null || !values[i].getClass().isInstance(earlier[i])) continue;
+            if (isCollection(values[i])) {
+                replace(call(session, "getPersistenceContext"), values[i], earlier[i]);
+                if (loaded != null) loaded[i] = earlier[i];
+            } else if (!(boolean) call(types[i], "isMutable")
+                    || !(boolean) call(types[i], "isEqual", values[i], earlier[i])) {
+                continue;
+            }
+            values[i] = earlier[i];
+            call(persister, "setPropertyValues", entity, values);
+        }
+    }
+
+    /** Gives the target the state of the source, which is a collection, and its place in the persistence context. */
+    private static void replace(Object context, Object source, Object target) {
+        Object entry = call(context, "removeCollectionEntry", source);
+        Object persister = call(entry, "getLoadedPersister");
+        call(call(context, "getBatchFetchQueue"), "removeBatchLoadableCollection", entry);
+        try {
+            for (Constructor<?> key : Class.forName(KEY, true, context.getClass().getClassLoader()).getConstructors()) {
+                if (key.getParameterCount() != 2) continue;
+                call(context, "removeCollectionByKey", key.newInstance(persister, call(source, "getKey")));
+            }
+            for (Class<?> type = source.getClass(); type != null; type = type.getSuperclass()) {
+                for (Field field : type.getDeclaredFields()) {
+                    if (Modifier.isStatic(field.getModifiers())) continue;
+                    field.trySetAccessible();
+                    field.set(target, field.get(source));
+                }
+            }
+        } catch (ReflectiveOperationException failure) {
+            throw new FenceException("could not refresh a collection in join: " + failure + ". " + REMEDY, failure);
+        }
+        String state = (boolean) call(target, "wasInitialized") ? "Initialized" : "Uninitialized";
+        call(context, "add" + state + "DetachedCollection", persister, target);
     }
 
     /** The application may rely on the version to reject a change that it has computed from the earlier state. */
@@ -136,17 +177,34 @@ final class PersistenceContexts {
         return ((Map.Entry<?, ?>[]) call(call(session, "getPersistenceContext"), "reentrantSafeEntityEntries")).clone();
     }
 
-    /** A pending change is safe only if its row is still as Hibernate loaded it. With a version, Hibernate checks. */
-    private static void refuseLostUpdate(Object session, Object entity, Object entry) {
+    /** A pending change must not overwrite what others have stored meanwhile. With a version, Hibernate checks. */
+    private static void preventLostUpdate(Object session, Object entity, Object entry) {
         Object loaded = call(entry, "getLoadedState");
         if (loaded == null || !(boolean) call(entry, "isExistsInDatabase") || call(entry, "getVersion") != null) return;
         Object persister = call(entry, "getPersister");
-        Object current = call(persister, "getPropertyValues", entity);
-        if (call(persister, "findDirty", current, loaded, entity, session) == null) return;
-        Object row = readRow(session, entry);
-        if (row != null && call(persister, "findModified", row, loaded, entity, session) == null) return;
-        throw new FenceException("an entity " + call(entry, "getEntityName") + " was modified before join, and its row "
-                + "has changed since it was loaded. " + REMEDY);
+        Object[] current = (Object[]) call(persister, "getPropertyValues", entity);
+        int[] own = (int[]) call(persister, "findDirty", current, loaded, entity, session);
+        if (own == null) return;
+        Object[] row = (Object[]) readRow(session, entry);
+        if (row == null) throw conflict(entry);
+        int[] others = (int[]) call(persister, "findModified", row, loaded, entity, session);
+        if (others == null) return;
+        if (IntStream.of(own).anyMatch(i -> IntStream.of(others).anyMatch(j -> i == j))) throw conflict(entry);
+        if ((boolean) call(call(persister, "getEntityMetamodel"), "isDynamicUpdate")) return;
+        // Hibernate writes every column. Only for a basic type does the row have the value of the property.
+        Object[] types = (Object[]) call(persister, "getPropertyTypes");
+        for (int i : others) {
+            if ((boolean) call(types[i], "isAssociationType") || (boolean) call(types[i], "isComponentType")) {
+                throw conflict(entry);
+            }
+            current[i] = row[i];
+        }
+        call(persister, "setPropertyValues", entity, current);
+    }
+
+    private static FenceException conflict(Object entry) {
+        return new FenceException("an entity " + call(entry, "getEntityName") + " was modified before join, and its "
+                + "row has changed since it was loaded. " + REMEDY);
     }
 
     /** Returns null if the row has been deleted. */

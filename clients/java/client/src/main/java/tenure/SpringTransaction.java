@@ -27,7 +27,6 @@ final class SpringTransaction implements InvocationHandler {
     private FencedTransaction transaction;
     /** Whether {@link #join} has returned normally. */
     private boolean isJoined;
-    private List<Object> replacedCollections = List.of();
 
     private SpringTransaction(Object key) {
         this.key = key;
@@ -51,7 +50,7 @@ final class SpringTransaction implements InvocationHandler {
             throw translate(error);
         }
         Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
-        joined.replacedCollections = PersistenceContexts.refresh(resources.values(), key);
+        PersistenceContexts.refresh(resources.values(), key);
         joined.isJoined = true;
     }
 
@@ -80,7 +79,6 @@ final class SpringTransaction implements InvocationHandler {
         if (!isJoined) {
             throw new FenceException("the transaction cannot commit, because join failed. Let its exception propagate");
         }
-        PersistenceContexts.requireUnchanged(replacedCollections);
         try {
             transaction.verify();
         } catch (SQLException error) {
