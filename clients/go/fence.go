@@ -28,8 +28,7 @@ type Fence struct {
 	// Scope is required. Give each group that uses the database its own scope, because their tokens are unrelated.
 	Scope string
 	// IdleTimeout is how long a transaction may be idle before the database ends it, so that a frozen holder cannot
-	// block its successor. The default is 10 s. For MySQL, it is rounded up to whole seconds. A shorter timeout of
-	// the session stays in effect, unless this one is above the default.
+	// block its successor. The default is 10 s. For MySQL, it is rounded up to whole seconds.
 	IdleTimeout time.Duration
 
 	// dialects maps a *sql.DB to its *dialect.

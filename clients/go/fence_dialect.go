@@ -8,9 +8,11 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -52,9 +54,9 @@ const (
 	// The guard trigger tests tenure.fenced. A server that is blocked in sending a result is not idle, so that wait
 	// needs tcp_user_timeout, which is missing before PostgreSQL 12.
 	postgresCheck = "SELECT token, " +
+		"extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval)), " +
 		"concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
-		"CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval) " +
-		"NOT BETWEEN '1ms' AND '%[2]dms' THEN set_config('idle_in_transaction_session_timeout', '%[1]d', true) END, " +
+		"set_config('idle_in_transaction_session_timeout', '%[1]d', true), " +
 		"CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND %[1]d " +
 		"THEN set_config('tcp_user_timeout', '%[1]d', true) END) " +
 		"FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
@@ -64,11 +66,12 @@ const (
 
 	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
 		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
+	mysqlCheck = "SELECT token, @tenure_wait_timeout FROM tenure_fence WHERE scope = ? AND resource = ? " +
+		"LOCK IN SHARE MODE"
 	// After a deadlock, MySQL rolls back and accepts further statements. With autocommit, it would commit them unfenced.
 	mysqlPrepare = "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_autocommit = @@session.autocommit, " +
 		"@tenure_write_timeout = @@session.net_write_timeout, SESSION autocommit = 0, " +
-		"SESSION wait_timeout = CAST(IF(@@wait_timeout <= %[2]d, @@wait_timeout, %[1]d) AS UNSIGNED), " +
-		"SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, %[1]d) AS UNSIGNED)"
+		"SESSION wait_timeout = %[1]d, SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, %[1]d) AS UNSIGNED)"
 	mysqlRestore = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION autocommit = @tenure_autocommit, " +
 		"SESSION net_write_timeout = @tenure_write_timeout"
 	mysqlNoSavepointCode = "1305"
@@ -123,7 +126,7 @@ func (d *dialect) prepareSession(ctx context.Context, conn *sql.Conn, idleTimeou
 	if d == postgres {
 		return nil
 	}
-	_, err := conn.ExecContext(ctx, withIdleTimeout(mysqlPrepare, idleTimeout, time.Second))
+	_, err := conn.ExecContext(ctx, fmt.Sprintf(mysqlPrepare, roundUp(idleTimeout, time.Second)))
 	return err
 }
 
@@ -145,11 +148,13 @@ func (d *dialect) restoreSession(ctx context.Context, conn *sql.Conn, isIdle boo
 func (d *dialect) lockToken(
 	ctx context.Context, tx *sql.Tx, scope, resource string, idleTimeout time.Duration,
 ) (int64, error) {
+	var sessionSeconds float64
+	defer func() { warnOfShorterTimeout(sessionSeconds, idleTimeout) }()
 	if d == postgres {
-		check := withIdleTimeout(postgresCheck, idleTimeout, time.Millisecond)
-		return scanToken(tx.QueryRowContext(ctx, check, scope, resource), new(string))
+		check := fmt.Sprintf(postgresCheck, roundUp(idleTimeout, time.Millisecond))
+		return scanToken(tx.QueryRowContext(ctx, check, scope, resource), &sessionSeconds, new(string))
 	}
-	token, err := scanToken(tx.QueryRowContext(ctx, d.selectToken+" LOCK IN SHARE MODE", scope, resource))
+	token, err := scanToken(tx.QueryRowContext(ctx, mysqlCheck, scope, resource), &sessionSeconds)
 	if err == nil {
 		_, err = tx.ExecContext(ctx, "SAVEPOINT tenure_fence")
 	}
@@ -223,13 +228,14 @@ func scanToken(row *sql.Row, otherColumns ...any) (int64, error) {
 // discard closes the connection instead of returning it to the pool.
 func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }
 
-// withIdleTimeout formats a statement with the timeout, and with the longest timeout of the session that stays in
-// effect. A timeout above the default is a request for more time, so it replaces any other.
-func withIdleTimeout(format string, timeout, unit time.Duration) string {
-	if timeout > defaultIdleTimeout {
-		return fmt.Sprintf(format, roundUp(timeout, unit), 0)
+var hasWarnedOfTimeout atomic.Bool
+
+// warnOfShorterTimeout reports a session's timeout, which is not kept because a transaction may rely on the default.
+func warnOfShorterTimeout(seconds float64, own time.Duration) {
+	if own == defaultIdleTimeout && seconds > 0 && seconds < own.Seconds() && !hasWarnedOfTimeout.Swap(true) {
+		slog.Warn(fmt.Sprintf("tenure: the fence's default replaces the connection's idle timeout of %g s. "+
+			"To keep that, set it as Fence.IdleTimeout", seconds))
 	}
-	return fmt.Sprintf(format, roundUp(timeout, unit), roundUp(timeout, unit))
 }
 
 // roundUp returns the number of units in a positive duration.

@@ -1,6 +1,6 @@
 /** Recognizes the application's driver, and lends one of its connections to a fenced transaction. */
 import { FenceError } from "./errors.ts";
-import { type Dialect, fieldOf, type IdleLimit } from "./fence-dialect.ts";
+import { type Dialect, fieldOf } from "./fence-dialect.ts";
 import { type MySqlConnection, MySqlDialect, type MySqlPool } from "./fence-mysql.ts";
 import { type PostgresConnection, PostgresDialect, type PostgresPool } from "./fence-postgres.ts";
 
@@ -25,10 +25,10 @@ const busyConnections = new WeakSet<object>();
 /** Calls `use` with a connection that has no transaction in progress. If `use` fails, rolls its transaction back. */
 export async function withConnection<T>(
   database: Database,
-  limit: IdleLimit,
+  idleTimeoutMs: number,
   use: (dialect: Dialect) => Promise<T>,
 ): Promise<T> {
-  const dialect = await connect(database, limit);
+  const dialect = await connect(database, idleTimeoutMs);
   const { connection } = dialect;
   if (busyConnections.has(connection)) throw new FenceError(IN_PROGRESS);
   busyConnections.add(connection);
@@ -57,13 +57,13 @@ export async function withConnection<T>(
   }
 }
 
-async function connect(database: Database, limit: IdleLimit): Promise<Dialect> {
+async function connect(database: Database, idleTimeoutMs: number): Promise<Dialect> {
   // Only the callback API of mysql2 has the method `promise`.
   if (typeof database === "object" && database !== null && fieldOf(database, "promise") === undefined) {
-    if ("getConnection" in database) return new MySqlDialect(await database.getConnection(), limit);
-    if ("totalCount" in database) return new PostgresDialect(await database.connect(), limit);
-    if ("escapeLiteral" in database) return new PostgresDialect(database, limit);
-    if ("execute" in database && "unprepare" in database) return new MySqlDialect(database, limit);
+    if ("getConnection" in database) return new MySqlDialect(await database.getConnection(), idleTimeoutMs);
+    if ("totalCount" in database) return new PostgresDialect(await database.connect(), idleTimeoutMs);
+    if ("escapeLiteral" in database) return new PostgresDialect(database, idleTimeoutMs);
+    if ("execute" in database && "unprepare" in database) return new MySqlDialect(database, idleTimeoutMs);
   }
   throw new TypeError(
     "tenure: expected a pool or a connection of pg or mysql2/promise. " +

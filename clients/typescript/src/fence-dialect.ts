@@ -1,5 +1,7 @@
 /** What the fence needs from a database and its driver. */
+import { logOnce } from "./log.ts";
 
+export const DEFAULT_IDLE_TIMEOUT_MS = 10_000;
 export const ISOLATION_LEVELS = ["read committed", "repeatable read", "serializable"] as const;
 export type Isolation = (typeof ISOLATION_LEVELS)[number];
 
@@ -8,13 +10,6 @@ export interface FenceRow {
   readonly scope: string;
   readonly resource: string;
   readonly token: number;
-}
-
-/** How long the database waits for the client in a fenced transaction. */
-export interface IdleLimit {
-  readonly timeoutMs: number;
-  /** A session's own idle timeout stays in effect if it is at most this long. */
-  readonly keptUpToMs: number;
 }
 
 /** The members that the connections of both drivers have. */
@@ -43,6 +38,17 @@ export interface Dialect {
   /** Whether the error is a serialization failure or a deadlock. */
   isConflict(error: unknown): boolean;
   isMissingTable(error: unknown): boolean;
+}
+
+/** The session's timeout is not kept, because a transaction may rely on the fence's default. */
+export function warnOfShorterTimeout(sessionSeconds: unknown, idleTimeoutMs: number): void {
+  const seconds = Number(sessionSeconds);
+  if (idleTimeoutMs === DEFAULT_IDLE_TIMEOUT_MS && seconds > 0 && seconds * 1_000 < idleTimeoutMs) {
+    logOnce(
+      `the fence's default replaces the connection's idle timeout of ${seconds} s. ` +
+        "To keep that, pass it as idleTimeoutMs",
+    );
+  }
 }
 
 /** Reads a property of a driver's result or error. */

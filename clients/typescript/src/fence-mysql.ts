@@ -4,8 +4,8 @@
  * A deadlock ends a MySQL transaction, and the session accepts further statements. In case the application catches that
  * error, autocommit is off while its function runs, and a savepoint proves that the transaction is still the same.
  */
-import type { Dialect, DriverConnection, FenceRow, IdleLimit, Isolation } from "./fence-dialect.ts";
-import { fieldOf } from "./fence-dialect.ts";
+import type { Dialect, DriverConnection, FenceRow, Isolation } from "./fence-dialect.ts";
+import { fieldOf, warnOfShorterTimeout } from "./fence-dialect.ts";
 
 interface Statement {
   sql: string;
@@ -29,7 +29,8 @@ export interface MySqlPool<Connection = MySqlConnection> {
 const CLAIM =
   "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
   "ON DUPLICATE KEY UPDATE token = GREATEST(token, CAST(? AS SIGNED))";
-const CHECK = "SELECT token FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
+const CHECK =
+  "SELECT token, @tenure_wait_timeout FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
 const RESTORE = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout";
 
 const STATUS_IN_TRANSACTION = 1;
@@ -39,11 +40,10 @@ const MISSING_TABLE = 1146;
 const MISSING_SAVEPOINT = 1305;
 
 /** A server that is blocked in sending a result is not idle, so that wait needs `net_write_timeout`. */
-function limitStatement({ timeoutMs, keptUpToMs }: IdleLimit): string {
-  const [seconds, kept] = [Math.ceil(timeoutMs / 1_000), Math.ceil(keptUpToMs / 1_000)];
+function limitStatement(seconds: number): string {
   return (
     "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout, " +
-    `SESSION wait_timeout = CAST(IF(@@wait_timeout <= ${kept}, @@wait_timeout, ${seconds}) AS UNSIGNED), ` +
+    `SESSION wait_timeout = ${seconds}, ` +
     `SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, ${seconds}) AS UNSIGNED)`
   );
 }
@@ -53,18 +53,18 @@ export class MySqlDialect implements Dialect {
     "CREATE TABLE tenure_fence (scope VARBINARY(255), resource VARBINARY(1024), token BIGINT NOT NULL, " +
     "PRIMARY KEY (scope, resource)) ENGINE=InnoDB";
   readonly connection: MySqlConnection;
-  readonly #limit: IdleLimit;
+  readonly #idleTimeoutMs: number;
   #hasEntered = false;
   #wasAutocommit = true;
   #isAutocommit = true;
 
-  constructor(connection: MySqlConnection, limit: IdleLimit) {
+  constructor(connection: MySqlConnection, idleTimeoutMs: number) {
     this.connection = connection;
-    this.#limit = limit;
+    this.#idleTimeoutMs = idleTimeoutMs;
   }
 
   async enter(): Promise<boolean> {
-    const [result] = await this.connection.query(limitStatement(this.#limit));
+    const [result] = await this.connection.query(limitStatement(Math.ceil(this.#idleTimeoutMs / 1_000)));
     const status = Number(fieldOf(result, "serverStatus"));
     this.#hasEntered = true;
     this.#wasAutocommit = (status & STATUS_AUTOCOMMIT) !== 0;
@@ -83,6 +83,7 @@ export class MySqlDialect implements Dialect {
     const [rows] = await this.#execute(CHECK, row);
     await this.connection.query("SAVEPOINT tenure_fence");
     const stored = fieldOf(rows, 0);
+    warnOfShorterTimeout(fieldOf(stored, 1), this.#idleTimeoutMs);
     return stored === undefined ? undefined : Number(fieldOf(stored, 0));
   }
 

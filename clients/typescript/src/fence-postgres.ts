@@ -1,6 +1,6 @@
 /** The fence's statements for `pg`. They leave no state in the session, so they work through PgBouncer. */
-import type { Dialect, DriverConnection, FenceRow, IdleLimit, Isolation } from "./fence-dialect.ts";
-import { fieldOf } from "./fence-dialect.ts";
+import type { Dialect, DriverConnection, FenceRow, Isolation } from "./fence-dialect.ts";
+import { fieldOf, warnOfShorterTimeout } from "./fence-dialect.ts";
 
 /** A `Client` or `PoolClient` of `pg`. */
 export interface PostgresConnection extends DriverConnection {
@@ -44,13 +44,12 @@ const FAILED_TRANSACTION = "25P02";
  * The guard trigger tests `tenure.fenced`. A server that is blocked in sending a result is not idle, so that wait needs
  * `tcp_user_timeout`, which is missing before PostgreSQL 12.
  */
-function checkStatement({ timeoutMs, keptUpToMs }: IdleLimit): string {
-  const ms = Math.ceil(timeoutMs);
+function checkStatement(ms: number): string {
   return (
-    "SELECT token, concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
-    "CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval) " +
-    `NOT BETWEEN '1ms' AND '${Math.ceil(keptUpToMs)}ms' ` +
-    `THEN set_config('idle_in_transaction_session_timeout', '${ms}', true) END, ` +
+    "SELECT token, " +
+    "extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval)) AS seconds, " +
+    "concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
+    `set_config('idle_in_transaction_session_timeout', '${ms}', true), ` +
     `CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND ${ms} ` +
     `THEN set_config('tcp_user_timeout', '${ms}', true) END) ` +
     "FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
@@ -61,11 +60,11 @@ export class PostgresDialect implements Dialect {
   readonly createTable =
     "CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))";
   readonly connection: PostgresConnection;
-  readonly #check: string;
+  readonly #idleTimeoutMs: number;
 
-  constructor(connection: PostgresConnection, limit: IdleLimit) {
+  constructor(connection: PostgresConnection, idleTimeoutMs: number) {
     this.connection = connection;
-    this.#check = checkStatement(limit);
+    this.#idleTimeoutMs = Math.ceil(idleTimeoutMs);
   }
 
   async enter(): Promise<boolean> {
@@ -78,7 +77,8 @@ export class PostgresDialect implements Dialect {
 
   async begin({ scope, resource }: FenceRow, isolation: Isolation | undefined): Promise<number | undefined> {
     await this.connection.query(isolation === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${isolation}`);
-    const { rows } = await this.connection.query(this.#check, [scope, resource]);
+    const { rows } = await this.connection.query(checkStatement(this.#idleTimeoutMs), [scope, resource]);
+    warnOfShorterTimeout(fieldOf(rows[0], "seconds"), this.#idleTimeoutMs);
     return rows.length === 0 ? undefined : Number(fieldOf(rows[0], "token"));
   }
 

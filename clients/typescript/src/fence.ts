@@ -1,14 +1,13 @@
 /** SQL transactions that cannot overlap with those of a later holder of the lock. */
 import { FenceError, SupersededError } from "./errors.ts";
 import { type ConnectionOf, type Database, withConnection } from "./fence-connection.ts";
-import type { Dialect, FenceRow, IdleLimit, Isolation } from "./fence-dialect.ts";
-import { fieldOf, ISOLATION_LEVELS } from "./fence-dialect.ts";
+import type { Dialect, FenceRow, Isolation } from "./fence-dialect.ts";
+import { DEFAULT_IDLE_TIMEOUT_MS, fieldOf, ISOLATION_LEVELS } from "./fence-dialect.ts";
 import { ActiveHold, type Hold } from "./hold.ts";
 import { logOnce } from "./log.ts";
 import { type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { invalidArgument } from "./validation.ts";
 
-const DEFAULT_IDLE_TIMEOUT_MS = 10_000;
 /** PostgreSQL's limit. */
 const MAX_IDLE_TIMEOUT_MS = 2 ** 31 - 1;
 const MAX_SCOPE_BYTES = 255;
@@ -25,8 +24,7 @@ const UNUSED_CONNECTION =
 export interface FenceOptions {
   /**
    * The database closes a connection whose transaction is idle for this long, so that a frozen holder cannot block its
-   * successor. The default is 10 s. MySQL rounds it up to whole seconds. A shorter timeout of the session stays in
-   * effect, unless this one is above the default.
+   * successor. The default is 10 s. MySQL rounds it up to whole seconds.
    */
   readonly idleTimeoutMs?: number | undefined;
 }
@@ -44,7 +42,7 @@ const TRANSACTION_OPTIONS: OptionNames<TransactionOptions> = { resource: true, i
 /** Fences transactions in PostgreSQL, MySQL or MariaDB with the table `tenure_fence`, which you must create. */
 export class Fence {
   readonly #scope: string;
-  readonly #limit: IdleLimit;
+  readonly #idleTimeoutMs: number;
   /** The latest claim of each resource, which concurrent transactions share. These promises never reject. */
   readonly #claims = new WeakMap<Hold, Map<string, Promise<void>>>();
 
@@ -57,7 +55,7 @@ export class Fence {
       throw invalidArgument(`idleTimeoutMs is ${idleTimeoutMs}; expected above 0 and at most ${MAX_IDLE_TIMEOUT_MS}`);
     }
     this.#scope = scope;
-    this.#limit = { timeoutMs: idleTimeoutMs, keptUpToMs: idleTimeoutMs > DEFAULT_IDLE_TIMEOUT_MS ? 0 : idleTimeoutMs };
+    this.#idleTimeoutMs = idleTimeoutMs;
   }
 
   /**
@@ -80,7 +78,7 @@ export class Fence {
       throw invalidArgument(`isolation is "${isolation}"; expected one of: ${ISOLATION_LEVELS.join(", ")}`);
     }
     checkNotOver(hold);
-    return withConnection(database, this.#limit, async (dialect) => {
+    return withConnection(database, this.#idleTimeoutMs, async (dialect) => {
       if (dialect.connection !== database && work.length === 0) logOnce(UNUSED_CONNECTION);
       await this.#begin(dialect, hold, { scope: this.#scope, resource, token: hold.token }, isolation);
       const result = await work(dialect.connection as ConnectionOf<Source>);

@@ -13,6 +13,7 @@ import tenure
 from django.db import IntegrityError
 from django.db.transaction import atomic
 from python_connections import AlchemyAccount, DjangoAccount, mysql_kinds, postgres_kinds
+from tenure import _fence, _fence_drivers
 from tenure.testing import FakeSidecar
 
 URL = os.environ["DATABASE_URL"]
@@ -179,15 +180,36 @@ class Cases:
         self.db.commit()
         self.assertEqual(balance(), 2)
 
+    def test_accepts_a_final_rollback(self):
+        if not self.can_commit():
+            return
+        _fence_drivers._warn_of_rollback.cache_clear()
+        for has_failed in False, True:
+            warns = self.kind == "psycopg2" and not has_failed
+            with lock() as hold, (self.assertLogs if warns else self.assertNoLogs)("tenure"):
+                with self.db.fenced(FENCE, hold):
+                    self.db.query(DEPOSIT)
+                    if has_failed:
+                        self.abort()
+                    self.db.rollback()
+                self.deposit(hold)
+        self.assertEqual(balance(), 2)
+
+    def abort(self):
+        self.db.query("ROLLBACK") if IS_MYSQL else self.play("fail", "SELECT 1 / 0", None)
+
     def test_accepts_no_other_ending_through_the_driver(self):
         if not self.can_commit():
             return
         db = self.db
         steps = {"write": lambda: db.query(DEPOSIT), "commit": db.commit, "rollback": db.rollback}
-        steps["abort"] = lambda: db.query("ROLLBACK") if IS_MYSQL else self.play("fail", "SELECT 1 / 0", None)
+        steps["abort"] = self.abort
         errors = (tenure.FenceError, sqlalchemy.exc.InvalidRequestError)
-        endings = {"commit write": 1, "commit write commit": 1, "rollback": 0, "rollback write commit": 0}
-        for ending, stored in {**endings, "abort commit": 0}.items():
+        endings = {"commit write": 1, "commit write commit": 1, "rollback write": 0, "rollback write commit": 0}
+        endings["commit write rollback"] = 1
+        if self.kind != "psycopg2":  # There it looks like a final rollback.
+            endings["abort commit"] = 0
+        for ending, stored in endings.items():
             ADMIN.query("UPDATE account SET balance = 0")
             with self.subTest(ending):
                 with lock() as hold, self.assertRaises(errors), db.fenced(FENCE, hold):
@@ -259,14 +281,16 @@ class Cases:
             self.assertIn(self.db.query(read), [10, "10s"])
         self.assertEqual(self.db.query(read), ADMIN.query(read))
 
-    def test_keeps_a_shorter_idle_timeout_unless_its_own_is_raised(self):
+    def test_replaces_a_shorter_idle_timeout_and_warns_if_its_own_is_the_default(self):
         if not HAS_SESSIONS:
             return
         name = "wait_timeout" if IS_MYSQL else "idle_in_transaction_session_timeout"
         self.db.query(f"SET {name} = {7 if IS_MYSQL else 7000}")
         self.db.commit()
-        for fence, seconds in (FENCE, 7), (tenure.Fence("billing", idle_timeout=20), 20):
-            with lock() as hold, self.db.fenced(fence, hold):
+        _fence._warn_of_shorter_timeout.cache_clear()
+        for seconds, logs in (8, self.assertNoLogs), (10, self.assertLogs):
+            fence = tenure.Fence("billing", idle_timeout=seconds)
+            with lock() as hold, logs("tenure"), self.db.fenced(fence, hold):
                 current = self.db.query(f"SELECT @@{name}" if IS_MYSQL else f"SHOW {name}")
             self.assertIn(current, [seconds, f"{seconds}s"])
 

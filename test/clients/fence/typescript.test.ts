@@ -275,20 +275,27 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect([hasPlayed, await pool.query("SELECT sum(amount) FROM endings")]).toEqual([true, stored]);
   });
 
-  it("keeps a shorter idle timeout unless its own is raised, and limits the sending of a result", async () => {
+  it("replaces a shorter idle timeout, warns by default, and limits the sending of a result", async () => {
     const [database, hold] = [await connect(), await acquire()];
     const idle = "idle_in_transaction_session_timeout";
     const sql = isMySql
       ? "SELECT CONCAT(@@wait_timeout, ' ', @@net_write_timeout)"
       : `SELECT concat_ws(' ', current_setting('${idle}'), current_setting('tcp_user_timeout'))`;
-    await database.query(isMySql ? "SET wait_timeout = 7" : `SET ${idle} = '7s'`);
+    // Each message is logged only once, so the targets need different timeouts.
+    const seconds = 4 + TARGETS.findIndex((target) => target.start === start);
+    await database.query(isMySql ? `SET wait_timeout = ${seconds}` : `SET ${idle} = '${seconds}s'`);
     const before = await database.query(sql);
     const within = (each: Fence): Promise<unknown> => database.transaction(each, hold, (query) => query(sql));
-    const seen = [await within(fence), await within(new Fence("billing", { idleTimeoutMs: 20_000 }))];
+    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+    onTestFinished(() => logged.mockRestore());
+    const seen = [await within(new Fence("billing", { idleTimeoutMs: 8_000 }))];
+    expect(logged).not.toHaveBeenCalled();
+    seen.push(await within(fence));
     expect(await database.query(sql)).toBe(before);
     // PgBouncer would pass the setting on to other tests.
     if (!isMySql) await database.query(`RESET ${idle}`);
-    expect(seen).toEqual(isMySql ? ["7 10", "20 20"] : ["7s 10000", "20s 20000"]);
+    expect(seen).toEqual(isMySql ? ["8 8", "10 10"] : ["8s 8000", "10s 10000"]);
+    expect(logged.mock.calls.join(" ")).toContain(`idle timeout of ${seconds} s`);
   });
 
   it.for(ISOLATION_LEVELS)("overlaps a holder's transactions at %s, and aborts none", async (isolation) => {

@@ -9,6 +9,7 @@ import threading
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field
+from functools import cache
 from math import ceil
 from types import TracebackType
 from weakref import WeakKeyDictionary
@@ -19,6 +20,7 @@ from ._errors import FenceError, SupersededError
 from ._fence_drivers import Driver, Row, complete, driver_for
 from ._hold import AsyncHold, Hold
 from ._names import describe_lock
+from ._reactor import logger
 
 _DEFAULT_IDLE_TIMEOUT = 10
 _MAX_ATTEMPTS = 10
@@ -41,6 +43,15 @@ class _UnclaimedError(Exception):
     """Rolls back a transaction whose check did not find the holder's token or a higher one."""
 
 
+@cache
+def _warn_of_shorter_timeout(seconds: float) -> None:
+    """This timeout is not kept, because a transaction may rely on the fence's."""
+    logger.warning(
+        "the fence's default replaces the connection's idle timeout of %g s. To keep that, pass it as idle_timeout.",
+        seconds,
+    )
+
+
 def _check_text(what: str, text: object, max_bytes: int) -> str:
     if not isinstance(text, str):
         raise TypeError(f"{what} must be a string, not {text!r}")
@@ -54,8 +65,7 @@ class Fence:
 
     :param scope: a name for this tenure group, which no other group uses in the same database
     :param idle_timeout: the database closes a connection that is idle in a fenced transaction for this long, so that
-        a frozen holder cannot block its successor. A shorter timeout of the session stays in effect, unless this one
-        is above the default.
+        a frozen holder cannot block its successor
     """
 
     def __init__(self, scope: str, *, idle_timeout: Duration = _DEFAULT_IDLE_TIMEOUT) -> None:
@@ -82,15 +92,12 @@ class Fence:
         if not isinstance(hold, Hold):
             raise TypeError(f"hold must be the Hold of a lock, not {hold!r}")
         name = (hold.name or "") if resource is None else resource
-        kept = 0 if self._idle_timeout > _DEFAULT_IDLE_TIMEOUT else self._idle_timeout
         values = {
             "scope": self._scope,
             "resource": _check_text("resource", name, _MAX_RESOURCE_BYTES),
             "token": hold.token,
             "idle_ms": ceil(self._idle_timeout * 1000),
             "idle_seconds": ceil(self._idle_timeout),
-            "kept_ms": ceil(kept * 1000),
-            "kept_seconds": ceil(kept),
         }
         return _Transaction(driver_for(connection), hold, values, self._first_claims.setdefault(hold, _FirstClaim()))
 
@@ -199,6 +206,8 @@ class _Transaction:
         if row is None:
             return None
         self._transaction_id = row[1]
+        if self._values["idle_ms"] == _DEFAULT_IDLE_TIMEOUT * 1000 and 0 < float(row[2]) < _DEFAULT_IDLE_TIMEOUT:
+            _warn_of_shorter_timeout(float(row[2]))
         return int(row[0])
 
     def _require_own(self, stored: int | None) -> None:

@@ -7,7 +7,7 @@ import re
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, suppress
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
@@ -66,6 +66,15 @@ def _warn_of_other_bind(url: str) -> None:
     )
 
 
+@cache
+def _warn_of_rollback() -> None:
+    """This is not an error, because psycopg2 does not reveal which of the two methods was called."""
+    logger.warning(
+        "a fenced block has saved nothing, because it ended with rollback(), or with commit() after a failed "
+        "statement. Leave the commit to the fence, and raise an exception to roll back."
+    )
+
+
 def _dialect_of(name: str) -> Dialect:
     if name not in _DIALECTS:
         raise TypeError(f"the fence supports PostgreSQL, MySQL and MariaDB, not {name}")
@@ -85,28 +94,32 @@ class Driver(ABC):
         await self._require_intact()
 
     @asynccontextmanager
-    async def _block_with_own_commit(self, target: Any) -> AsyncIterator[None]:
-        """Lets a block end with `target.commit()`, which gets the same check as the fence's own commit."""
-        original, is_own_attribute = target.commit, "commit" in vars(target)
-        count_at_commit: int | None = None
+    async def _block_with_own_end(self, target: Any) -> AsyncIterator[None]:
+        """Lets a block end with `target.rollback()`, or `target.commit()` after the same check as the fence's own."""
+        originals = {action: getattr(target, action) for action in ("commit", "rollback")}
+        own_attributes = originals.keys() & vars(target)
+        count_at_end: int | None = None
 
-        async def commit() -> None:
-            nonlocal count_at_commit
-            if count_at_commit is None:
-                await self._require_intact()
-                await _resolve(original())
-                count_at_commit = await self._count_statements()
-            elif await self._count_statements() != count_at_commit:
+        async def end(action: str) -> None:
+            nonlocal count_at_end
+            if count_at_end is None:
+                if action == "commit":
+                    await self._require_intact()
+                await _resolve(originals[action]())
+                count_at_end = await self._count_statements()
+            elif await self._count_statements() != count_at_end:
                 raise FenceError(_ENDED)
 
-        target.commit = commit if self.is_async else lambda: complete(commit())
+        for action in originals:
+            setattr(target, action, partial(end if self.is_async else lambda name: complete(end(name)), action))
         try:
             yield
         finally:
-            del target.commit
-            if is_own_attribute:
-                target.commit = original
-        await (self._require_intact() if count_at_commit is None else commit())
+            for action, original in originals.items():
+                delattr(target, action)
+                if action in own_attributes:
+                    setattr(target, action, original)
+        await (self._require_intact() if count_at_end is None else end("commit"))
 
     async def _count_statements(self) -> int:
         """Returns a number that changes when the application runs a statement, unless a framework prevents that."""
@@ -214,7 +227,7 @@ class _MySql(_DbApi):
     _own_statements = 0
 
     def block(self, _transaction_id: object) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
-        return self._block_with_own_commit(self._connection)
+        return self._block_with_own_end(self._connection)
 
     async def _count_statements(self) -> int:
         row = await self.query(statements.MYSQL_COUNT_STATEMENTS, {})
@@ -223,7 +236,7 @@ class _MySql(_DbApi):
 
 
 class _Psycopg2(_DbApi):
-    """Lets a block end with `commit()`, although that method cannot be replaced.
+    """Lets a block end with `commit()` or `rollback()`, although those methods cannot be replaced.
 
     The driver begins read-only transactions, and the fence makes its own writable. Nothing after them can write.
     """
@@ -257,7 +270,7 @@ class _Psycopg2(_DbApi):
         if self.is_autocommit or self._connection.status != _READY:
             await self._require_intact()
         elif await self.query(statements.POSTGRESQL_HAS_COMMITTED, {"id": transaction_id}) is None:
-            raise FenceError(_ENDED)
+            _warn_of_rollback()
 
     def _execute(self, cursor: Any, sql: str, arguments: list[object]) -> Any:
         return cursor.execute(self._prefix + sql if self._connection.status == _READY else sql, arguments)
@@ -311,7 +324,7 @@ class _SqlAlchemy(Driver):
         self._is_running = False
 
     def block(self, _transaction_id: object) -> AbstractAsyncContextManager[None]:  # type: ignore[override]
-        return self._block_with_own_commit(self._target)
+        return self._block_with_own_end(self._target)
 
     async def _prepare_commit(self) -> bool:
         if not self._connection.in_transaction() or (self._is_session and not self._target.is_active):

@@ -6,12 +6,11 @@ _ROW = "scope = :scope AND resource = :resource"
 # A server that is blocked in sending a result is not idle, so that wait needs tcp_user_timeout, which is missing before
 # PostgreSQL 12.
 _LIMIT_IDLE_TIME = (
-    "CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval) "
-    "NOT BETWEEN '1ms' AND '{kept_ms}ms' "
-    "THEN set_config('idle_in_transaction_session_timeout', '{idle_ms}', true) END, "
+    "set_config('idle_in_transaction_session_timeout', '{idle_ms}', true), "
     "CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND {idle_ms} "
     "THEN set_config('tcp_user_timeout', '{idle_ms}', true) END"
 )
+_IDLE_SECONDS = "extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval))"
 # The guard trigger tests the first setting. Other code may set that too, but not the second.
 _MARK = "set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true)"
 
@@ -31,7 +30,8 @@ class Dialect:
     create_table: str
     #: Raises the stored token, unless it is already higher.
     claim: str
-    #: Reads the stored token and the transaction's ID, and blocks the claims of later holders until it ends.
+    #: Reads the stored token, the transaction's ID and the session's own idle timeout in seconds. Blocks the claims of
+    #: later holders until the transaction ends.
     check: str
 
 
@@ -42,7 +42,8 @@ POSTGRESQL = Dialect(
     claim=f"WITH raised AS (UPDATE tenure_fence SET token = :token WHERE {_ROW} AND token < :token), "
     "inserted AS (INSERT INTO tenure_fence (scope, resource, token) SELECT :scope, :resource, :token "
     f"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE {_ROW}) ON CONFLICT DO NOTHING) SELECT {_LIMIT_IDLE_TIME}",
-    check=f"SELECT token, txid_current(), {_MARK}, {_LIMIT_IDLE_TIME} FROM tenure_fence WHERE {_ROW} FOR SHARE",
+    check=f"SELECT token, txid_current(), {_IDLE_SECONDS}, {_MARK}, {_LIMIT_IDLE_TIME} "
+    f"FROM tenure_fence WHERE {_ROW} FOR SHARE",
 )
 
 MYSQL = Dialect(
@@ -50,13 +51,13 @@ MYSQL = Dialect(
     "PRIMARY KEY (scope, resource)) ENGINE=InnoDB",
     claim="INSERT INTO tenure_fence (scope, resource, token) VALUES (:scope, :resource, :token) "
     "ON DUPLICATE KEY UPDATE token = GREATEST(token, :token)",
-    check=f"SELECT token, NULL FROM tenure_fence WHERE {_ROW} LOCK IN SHARE MODE",
+    check=f"SELECT token, NULL, @tenure_wait_timeout FROM tenure_fence WHERE {_ROW} LOCK IN SHARE MODE",
 )
 
 # MySQL has no timeout that applies to one transaction, so the fence changes that of the session.
 MYSQL_LIMIT_IDLE_TIME = (
     "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout, "
-    "SESSION wait_timeout = CAST(IF(@@wait_timeout <= {kept_seconds}, @@wait_timeout, {idle_seconds}) AS UNSIGNED), "
+    "SESSION wait_timeout = {idle_seconds}, "
     "SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, {idle_seconds}) AS UNSIGNED)"
 )
 MYSQL_RESTORE_IDLE_TIME = (
@@ -68,7 +69,7 @@ MYSQL_MARK = "SAVEPOINT tenure_fence"
 MYSQL_REQUIRE_MARK = "RELEASE SAVEPOINT tenure_fence"
 POSTGRESQL_IS_MARKED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'"
 
-# These show that a block has ended with its own commit.
+# These show that a block has ended with its own commit or rollback.
 MYSQL_COUNT_STATEMENTS = "SHOW SESSION STATUS LIKE 'Questions'"
 POSTGRESQL_HAS_COMMITTED = "SELECT 1 WHERE txid_status(:id) = 'committed'"
 

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"strings"
 	"sync"
@@ -129,8 +130,11 @@ func TestACancellationDoesNotHideACommit(t *testing.T) {
 	f.expect(unblock(), nil)
 }
 
-func TestKeepsAShorterIdleTimeoutUnlessItsOwnIsRaised(t *testing.T) {
+func TestReplacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault(t *testing.T) {
 	f := setUp(t)
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
 	f.db.SetMaxOpenConns(1)
 	hold, _ := f.holder(1)
 	f.exec(forDialect("SET idle_in_transaction_session_timeout = '7s'", "SET wait_timeout = 7"))
@@ -142,14 +146,15 @@ func TestKeepsAShorterIdleTimeoutUnlessItsOwnIsRaised(t *testing.T) {
 		"SELECT concat(@@wait_timeout, ' ', @@net_write_timeout)",
 	)
 	for timeout, want := range map[time.Duration]string{
-		0: forDialect("7s 10000 on", "7 10"), 20 * time.Second: forDialect("20s 20000 on", "20 20"),
+		0: forDialect("10s 10000 on", "10 10"), 8 * time.Second: forDialect("8s 8000 on", "8 8"),
 	} {
 		f.fence = &tenure.Fence{Scope: "billing", IdleTimeout: timeout}
 		var got string
 		f.expect(f.transact(hold, func(tx *sql.Tx) error { return tx.QueryRow(query).Scan(&got) }), nil)
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
+		if got != want || strings.Contains(logged.String(), "idle timeout of 7 s") != (timeout == 0) {
+			t.Errorf("got %q and the log %q, want %q", got, logged.String(), want)
 		}
+		logged.Reset()
 	}
 }
 

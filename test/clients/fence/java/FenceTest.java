@@ -20,6 +20,7 @@ import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -144,16 +145,22 @@ final class FenceTest extends DatabaseTest {
     }
 
     @Test
-    void keepsAShorterIdleTimeoutUnlessItsOwnIsRaised() throws Exception {
+    void replacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault() throws Exception {
         execute(connection, IS_POSTGRES ? "SET idle_in_transaction_session_timeout = '7s'" : "SET wait_timeout = 7");
         String sending = IS_POSTGRES ? "SHOW tcp_user_timeout" : "SELECT @@net_write_timeout";
         Fence.Body<String, RuntimeException> read =
                 () -> query(connection, IDLE_TIMEOUT) + " " + query(connection, sending);
-        String kept = fence.transaction(connection, hold, read);
-        String raised = new Fence("billing", Duration.ofSeconds(20)).transaction(connection, hold, read);
+        List<String> messages = new ArrayList<>();
+        Logger logger = Logger.getLogger("tenure");
+        logger.setFilter(record -> !messages.add(record.getMessage()));
+        String chosen = new Fence("billing", Duration.ofSeconds(8)).transaction(connection, hold, read);
+        assertEquals(List.of(), messages);
+        String byDefault = fence.transaction(connection, hold, read);
+        logger.setFilter(null);
         // PgBouncer would pass the setting on to other tests.
         if (IS_POSTGRES) execute(connection, "RESET idle_in_transaction_session_timeout");
-        assertEquals(IS_POSTGRES ? "7s 10000, 20s 20000" : "7 10, 20 20", kept + ", " + raised);
+        assertEquals(IS_POSTGRES ? "8s 8000, 10s 10000" : "8 8, 10 10", chosen + ", " + byDefault);
+        assertTrue(messages.toString().contains("idle timeout of 7 s"), messages.toString());
     }
 
     @ParameterizedTest

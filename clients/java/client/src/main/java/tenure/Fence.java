@@ -51,8 +51,7 @@ public final class Fence {
      *
      * @param scope a name that is the same in all pods of a group, and differs between groups that share a database
      * @param idleTimeout the database ends a transaction that is idle for this long, so that a frozen holder cannot
-     *     block its successor. MySQL rounds it up to whole seconds. A shorter timeout of the session stays in
-     *     effect, unless this one is above 10 s
+     *     block its successor. MySQL rounds it up to whole seconds
      */
     public Fence(String scope, Duration idleTimeout) {
         if (scope.isEmpty()) throw new IllegalArgumentException("tenure: the scope of a fence must not be empty");

@@ -1,5 +1,6 @@
 package tenure;
 
+import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -18,11 +19,13 @@ abstract class FenceRow {
     final Connection connection;
     final String scope;
     final String resource;
+    final Duration idleTimeout;
 
-    FenceRow(Connection connection, String scope, String resource) {
+    FenceRow(Connection connection, String scope, String resource, Duration idleTimeout) {
         this.connection = connection;
         this.scope = scope;
         this.resource = resource;
+        this.idleTimeout = idleTimeout;
     }
 
     static FenceRow of(Connection connection, String scope, String resource, Duration idleTimeout) throws SQLException {
@@ -37,14 +40,6 @@ abstract class FenceRow {
     /** Whether the statement may succeed in a new transaction. MySQL reports a deadlock as a serialization failure. */
     static boolean isConflict(SQLException error) {
         return SERIALIZATION_FAILURE.equals(error.getSQLState()) || DEADLOCK.equals(error.getSQLState());
-    }
-
-    /**
-     * Returns the longest idle timeout of the session that stays in effect. A timeout above the default is a request
-     * for more time, so it replaces any other.
-     */
-    static Duration keptUpTo(Duration idleTimeout) {
-        return idleTimeout.compareTo(Fence.DEFAULT_IDLE_TIMEOUT) > 0 ? Duration.ZERO : idleTimeout;
     }
 
     /** Returns the statement that creates the table. */
@@ -103,13 +98,24 @@ abstract class FenceRow {
         }
     }
 
+    /** A second column is the session's own idle timeout in seconds. */
     final long queryToken(String sql, Object... parameters) throws SQLException {
         try (PreparedStatement statement = connection.prepareStatement(sql)) {
             bind(statement, parameters);
             try (ResultSet rows = statement.executeQuery()) {
-                return rows.next() ? rows.getLong(1) : NO_TOKEN;
+                if (!rows.next()) return NO_TOKEN;
+                if (rows.getMetaData().getColumnCount() > 1) warnOfShorterTimeout(rows.getBigDecimal(2));
+                return rows.getLong(1);
             }
         }
+    }
+
+    /** The session's timeout is not kept, because a transaction may rely on the fence's default. */
+    private void warnOfShorterTimeout(BigDecimal seconds) {
+        if (!idleTimeout.equals(Fence.DEFAULT_IDLE_TIMEOUT) || seconds == null) return;
+        if (seconds.signum() == 0 || seconds.longValue() >= idleTimeout.toSeconds()) return;
+        Log.warnOnce("idle", "the fence's default replaces the connection's idle timeout of "
+                + seconds.stripTrailingZeros().toPlainString() + " s. To keep that, pass it to the constructor");
     }
 
     private static void bind(PreparedStatement statement, Object[] parameters) throws SQLException {

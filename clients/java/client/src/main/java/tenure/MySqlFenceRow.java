@@ -13,25 +13,19 @@ final class MySqlFenceRow extends FenceRow {
             INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?)
             ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)""";
     private static final String LOCK =
-            "SELECT token FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
+            "SELECT token, @tenure_wait_timeout FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
     /** A server that is blocked in sending a result is not idle, so that wait needs {@code net_write_timeout}. */
     private static final String PREPARE = """
             SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout,
-                SESSION wait_timeout = CAST(IF(@@wait_timeout <= %2$s, @@wait_timeout, %1$s) AS UNSIGNED),
+                SESSION wait_timeout = %1$s,
                 SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, %1$s) AS UNSIGNED)""";
     private static final String RESTORE =
             "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout";
 
-    private final Duration idleTimeout;
     private boolean hasChangedSession;
 
     MySqlFenceRow(Connection connection, String scope, String resource, Duration idleTimeout) {
-        super(connection, scope, resource);
-        this.idleTimeout = idleTimeout;
-    }
-
-    private static long secondsOf(Duration duration) {
-        return duration.plusSeconds(1).minusNanos(1).toSeconds();
+        super(connection, scope, resource, idleTimeout);
     }
 
     @Override
@@ -52,7 +46,7 @@ final class MySqlFenceRow extends FenceRow {
 
     @Override
     void prepareSession() throws SQLException {
-        execute(PREPARE.formatted(secondsOf(idleTimeout), secondsOf(keptUpTo(idleTimeout))));
+        execute(PREPARE.formatted(idleTimeout.plusSeconds(1).minusNanos(1).toSeconds()));
         hasChangedSession = true;
     }
 

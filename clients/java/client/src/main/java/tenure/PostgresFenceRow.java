@@ -20,10 +20,9 @@ final class PostgresFenceRow extends FenceRow {
      * wait needs {@code tcp_user_timeout}, which is missing before PostgreSQL 12.
      */
     private static final String LOCK = """
-            SELECT token, set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true),
-                CASE WHEN CAST(current_setting('idle_in_transaction_session_timeout') AS interval)
-                    NOT BETWEEN '1ms' AND '%2$sms'
-                    THEN set_config('idle_in_transaction_session_timeout', '%1$s', true) END,
+            SELECT token, extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval)),
+                set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true),
+                set_config('idle_in_transaction_session_timeout', '%1$s', true),
                 CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND %1$s
                     THEN set_config('tcp_user_timeout', '%1$s', true) END
             FROM tenure_fence WHERE scope = ? AND resource = ? FOR SHARE""";
@@ -32,11 +31,8 @@ final class PostgresFenceRow extends FenceRow {
     /** The driver's own interface, or null if this class cannot see it. */
     private static final Class<?> DRIVER_CONNECTION = findDriverConnection();
 
-    private final Duration idleTimeout;
-
     PostgresFenceRow(Connection connection, String scope, String resource, Duration idleTimeout) {
-        super(connection, scope, resource);
-        this.idleTimeout = idleTimeout;
+        super(connection, scope, resource, idleTimeout);
     }
 
     @Override
@@ -64,7 +60,7 @@ final class PostgresFenceRow extends FenceRow {
 
     @Override
     long lock() throws SQLException {
-        return queryToken(LOCK.formatted(idleTimeout.toMillis(), keptUpTo(idleTimeout).toMillis()), scope, resource);
+        return queryToken(LOCK.formatted(idleTimeout.toMillis()), scope, resource);
     }
 
     /**
