@@ -93,7 +93,8 @@ describe("three sidecars", () => {
   });
 
   it("have no leader while two are paused, and elect one when they resume", async () => {
-    const group = await startGroup({ size: 3 });
+    // On a busy machine, a stretched lease would outlast the bound below.
+    const group = await startGroup({ size: 3, env: { TENURE_MAX_LEASE_STRETCH: "1" } });
     const journal = journalOf(group);
     const holder = await group.untilAgreed();
     const { token } = await journaled(journal, holder);
