@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
+import { sampleOfReleases } from "../support/full-size.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { unpackClients, unpackProgram } from "../support/released.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
@@ -47,16 +48,12 @@ beforeAll(async () => {
 });
 afterAll(() => currentBuild.remove());
 
+const RELEASES = sampleOfReleases(["0.5.0", "0.6.0", "0.7.0", "0.8.0"] as const);
+
 describe.each([
-  { clients: "current", sidecar: "0.5.0" },
-  { clients: "current", sidecar: "0.6.0" },
-  { clients: "current", sidecar: "0.7.0" },
-  { clients: "current", sidecar: "0.8.0" },
-  { clients: "0.5.0", sidecar: "current" },
-  { clients: "0.6.0", sidecar: "current" },
-  { clients: "0.7.0", sidecar: "current" },
-  { clients: "0.8.0", sidecar: "current" },
-] as const)("$clients clients with $sidecar sidecars", ({ clients, sidecar }) => {
+  ...RELEASES.map((sidecar) => ({ clients: "current", sidecar }) as const),
+  ...RELEASES.map((clients) => ({ clients, sidecar: "current" }) as const),
+])("$clients clients with $sidecar sidecars", ({ clients, sidecar }) => {
   const hasMutex = clients !== WITHOUT_SESSIONS;
   /** The command line of the driver for each language whose tools are installed. */
   const programs = clients === "current" ? currentPrograms : new Map<string, readonly string[]>();

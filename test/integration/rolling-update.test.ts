@@ -12,11 +12,15 @@ import { UPGRADE_FAULTS } from "../simulation/upgrade/faults.ts";
 import { CURRENT, type Release, releaseOfSeed, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil, simulateUpgrade } from "../simulation/upgrade/simulate.ts";
 import { CrashDisk } from "../support/crash-files.ts";
+import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { NO_OBSERVER } from "../support/memory-storage.ts";
 import { EMPTY_STATE } from "../support/storage-model.ts";
 import { IDENTITY, RELEASE } from "../support/storage-sequences.ts";
 
 const SEEDS = 60;
+/** The later seeds of a release run only until every group size, fault and kind of rollout has occurred. */
+const REQUIRED_SEEDS = IS_FULL_SIZE ? SEEDS : SEEDS / 3;
+const SIZES = [2, 3, 5];
 
 describe.each(RELEASES)("a group that rolls from $version", (release) => {
   const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1).filter(
@@ -25,9 +29,14 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
   const totals = newTotals();
   const sizes = new Set<number>();
   const failures: string[] = [];
+  // Only versions without tickets record a pair.
+  const impossible = release.revision < MIN_REVISION_TICKETS ? [] : ["upgradeWithPair"];
+  const missing = (): string[] =>
+    [...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0);
 
   beforeAll(async () => {
     for (const seed of seeds) {
+      if (seed > REQUIRED_SEEDS && sizes.size === SIZES.length && missing().length === impossible.length) break;
       const outcome = await outsideMicrotasks(() => simulateUpgrade(seed));
       addOutcome(totals, outcome);
       sizes.add(outcome.swarm.replicas);
@@ -40,10 +49,8 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
   });
 
   it("exercises every group size, fault and kind of rollout", () => {
-    expect(sizes).toEqual(new Set([2, 3, 5]));
-    // Only versions without tickets record a pair.
-    const impossible = release.revision < MIN_REVISION_TICKETS ? [] : ["upgradeWithPair"];
-    expect([...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0)).toEqual(impossible);
+    expect(sizes).toEqual(new Set(SIZES));
+    expect(missing()).toEqual(impossible);
   });
 
   it("is deterministic", async () => {

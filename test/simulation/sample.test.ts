@@ -1,5 +1,9 @@
-/** Runs a fixed sample of seeds. For a longer campaign, use `npm run verify -- simulate --minutes 5`. */
+/**
+ * Runs the first seeds of each profile, and then further ones for as long as a fault or a feature has not occurred. For
+ * a longer campaign, use `npm run verify -- simulate --minutes 5`.
+ */
 import { beforeAll, describe, expect, it } from "vitest";
+import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { addOutcome, newTotals, type Totals } from "./campaign.ts";
 import { LIMIT_COUNTERS } from "./limits.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
@@ -11,7 +15,7 @@ import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 const COMMON_SEED = 7;
 const { years: _, ...SHORT_PROFILES } = PROFILES;
 
-/** The number of seeds for each profile and group size. */
+/** The full number of seeds for each profile and group size. */
 const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: number | null])[] = [
   ["swarm", 150, null],
   ["churn", 6, 3],
@@ -29,12 +33,28 @@ const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: numbe
   ["quiet", 3, null],
 ];
 
+/** The part of those seeds that always runs. */
+const REQUIRED_FRACTION = IS_FULL_SIZE ? 1 : 1 / 3;
+const SIZES = [1, 2, 3, 4, 5];
+const MIN_LOCK_MOVES = 100;
+const MIN_TENURES = 20;
+const MIN_CHURN_ELECTIONS = 1_000;
+
+const RUNS = SAMPLE.flatMap(([name, seeds, nodes]) =>
+  Array.from({ length: seeds }, (_value, index) => ({
+    name,
+    nodes,
+    seed: index + 1,
+    isRequired: index < seeds * REQUIRED_FRACTION,
+  })),
+);
+
 describe("the simulation sample", () => {
   const failures: string[] = [];
   const totalsByProfile = new Map<ProfileName, Totals>();
   const lockMovesBySize = new Map<number, number>();
   const votersSeen = new Map<number, number>();
-  const commonFingerprints = new Set<string>();
+  const commonFingerprints = new Map<string, string>();
 
   async function run(name: string, seed: number, alter: Alter): Promise<Outcome> {
     const outcome = await outsideMicrotasks(() => simulate(seed, alter));
@@ -43,29 +63,44 @@ describe("the simulation sample", () => {
     return outcome;
   }
 
-  for (const [name, seeds, nodes] of SAMPLE) {
+  const timesOf = (fault: (typeof FAULT_COUNTERS)[number]): number =>
+    [...totalsByProfile.values()].reduce((times, { counters }) => times + counters[fault], 0);
+
+  /** Whether a test below would fail for lack of something that this profile can contribute. */
+  function needsMore(name: ProfileName, { counters, elections }: Totals): boolean {
+    const lacksFeature = [...COVERAGE_COUNTERS, ...LIMIT_COUNTERS].some((feature) => counters[feature] === 0);
+    const lacksLockMoves = SIZES.some((size) => (lockMovesBySize.get(size) ?? 0) <= MIN_LOCK_MOVES);
+    return (
+      (name === "swarm" && (lacksFeature || lacksLockMoves)) ||
+      (name === "churn" && elections <= MIN_CHURN_ELECTIONS) ||
+      FAULT_COUNTERS.some((fault) => timesOf(fault) === 0) ||
+      SIZES.some((voters) => (votersSeen.get(voters) ?? 0) <= MIN_TENURES)
+    );
+  }
+
+  for (const { name, nodes, seed, isRequired } of RUNS.toSorted(
+    (a, b) => Number(b.isRequired) - Number(a.isRequired),
+  )) {
     const totals = totalsByProfile.get(name) ?? newTotals();
     totalsByProfile.set(name, totals);
     const alter: Alter = (drawn) => PROFILES[name](nodes === null ? drawn : withNodes(drawn, nodes));
     // Each seed has its own hook, and therefore its own timeout.
-    for (let seed = 1; seed <= seeds; seed += 1) {
-      beforeAll(async () => {
-        const outcome = await run(name, seed, alter);
-        addOutcome(totals, outcome);
-        const { fingerprint, swarm, tenures } = outcome;
-        votersSeen.set(swarm.voters, (votersSeen.get(swarm.voters) ?? 0) + tenures);
-        const { replicas } = swarm;
-        if (name === "swarm") lockMovesBySize.set(replicas, (lockMovesBySize.get(replicas) ?? 0) + outcome.lockMoves);
-        if (seed === COMMON_SEED && nodes === null) commonFingerprints.add(fingerprint);
-      });
-    }
+    beforeAll(async () => {
+      if (!isRequired && !needsMore(name, totals)) return;
+      const outcome = await run(name, seed, alter);
+      addOutcome(totals, outcome);
+      const { fingerprint, swarm, tenures } = outcome;
+      votersSeen.set(swarm.voters, (votersSeen.get(swarm.voters) ?? 0) + tenures);
+      const { replicas } = swarm;
+      if (name === "swarm") lockMovesBySize.set(replicas, (lockMovesBySize.get(replicas) ?? 0) + outcome.lockMoves);
+      if (seed === COMMON_SEED && nodes === null) commonFingerprints.set(name, fingerprint);
+    });
   }
 
   for (const [name, alter] of Object.entries(SHORT_PROFILES)) {
-    if (SAMPLE.some(([sampled, seeds, nodes]) => sampled === name && seeds >= COMMON_SEED && nodes === null)) continue;
     beforeAll(async () => {
-      const { fingerprint } = await run(name, COMMON_SEED, alter);
-      commonFingerprints.add(fingerprint);
+      if (!commonFingerprints.has(name))
+        commonFingerprints.set(name, (await run(name, COMMON_SEED, alter)).fingerprint);
     });
   }
 
@@ -74,13 +109,11 @@ describe("the simulation sample", () => {
   });
 
   it("runs the same seed differently with each profile", () => {
-    expect(commonFingerprints.size).toBe(Object.keys(SHORT_PROFILES).length);
+    expect(new Set(commonFingerprints.values()).size).toBe(Object.keys(SHORT_PROFILES).length);
   });
 
   it.each(FAULT_COUNTERS)("injects this fault: %s", (fault) => {
-    expect([...totalsByProfile.values()].reduce((times, { counters }) => times + counters[fault], 0)).toBeGreaterThan(
-      0,
-    );
+    expect(timesOf(fault)).toBeGreaterThan(0);
   });
 
   it.each(COVERAGE_COUNTERS)("exercises this feature with the default profile: %s", (feature) => {
@@ -92,11 +125,11 @@ describe("the simulation sample", () => {
   });
 
   it("grants named locks in groups of each size with the default profile", () => {
-    for (const size of [1, 2, 3, 4, 5]) expect(lockMovesBySize.get(size) ?? 0, `${size} pods`).toBeGreaterThan(100);
+    for (const size of SIZES) expect(lockMovesBySize.get(size) ?? 0, `${size} pods`).toBeGreaterThan(MIN_LOCK_MOVES);
   });
 
   it("changes the holder often in groups of each size", () => {
-    for (const voters of [1, 2, 3, 4, 5]) expect(votersSeen.get(voters) ?? 0).toBeGreaterThan(20);
-    expect(totalsByProfile.get("churn")?.elections).toBeGreaterThan(1_000);
+    for (const voters of SIZES) expect(votersSeen.get(voters) ?? 0).toBeGreaterThan(MIN_TENURES);
+    expect(totalsByProfile.get("churn")?.elections).toBeGreaterThan(MIN_CHURN_ELECTIONS);
   });
 });

@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { archiveLibraries, archiveTests } from "../../../scripts/release/client-archives.ts";
 import { VERSIONS } from "../../compat/released/support/versions.ts";
 import { missingProgram } from "../../support/example-worker.ts";
+import { sampleOfReleases } from "../../support/full-size.ts";
 import { LocalGroup } from "../../support/local-group.ts";
 import { clientArchivePath } from "../../support/released.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
@@ -40,7 +41,7 @@ function assemble(root: string, archive: string): void {
   writeFileSync(join(root, "package.json"), '{"type":"module"}');
 }
 
-describe.each(WITH_TESTS)("the current libraries pass the tests of %s", (version) => {
+describe.each(sampleOfReleases(WITH_TESTS))("the current libraries pass the tests of %s", (version) => {
   let env: NodeJS.ProcessEnv;
   beforeAll(async () => {
     assemble(join(shared, version), clientArchivePath(version, "tests"));
