@@ -12,9 +12,9 @@ import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_PRIORITY, MAX_SHARED_LOCKS } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
-import { isLockName } from "../lock-protocol/name.ts";
-import type { OwnProgramReport, RelayReport } from "../ports/program.ts";
-import { exitFields, programState, workloadName } from "../schemas/program.ts";
+import { isLockName } from "../features/locks/protocol/name.ts";
+import type { OwnProgramReport, RelayReport } from "../features/programs/api.ts";
+import { exitFields, programState, workloadName } from "../features/programs/messages.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
 const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));

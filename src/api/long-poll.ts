@@ -14,7 +14,7 @@ import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
 import type { Application, LeaderResponse, PollTerms } from "../ports/application.ts";
-import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../ports/named-locks.ts";
+import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../features/locks/api.ts";
 import { sendError, sendJson, sendLeader, sendLock, sendShare } from "./reply.ts";
 import type { LockQuery, LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";

@@ -6,7 +6,7 @@ import { AssertionError } from "../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { LeaderResponse } from "../ports/application.ts";
-import type { LockResponse, ShareResponse } from "../ports/named-locks.ts";
+import type { LockResponse, ShareResponse } from "../features/locks/api.ts";
 
 /**
  * Responds to an error thrown by a handler. An error whose code has an HTTP status is sent as it is; any other error is

@@ -7,7 +7,7 @@ import { TenureError } from "../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
-import type { Operator } from "../ports/operator.ts";
+import type { Operator } from "../features/operator/api.ts";
 import {
   parseEligibility,
   parseExtension,

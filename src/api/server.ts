@@ -20,16 +20,16 @@ import {
 } from "../base/limits.ts";
 import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
-import type { NamedLocks } from "../ports/named-locks.ts";
-import type { Operator } from "../ports/operator.ts";
-import type { Sessions } from "../ports/session.ts";
+import type { NamedLocks } from "../features/locks/api.ts";
+import type { Operator } from "../features/operator/api.ts";
+import type { Sessions } from "../features/locks/session/api.ts";
 import { isLoopbackRequest } from "./host.ts";
 import { createLeaderRoute, LEADER_PATH } from "./leader-route.ts";
-import { createLockRoutes } from "./named-lock-routes.ts";
+import { createLockRoutes } from "../features/locks/routes.ts";
 import { sendError } from "./reply.ts";
 import { createClientTracker, pathOf } from "./request.ts";
 import { createRoutes } from "./routes.ts";
-import { SessionServer } from "./session.ts";
+import { SessionServer } from "../features/locks/session/server.ts";
 import { createWaiters } from "./waiters.ts";
 
 /** The limits of the API. Only tests override the defaults from src/base/limits.ts. */

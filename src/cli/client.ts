@@ -9,8 +9,8 @@ import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.t
 import type { Environment } from "../config/environment.ts";
 import { exchange } from "../net/exchange.ts";
 import type { ClusterResponse, HistoryResponse, JobListResponse } from "../ports/application.ts";
-import type { LockListResponse } from "../ports/named-locks.ts";
-import type { ClusterLocksResponse, RevokeResponse, TransferResponse } from "../ports/operator.ts";
+import type { LockListResponse } from "../features/locks/api.ts";
+import type { ClusterLocksResponse, RevokeResponse, TransferResponse } from "../features/operator/api.ts";
 import { sidecarAddress } from "./address.ts";
 
 interface Responses {

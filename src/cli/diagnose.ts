@@ -5,7 +5,7 @@
  * A healthy group of several voters produces no diagnosis. Every hint can be run as it is.
  */
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
-import { SHARED_CAUSE } from "../ports/rollout.ts";
+import { SHARED_CAUSE } from "../features/rollouts/api.ts";
 import { describeProgramProblem } from "./program.ts";
 import { formatElapsed, inNamespace } from "./format.ts";
 import { knownSurvivors, namesOf } from "./survivors.ts";

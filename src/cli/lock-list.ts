@@ -1,5 +1,5 @@
 /** The table of `tenure locks` and of the status page: one row for each named lock of the group. */
-import type { ClusterLocksResponse, LockDetails } from "../ports/operator.ts";
+import type { ClusterLocksResponse, LockDetails } from "../features/operator/api.ts";
 import { formatElapsed, printable, renderTable } from "./format.ts";
 
 export const LOCK_COLUMNS = ["Lock", "Pod", "Process", "Token", "Age", "Waiters"];

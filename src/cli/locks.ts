@@ -3,7 +3,7 @@
  * others with a common prefix such as `orders/` share one row, and so do the slots of a full semaphore.
  */
 import { present } from "../base/assert.ts";
-import type { GroupLock, LockListResponse } from "../ports/named-locks.ts";
+import type { GroupLock, LockListResponse } from "../features/locks/api.ts";
 import { formatElapsed } from "./format.ts";
 
 export const LOCK_HEADERS = ["LOCK", "HELD BY", "WAITING"];

@@ -8,7 +8,7 @@ import type { Environment } from "../config/environment.ts";
 import { readSettings } from "../config/read-settings.ts";
 import { openGroupLease } from "../group-lease-store/open.ts";
 import type { ClusterResponse } from "../ports/application.ts";
-import type { LockListResponse } from "../ports/named-locks.ts";
+import type { LockListResponse } from "../features/locks/api.ts";
 import { callSidecar } from "./client.ts";
 import { renderConfigErrors } from "./config-errors.ts";
 import { copyRun } from "./copy-run.ts";

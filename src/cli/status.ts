@@ -6,7 +6,7 @@
  */
 import { styleText } from "node:util";
 import type { ClusterMember, ClusterResponse, HistoryResponse, PastTenure, Reason } from "../ports/application.ts";
-import type { LockListResponse } from "../ports/named-locks.ts";
+import type { LockListResponse } from "../features/locks/api.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";

@@ -1,8 +1,8 @@
 /** Records the problems of the leader's program or revision as warnings on its pod, for `kubectl describe pod`. */
 import { TenureError } from "../base/errors.ts";
 import type { NodeEvent } from "../ports/observer.ts";
-import { describeProgram } from "../ports/program.ts";
-import { SHARED_CAUSE } from "../ports/rollout.ts";
+import { describeProgram } from "../features/programs/api.ts";
+import { SHARED_CAUSE } from "../features/rollouts/api.ts";
 import type { KubernetesApi } from "./api.ts";
 import { createEvent, leaseSubject, type NewEvent } from "./create-event.ts";
 

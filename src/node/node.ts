@@ -10,12 +10,12 @@
 import { MAX_JOB_RECORDS } from "../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
-import type { SnapshotPart, SnapshotPartAck } from "../ports/job-messages.ts";
+import type { SnapshotPart, SnapshotPartAck } from "../ports/snapshot-parts.ts";
 import type { NodeEvent } from "../ports/observer.ts";
-import { isOperatorMessage, type OperatorMessage } from "../ports/operator.ts";
-import type { ProgramRun } from "../ports/program.ts";
+import { isOperatorMessage, type OperatorMessage } from "../features/operator/api.ts";
+import type { ProgramRun } from "../features/programs/api.ts";
 import type { Snapshot } from "../ports/storage.ts";
-import { isLockMessage } from "../lock-protocol/message.ts";
+import { isLockMessage } from "../features/locks/protocol/message.ts";
 import {
   MIN_REVISION_JOBS,
   MIN_REVISION_LARGE_TABLES,
@@ -30,22 +30,22 @@ import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
 import { unexpired } from "../job-records/rules.ts";
 import { API_PROBE_INTERVAL_MS } from "../succession/takeover.ts";
-import { NodeGroupHealth } from "./group-health.ts";
+import { NodeGroupHealth } from "../features/locks/pod/group-health.ts";
 import { PodState } from "./pod-state.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
-import { unixMs } from "./jobs/wall-clock.ts";
+import { unixMs } from "../ports/wall-clock.ts";
 import { LeaderWaitMonitor } from "./leader-wait.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
 import type { Replica } from "./replica.ts";
 import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
-import { revisionInName } from "./revision.ts";
-import { Revisions } from "./rollout/revisions.ts";
+import { revisionInName } from "./pod-name.ts";
+import { Revisions } from "../features/rollouts/revisions.ts";
 import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */

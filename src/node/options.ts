@@ -8,12 +8,12 @@ import {
 } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
-import { LOCK_LIMITS, type LockLimits } from "../lock-protocol/limits.ts";
+import { LOCK_LIMITS, type LockLimits } from "../features/locks/protocol/limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 import type { Observer } from "../ports/observer.ts";
-import type { VerdictStore } from "../ports/rollout.ts";
+import type { VerdictStore } from "../features/rollouts/api.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 import { CORE_LIMITS, type CoreLimits } from "../raft/limits.ts";

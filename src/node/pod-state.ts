@@ -4,16 +4,16 @@
  *
  * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
  */
-import type { RelayReport } from "../ports/program.ts";
+import type { RelayReport } from "../features/programs/api.ts";
 import type { FencingToken, MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import { Backoff } from "../succession/backoff.ts";
 import { ApplicationActivity } from "./client-liveness.ts";
-import { JobOperations } from "./jobs/operations.ts";
-import { LocalLocks, type LocalLocksOptions } from "./locks/local-locks.ts";
-import { ProgramRuns } from "./program-runs.ts";
-import type { Revisions } from "./rollout/revisions.ts";
-import { Workloads } from "./workloads.ts";
+import { JobOperations } from "../features/jobs/operations.ts";
+import { LocalLocks, type LocalLocksOptions } from "../features/locks/pod/local-locks.ts";
+import { ProgramRuns } from "../features/programs/runs.ts";
+import type { Revisions } from "../features/rollouts/revisions.ts";
+import { Workloads } from "../features/programs/workloads.ts";
 
 export interface Failure {
   readonly token: FencingToken;

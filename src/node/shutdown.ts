@@ -11,8 +11,8 @@ import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { HandoverDriver } from "./default-lock/handover-driver.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";
-import type { JobOperations } from "./jobs/operations.ts";
-import type { LocalLocks } from "./locks/local-locks.ts";
+import type { JobOperations } from "../features/jobs/operations.ts";
+import type { LocalLocks } from "../features/locks/pod/local-locks.ts";
 import { Sleeper } from "./timers.ts";
 
 /** A stopping member gives up after this long without a Raft leader, because only a leader can remove it. */

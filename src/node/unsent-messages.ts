@@ -4,7 +4,7 @@
  * turn. To the protocol, this is an ordinary network delay.
  */
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
-import type { LockMessage } from "../lock-protocol/message.ts";
+import type { LockMessage } from "../features/locks/protocol/message.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Transport } from "../ports/transport.ts";
 import type { Message } from "../raft/message.ts";

@@ -9,7 +9,7 @@ import { createEventMetrics } from "./event-metrics.ts";
 import { MetricFactory } from "./metric-factory.ts";
 import { createNodeMetrics } from "./node-metrics.ts";
 import { createProcessMetrics } from "./process-metrics.ts";
-import { createProgramMetrics } from "./program-metrics.ts";
+import { createProgramMetrics } from "../features/programs/metrics.ts";
 import { Registry } from "prom-client";
 import { createAlertMetrics, type AlertMetricsOptions } from "./alert-metrics.ts";
 

@@ -1,6 +1,6 @@
 /** The status page's table of named locks. A group may have thousands, so only the first matches are rendered. */
 import { LOCK_COLUMNS, lockCells, lockWarnings, sortLocks } from "../cli/lock-list.ts";
-import type { ClusterLocksResponse, LockDetails } from "../ports/operator.ts";
+import type { ClusterLocksResponse, LockDetails } from "../features/operator/api.ts";
 import { byId, element, setChildren, setText } from "./dom.ts";
 
 const INITIAL_ROWS = 25;

@@ -9,7 +9,7 @@ import { diagnose, expectsConnection } from "../cli/diagnose.ts";
 import { describeProgramProblem, programSummary } from "../cli/program.ts";
 import { describeTickets } from "../cli/tickets.ts";
 import type { ClusterResponse, ClusterMember, HistoryResponse, JobListResponse } from "../ports/application.ts";
-import type { ClusterLocksResponse } from "../ports/operator.ts";
+import type { ClusterLocksResponse } from "../features/operator/api.ts";
 import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
 import { LockTable } from "./locks.ts";
 import { type Dial, Ring, ROLE_LABELS } from "./ring.ts";

@@ -4,7 +4,7 @@
 import { formatElapsed } from "../cli/format.ts";
 import { outcomeOf } from "../cli/program.ts";
 import type { HistoryResponse, PastTenure } from "../ports/application.ts";
-import { hasFailed } from "../ports/program.ts";
+import { hasFailed } from "../features/programs/api.ts";
 import { element } from "./dom.ts";
 
 const MAX_ROWS = 16;

@@ -7,8 +7,8 @@
 import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
-import type { OwnProgramReport, ProgramReport, ProgramRun, RelayReport } from "./program.ts";
-import type { RevisionStatus, TrialStatus } from "./rollout.ts";
+import type { OwnProgramReport, ProgramReport, ProgramRun, RelayReport } from "../features/programs/api.ts";
+import type { RevisionStatus, TrialStatus } from "../features/rollouts/api.ts";
 import type { HandoverCause } from "../raft/message.ts";
 
 /** The reasons that apply to the default lock and to named locks alike. */

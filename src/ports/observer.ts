@@ -8,8 +8,8 @@ import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
 import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
 import type { ChangeCause, ListedOutcome } from "./application.ts";
-import type { ProgramExit, ProgramState, RelayReport } from "./program.ts";
-import type { Verdict } from "./rollout.ts";
+import type { ProgramExit, ProgramState, RelayReport } from "../features/programs/api.ts";
+import type { Verdict } from "../features/rollouts/api.ts";
 
 export { ROLES, type Role };
 

@@ -7,14 +7,14 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { MemberId } from "../base/types.ts";
-import type { LockMessage } from "../lock-protocol/message.ts";
+import type { LockMessage } from "../features/locks/protocol/message.ts";
 import type { Member } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import type { PeerAddress } from "./discovery.ts";
-import type { JobMessage, JobReply, JobRequest, SnapshotPart, SnapshotPartAck } from "./job-messages.ts";
-import type { OperatorMessage } from "./operator.ts";
-import type { ProgramRunsMessage } from "./program.ts";
-import type { VerdictsMessage } from "./rollout.ts";
+import type { JobMessage, JobReply, JobRequest, SnapshotPart, SnapshotPartAck } from "./snapshot-parts.ts";
+import type { OperatorMessage } from "../features/operator/api.ts";
+import type { ProgramRunsMessage } from "../features/programs/api.ts";
+import type { VerdictsMessage } from "../features/rollouts/api.ts";
 import type { Snapshot } from "./storage.ts";
 
 /**

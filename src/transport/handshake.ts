@@ -4,11 +4,11 @@
  */
 import { TenureError } from "../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../base/limits.ts";
-import { isLockMessage, withoutRevision5, withoutShares } from "../lock-protocol/message.ts";
-import { isJobMessage, withJobs } from "../ports/job-messages.ts";
-import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../ports/operator.ts";
-import { MIN_REVISION_PROGRAMS } from "../ports/program.ts";
-import { MIN_REVISION_VERDICTS } from "../ports/rollout.ts";
+import { isLockMessage, withoutRevision5, withoutShares } from "../features/locks/protocol/message.ts";
+import { isJobMessage, withJobs } from "../ports/snapshot-parts.ts";
+import { isOperatorMessage, MIN_REVISION_OPERATOR } from "../features/operator/api.ts";
+import { MIN_REVISION_PROGRAMS } from "../features/programs/api.ts";
+import { MIN_REVISION_VERDICTS } from "../features/rollouts/api.ts";
 import {
   MIN_REVISION_FAIRNESS,
   MIN_REVISION_JOB_OUTCOMES,

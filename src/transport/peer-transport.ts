@@ -9,7 +9,7 @@ import { TenureError } from "../base/errors.ts";
 import { hostPort, parseHostPort } from "../base/host-port.ts";
 import { LOCK_BACKPRESSURE_BYTES, PEER_PING_INTERVAL_MS } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
-import { yieldsToBackpressure } from "../lock-protocol/message.ts";
+import { yieldsToBackpressure } from "../features/locks/protocol/message.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type {
   ProbeResult,

@@ -15,13 +15,13 @@ import {
 import { namedLockTtlMs } from "../lease/timing.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import { type AppendReply, type AppendRequest, HANDOVER_CAUSES, type InstallSnapshot } from "../raft/message.ts";
-import { exitFields, programState, workloadName } from "../schemas/program.ts";
+import { exitFields, programState, workloadName } from "../features/programs/messages.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
-import { podRevision, verdictList } from "../schemas/verdicts.ts";
-import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "./job-schemas.ts";
-import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "./lock-schemas.ts";
-import { operatorRequest, operatorResponse } from "./operator-schemas.ts";
+import { podRevision, verdictList } from "../features/rollouts/messages.ts";
+import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "../features/jobs/messages.ts";
+import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "../features/locks/messages.ts";
+import { operatorRequest, operatorResponse } from "../features/operator/messages.ts";
 import { durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;

@@ -1,7 +1,7 @@
 /** Removes what revision 5 added to job records and their messages, for a peer of revision 4. */
 import { type JobOperation, type JobResult, needsOutcomes } from "../job-records/operation.ts";
 import { withoutDetails } from "../job-records/table.ts";
-import { type SnapshotMessage, withJobs } from "../ports/job-messages.ts";
+import { type SnapshotMessage, withJobs } from "../ports/snapshot-parts.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Entry } from "../raft/entry.ts";
 

@@ -7,7 +7,7 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
-import type { LockResponse, ShareResponse } from "../../src/ports/named-locks.ts";
+import type { LockResponse, ShareResponse } from "../../src/features/locks/api.ts";
 import type { GiveUp, GrantStatus, LockDriver, TryResult, Work } from "./lock-driver.ts";
 
 const POLL_MS = 100;

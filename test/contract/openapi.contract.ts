@@ -19,7 +19,7 @@ import {
 } from "../../src/base/limits.ts";
 import { ERRORS, TenureError } from "../../src/base/errors.ts";
 import { REASONS } from "../../src/ports/application.ts";
-import { LOCK_REASONS, SHARE_REASONS } from "../../src/ports/named-locks.ts";
+import { LOCK_REASONS, SHARE_REASONS } from "../../src/features/locks/api.ts";
 import { json, openRawConnection, type TestRequest } from "../support/http.ts";
 import { startApiFixture, type ApiFixture } from "../support/lock-api.ts";
 

@@ -1,6 +1,6 @@
 /** A client that has stopped waiting is not granted a lock, and does not keep one idle. */
 import { describe, expect, it } from "vitest";
-import type { NodeLocks } from "../../src/node/services/named-locks.ts";
+import type { NodeLocks } from "../../src/features/locks/service.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, requestFor, shareRequestFor } from "./support/lock-pods.ts";
 

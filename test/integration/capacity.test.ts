@@ -1,7 +1,7 @@
 /** The capacity limits of named locks, on the leader, on a follower and across a change of leader. */
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
-import type { LockNotification, LockRequest, ShareRequest } from "../../src/ports/named-locks.ts";
+import type { LockNotification, LockRequest, ShareRequest } from "../../src/features/locks/api.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, requestFor, shareRequestFor } from "./support/lock-pods.ts";
 

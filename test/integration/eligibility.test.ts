@@ -1,7 +1,7 @@
 /** Eligibility and shutdown belong to the pod: named locks follow them in and between groups. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeLocks } from "../../src/features/locks/service.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";

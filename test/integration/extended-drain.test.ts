@@ -7,7 +7,7 @@ import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { type FencingToken, fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeOperator } from "../../src/node/services/operator.ts";
+import { NodeOperator } from "../../src/features/operator/service.ts";
 import type { ExtensionResponse } from "../../src/ports/application.ts";
 import type { NodeWorld } from "../simulation/node-world.ts";
 import { D, U } from "../support/timing.ts";

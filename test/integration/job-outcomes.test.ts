@@ -1,8 +1,8 @@
 /** The outcomes of jobs and the reasons for skips, in simulated groups: J6 and J10 to J13 of docs/internals/jobs.md. */
 import { describe, expect, it, vi } from "vitest";
-import { forgetJob } from "../../src/node/jobs/forget.ts";
-import { countJobs, listJobs } from "../../src/node/jobs/listing.ts";
-import type { SessionEvent } from "../../src/ports/session.ts";
+import { forgetJob } from "../../src/features/jobs/forget.ts";
+import { countJobs, listJobs } from "../../src/features/jobs/listing.ts";
+import type { SessionEvent } from "../../src/features/locks/session/api.ts";
 import { REVISION } from "../../src/ports/transport.ts";
 import { downgradeMessage } from "../../src/transport/handshake.ts";
 import { D } from "../support/timing.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { COMPACT_AFTER_ENTRIES } from "../../src/base/limits.ts";
-import type { LockResponse } from "../../src/ports/named-locks.ts";
+import type { LockResponse } from "../../src/features/locks/api.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeLocks } from "../../src/features/locks/service.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 

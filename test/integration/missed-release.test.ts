@@ -3,7 +3,7 @@
  * so the pod must still recognize its token when the partition heals (N7).
  */
 import { expect, it } from "vitest";
-import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeLocks } from "../../src/features/locks/service.ts";
 import { present } from "../../src/base/assert.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";

@@ -1,13 +1,13 @@
 /** Operator commands from any pod, and the diagnostics for named locks, in simulated time. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { PendingRequests } from "../../src/node/locks/requests.ts";
+import { PendingRequests } from "../../src/features/locks/pod/requests.ts";
 import { present } from "../../src/base/assert.ts";
-import { runCommand } from "../../src/node/operator/commands.ts";
+import { runCommand } from "../../src/features/operator/commands.ts";
 import type { NodeOptions } from "../../src/node/options.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { END_MARGIN_MS, MAX_OPERATIONS, NodeOperator } from "../../src/node/services/operator.ts";
+import { END_MARGIN_MS, MAX_OPERATIONS, NodeOperator } from "../../src/features/operator/service.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { LOCKS_PER_PAGE } from "../../src/ports/operator.ts";
+import { LOCKS_PER_PAGE } from "../../src/features/operator/api.ts";
 import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";

@@ -6,7 +6,7 @@ import { diagnose } from "../../src/cli/diagnose.ts";
 import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import type { ProgramExit, ProgramState } from "../../src/ports/program.ts";
+import type { ProgramExit, ProgramState } from "../../src/features/programs/api.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
 import { Candidate } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";

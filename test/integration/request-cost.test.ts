@@ -1,12 +1,12 @@
 /** The work of a request or a disconnect does not depend on how many other locks the pod holds. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { MAX_RELEASES_PER_TURN, MAX_SHARED_LOCKS, MIN_OBSTACLE_INTERVAL_MS } from "../../src/base/limits.ts";
-import { LockLeader } from "../../src/lock-protocol/leader/leader.ts";
-import { LockSet } from "../../src/lock-protocol/leader/lock-set.ts";
-import { RenewalExpiries } from "../../src/lock-protocol/member/leader-session.ts";
-import { LocalLock } from "../../src/lock-protocol/member/local-lock.ts";
-import { LockStateMachine } from "../../src/lock-protocol/state-machine.ts";
-import { PermitRequest } from "../../src/node/session/permit.ts";
+import { LockLeader } from "../../src/features/locks/protocol/leader/leader.ts";
+import { LockSet } from "../../src/features/locks/protocol/leader/lock-set.ts";
+import { RenewalExpiries } from "../../src/features/locks/protocol/member/leader-session.ts";
+import { LocalLock } from "../../src/features/locks/protocol/member/local-lock.ts";
+import { LockStateMachine } from "../../src/features/locks/protocol/state-machine.ts";
+import { PermitRequest } from "../../src/features/locks/session/permit.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";

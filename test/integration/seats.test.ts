@@ -4,7 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import { SEAT_RETENTION_MS } from "../../src/base/limits.ts";
 import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeOperator } from "../../src/node/services/operator.ts";
+import { NodeOperator } from "../../src/features/operator/service.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { ticketOwners } from "../simulation/liveness.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";

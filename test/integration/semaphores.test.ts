@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MAX_PERMITS } from "../../src/base/limits.ts";
 import { lockRows } from "../../src/cli/locks.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeOperator } from "../../src/node/services/operator.ts";
+import { NodeOperator } from "../../src/features/operator/service.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { MIN_REVISION_PERMITS } from "../../src/ports/transport.ts";
 import { D } from "../support/timing.ts";

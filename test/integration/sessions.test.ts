@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
-import { LockQueue } from "../../src/node/session/lock-queue.ts";
+import { LockQueue } from "../../src/features/locks/session/lock-queue.ts";
 import { jobRecord } from "../../src/schemas/state.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
-import { NodeLocks } from "../../src/node/services/named-locks.ts";
-import type { ShareResponse } from "../../src/ports/named-locks.ts";
+import { NodeLocks } from "../../src/features/locks/service.ts";
+import type { ShareResponse } from "../../src/features/locks/api.ts";
 import { MIN_REVISION_LOCKS } from "../../src/ports/transport.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import type { LeaseTiming } from "../../src/lease/timing.ts";
-import { listJobs } from "../../src/node/jobs/listing.ts";
+import { listJobs } from "../../src/features/jobs/listing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { NodeWorld } from "../simulation/node-world.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
-import { NodeLocks } from "../../src/node/services/named-locks.ts";
+import { NodeLocks } from "../../src/features/locks/service.ts";
 import type { GroupRecord } from "../../src/ports/group-lease.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";

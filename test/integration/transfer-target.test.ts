@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { messageOf } from "../../src/base/errors.ts";
-import { NodeOperator } from "../../src/node/services/operator.ts";
+import { NodeOperator } from "../../src/features/operator/service.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";

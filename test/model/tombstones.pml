@@ -1,6 +1,6 @@
 /*
  * The member's side of rule N7 (docs/internals/named-locks.md): a member accepts each grant once, although it evicts
- * the token of a released lock (src/lock-protocol/member/tombstones.ts). named-locks.pml assumes this result.
+ * the token of a released lock (src/features/locks/protocol/member/tombstones.ts). named-locks.pml assumes this result.
  *
  * There is one lock, one member process, and LEADERS successive leaderships. The network holds up to UPDATES updates
  * and REPORTS reports, which can be delayed, reordered or lost. Updates can also be duplicated.

@@ -6,7 +6,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_NAME_BYTES, MAX_LOCKS, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
-import type { LockListResponse } from "../../src/ports/named-locks.ts";
+import type { LockListResponse } from "../../src/features/locks/api.ts";
 import { retryTimeouts } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { expectWithin } from "../support/timeout.ts";

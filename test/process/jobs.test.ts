@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
 import { MAX_JOB_RECORDS, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
 import type { JobListResponse } from "../../src/ports/application.ts";
-import type { JobRun, ReleaseMessage, SessionEvent } from "../../src/ports/session.ts";
+import type { JobRun, ReleaseMessage, SessionEvent } from "../../src/features/locks/session/api.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";

@@ -19,7 +19,7 @@ import {
   MAX_WAIT_MS,
   MAX_WAITERS,
 } from "../../src/base/limits.ts";
-import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
+import type { LockListResponse, ShareResponse } from "../../src/features/locks/api.ts";
 import { sendRequest, json, type RawConnection, openRawConnection } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";

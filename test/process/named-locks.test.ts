@@ -1,6 +1,6 @@
 /** Tests named locks with real sidecars: queueing across three pods, and mixed versions. */
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { LockResponse, LockListResponse } from "../../src/ports/named-locks.ts";
+import type { LockResponse, LockListResponse } from "../../src/features/locks/api.ts";
 import { sendRequest, json } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";

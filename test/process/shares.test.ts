@@ -2,7 +2,7 @@
  * Tests shares with real sidecars: 64 partitions across three pods, and a 0.3.0 leader that does not support shares.
  */
 import { expect, it, onTestFinished } from "vitest";
-import type { LockListResponse, ShareResponse } from "../../src/ports/named-locks.ts";
+import type { LockListResponse, ShareResponse } from "../../src/features/locks/api.ts";
 import { sendRequest, json } from "../support/http.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";

@@ -10,7 +10,7 @@ import { createWaiters, type Waiters } from "../../src/api/waiters.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { MAX_WAITERS } from "../../src/base/limits.ts";
 import { type FencingToken, type HolderMs, holderMs } from "../../src/base/types.ts";
-import type { LockResponse, ShareResponse } from "../../src/ports/named-locks.ts";
+import type { LockResponse, ShareResponse } from "../../src/features/locks/api.ts";
 import { runAs } from "./api-timers.ts";
 import type { NodeProcess } from "./node-process.ts";
 

@@ -6,9 +6,9 @@
  * cover the failovers that must preserve it. Exactly once, retries and outcomes are checked when the faults have ended.
  */
 import { TenureError } from "../../src/base/errors.ts";
-import { forgetJob } from "../../src/node/jobs/forget.ts";
-import { unixMs } from "../../src/node/jobs/wall-clock.ts";
-import { REPORTED_OUTCOMES } from "../../src/ports/session.ts";
+import { forgetJob } from "../../src/features/jobs/forget.ts";
+import { unixMs } from "../../src/ports/wall-clock.ts";
+import { REPORTED_OUTCOMES } from "../../src/features/locks/session/api.ts";
 import { type JobCall, JobClient } from "./job-client.ts";
 import { describeNodes, longestLeaseMs } from "./liveness.ts";
 import { isServed, recoveryMs, responseMs } from "./lock-service.ts";

@@ -5,7 +5,7 @@
 import { MAX_JOB_OCCURRENCES } from "../../src/base/limits.ts";
 import type { Member, MemberId } from "../../src/base/types.ts";
 import type { CapacityLimits } from "../../src/node/options.ts";
-import { rowCountOf } from "../../src/lock-protocol/message.ts";
+import { rowCountOf } from "../../src/features/locks/protocol/message.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
 import type { Environment } from "./environment.ts";

@@ -8,7 +8,7 @@
  */
 import type { LockQuery } from "../../src/api/request.ts";
 import { assert } from "../../src/base/assert.ts";
-import type { LockResponse } from "../../src/ports/named-locks.ts";
+import type { LockResponse } from "../../src/features/locks/api.ts";
 import type { Response } from "./api-connection.ts";
 import type { Environment } from "./environment.ts";
 import type { Machine } from "./machine.ts";

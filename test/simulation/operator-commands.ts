@@ -3,7 +3,7 @@
  * as they ignore any other loss, so the mutual exclusion checks cover these commands.
  */
 import { TenureError } from "../../src/base/errors.ts";
-import type { Operator } from "../../src/ports/operator.ts";
+import type { Operator } from "../../src/features/operator/api.ts";
 import type { Environment } from "./environment.ts";
 import { longestLeaseMs, waitUntil } from "./liveness.ts";
 import { SESSION_CLIENT_PREFIX } from "./session-process.ts";

@@ -3,8 +3,8 @@
  * this module wraps their `step` methods without changing their behavior.
  */
 import type { Now } from "../../src/base/types.ts";
-import type { LockEffects, LockInput, LockTime } from "../../src/lock-protocol/effect.ts";
-import { LockStateMachine } from "../../src/lock-protocol/state-machine.ts";
+import type { LockEffects, LockInput, LockTime } from "../../src/features/locks/protocol/effect.ts";
+import { LockStateMachine } from "../../src/features/locks/protocol/state-machine.ts";
 import { Core } from "../../src/raft/core.ts";
 import type { Effects, Input } from "../../src/raft/effect.ts";
 import type { ClockReading } from "./ports/clock-port.ts";

@@ -2,7 +2,7 @@
  * Leaders report the state of a program, as tenure-run does. No pod may attribute a run to the wrong pod, and once the
  * faults have ended, every pod must learn the state.
  */
-import { EXIT_CAUSES, PROGRAM_STATES } from "../../src/ports/program.ts";
+import { EXIT_CAUSES, PROGRAM_STATES } from "../../src/features/programs/api.ts";
 import type { Environment } from "./environment.ts";
 import { longestLeaseMs, waitUntil } from "./liveness.ts";
 import { check } from "./violation.ts";

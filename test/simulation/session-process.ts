@@ -6,7 +6,7 @@
  * During the fault phase it freezes and loses its connection, and may then fail to resume a lock that it still uses.
  */
 import { type FencingToken, type HolderMs, holderMs } from "../../src/base/types.ts";
-import type { ClientMessage, EchoedDeadline, Session, SessionEvent } from "../../src/ports/session.ts";
+import type { ClientMessage, EchoedDeadline, Session, SessionEvent } from "../../src/features/locks/session/api.ts";
 import type { Environment } from "./environment.ts";
 import type { Hold } from "./invariants/named-lock-checks.ts";
 import type { Machine } from "./machine.ts";

@@ -9,8 +9,8 @@ import type {
   NamedLocks,
   ShareReason,
   ShareRequest,
-} from "../../src/ports/named-locks.ts";
-import type { Sessions } from "../../src/ports/session.ts";
+} from "../../src/features/locks/api.ts";
+import type { Sessions } from "../../src/features/locks/session/api.ts";
 
 export interface FakeLocks extends NamedLocks, Sessions {
   /** Makes every holder unknown, with this reason; null restores normal behavior. */

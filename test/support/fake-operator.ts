@@ -1,8 +1,8 @@
 /** An `Operator` over the fakes of one pod, which behaves as if that pod were the whole group. */
 import { TenureError } from "../../src/base/errors.ts";
 import type { Application } from "../../src/ports/application.ts";
-import type { NamedLocks } from "../../src/ports/named-locks.ts";
-import type { Operator } from "../../src/ports/operator.ts";
+import type { NamedLocks } from "../../src/features/locks/api.ts";
+import type { Operator } from "../../src/features/operator/api.ts";
 
 export function createFakeOperator(application: Application, locks: NamedLocks): Operator {
   return {

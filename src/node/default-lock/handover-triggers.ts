@@ -12,7 +12,7 @@ import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import type { DefaultLock } from "./default-lock.ts";
 import type { HandoverDriver } from "./handover-driver.ts";
-import type { Trials } from "./trials.ts";
+import type { Trials } from "../../features/rollouts/trials.ts";
 
 /** Below every configurable priority. An election, and a leader before 0.8.0, rank pods by priority alone. */
 const FAILED_PRIORITY = -1;

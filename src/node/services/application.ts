@@ -17,8 +17,8 @@ import type {
   LeaderResponse,
   PollTerms,
 } from "../../ports/application.ts";
-import { hasFailed, type OwnProgramReport, type RelayReport } from "../../ports/program.ts";
-import { MIN_REVISION_EVERY_TRIAL, MIN_REVISION_VERDICTS } from "../../ports/rollout.ts";
+import { hasFailed, type OwnProgramReport, type RelayReport } from "../../features/programs/api.ts";
+import { MIN_REVISION_EVERY_TRIAL, MIN_REVISION_VERDICTS } from "../../features/rollouts/api.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";

@@ -21,14 +21,14 @@ import type {
   PeerError,
 } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
-import { hasFailed } from "../../ports/program.ts";
+import { hasFailed } from "../../features/programs/api.ts";
 import { allMembers } from "../../raft/entry.ts";
 import type { CoreView } from "../../raft/view.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
-import { countJobs, listJobs } from "../jobs/listing.ts";
-import { unixMs } from "../jobs/wall-clock.ts";
+import { countJobs, listJobs } from "../../features/jobs/listing.ts";
+import { unixMs } from "../../ports/wall-clock.ts";
 import { outsideGroup } from "../leader-wait.ts";
-import type { LocalLocks } from "../locks/local-locks.ts";
+import type { LocalLocks } from "../../features/locks/pod/local-locks.ts";
 import type { TenureNode } from "../node.ts";
 import type { PodState } from "../pod-state.ts";
 

@@ -1,13 +1,13 @@
 /**
- * The messages of a session (src/api/session-codec.ts, src/node/session), against a one-pod group in simulated time.
+ * The messages of a session (src/features/locks/session/codec.ts, src/features/locks/session), against a one-pod group in simulated time.
  *
  * An input is a sequence of lines. A line with only a number lets that many milliseconds pass, and an empty line
  * reconnects. Invariants: nothing throws, a token of a lock is granted anew only once, and a closed session leaves no
  * lock or request behind.
  */
-import { parseClientMessage } from "../../../src/api/session-codec.ts";
+import { parseClientMessage } from "../../../src/features/locks/session/codec.ts";
 import { TenureError } from "../../../src/base/errors.ts";
-import type { ClientMessage, SessionEvent } from "../../../src/ports/session.ts";
+import type { ClientMessage, SessionEvent } from "../../../src/features/locks/session/api.ts";
 import { LockPods } from "../../integration/support/lock-pods.ts";
 import { D } from "../../support/timing.ts";
 import { bytesMutator } from "../engine/bytes.ts";
@@ -84,7 +84,7 @@ function resumes(message: ClientMessage): boolean {
 export function open(): Target {
   const seed = (...indexes: readonly number[]): Buffer => Buffer.from(indexes.map((index) => LINES[index]).join("\n"));
   return {
-    covers: ["src/api/session-codec.ts", "src/node/session"],
+    covers: ["src/features/locks/session/codec.ts", "src/features/locks/session"],
     seeds: [seed(4, 13, 1, 3, 0, 6, 10, 1), seed(7, 2, 3, 2, 3, 0, 9, 11, 12)],
     mutate,
     sample: 40,

@@ -1,8 +1,8 @@
 /** A simulated group with a scheduler in each pod. */
 import { vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { unixMs } from "../../../src/node/jobs/wall-clock.ts";
-import type { NodeLocks } from "../../../src/node/services/named-locks.ts";
+import { unixMs } from "../../../src/ports/wall-clock.ts";
+import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { JobRecord } from "../../../src/job-records/table.ts";
 import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
 import { NodeWorld, type PodOptions } from "../../simulation/node-world.ts";

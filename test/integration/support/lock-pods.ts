@@ -1,8 +1,8 @@
 /** A simulated group whose pods are driven through the application's side of named locks. */
-import { NodeLocks } from "../../../src/node/services/named-locks.ts";
+import { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeOptions } from "../../../src/node/options.ts";
-import type { LockRequest, LockResponse, ShareRequest } from "../../../src/ports/named-locks.ts";
+import type { LockRequest, LockResponse, ShareRequest } from "../../../src/features/locks/api.ts";
 import { NodeWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 

@@ -1,5 +1,5 @@
 /** A session client for a simulated pod. It records the sidecar's events, and renews until it is frozen. */
-import type { ClientMessage, Session, SessionEvent } from "../../../src/ports/session.ts";
+import type { ClientMessage, Session, SessionEvent } from "../../../src/features/locks/session/api.ts";
 import { D } from "../../support/timing.ts";
 import type { LockPods } from "./lock-pods.ts";
 

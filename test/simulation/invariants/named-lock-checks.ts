@@ -6,7 +6,7 @@
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
 import { namedLockTtlMs } from "../../../src/lease/timing.ts";
 import { ceilingOf } from "../../../src/lease/token.ts";
-import type { LockUpdate } from "../../../src/lock-protocol/message.ts";
+import type { LockUpdate } from "../../../src/features/locks/protocol/message.ts";
 import { type GroupRecord, GUARD_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";

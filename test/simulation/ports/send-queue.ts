@@ -4,7 +4,7 @@
  * or clogged carries nothing.
  */
 import { LOCK_BACKPRESSURE_BYTES, MAX_PEER_QUEUE_BYTES } from "../../../src/base/limits.ts";
-import { yieldsToBackpressure } from "../../../src/lock-protocol/message.ts";
+import { yieldsToBackpressure } from "../../../src/features/locks/protocol/message.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Environment } from "../environment.ts";
 

@@ -3,7 +3,7 @@ import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
-import type { ProgramExit } from "../../../src/ports/program.ts";
+import type { ProgramExit } from "../../../src/features/programs/api.ts";
 import type { Host } from "./hosts.ts";
 import type { RolloutPod } from "./pod.ts";
 

@@ -2,7 +2,7 @@
 import { assert, present } from "../../../src/base/assert.ts";
 import { NodeOverview } from "../../../src/node/services/overview.ts";
 import type { ClusterResponse } from "../../../src/ports/application.ts";
-import type { RevisionStatus } from "../../../src/ports/rollout.ts";
+import type { RevisionStatus } from "../../../src/features/rollouts/api.ts";
 import { advance, CurrentHosts, type Hosts } from "./hosts.ts";
 import { RolloutPod, type Template } from "./pod.ts";
 import { type Controller, controllerOf, type Workload } from "./workloads.ts";

@@ -4,7 +4,7 @@
  */
 import type { NodeOptions } from "../../../src/node/options.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
-import type { LockResponse } from "../../../src/ports/named-locks.ts";
+import type { LockResponse } from "../../../src/features/locks/api.ts";
 import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
 import type { MachineClock } from "../clocks.ts";
 import { addressAt } from "../dns.ts";

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { fencingToken } from "../../../src/base/types.ts";
 import { lockRows } from "../../../src/cli/locks.ts";
-import type { GroupLock, LockListResponse } from "../../../src/ports/named-locks.ts";
+import type { GroupLock, LockListResponse } from "../../../src/features/locks/api.ts";
 
 const TOKEN = fencingToken(251_301_442_093_057);
 

@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { fencingToken, memberId, term } from "../../../src/base/types.ts";
 import { formatElapsed } from "../../../src/cli/format.ts";
 import { renderStatus } from "../../../src/cli/status.ts";
-import type { LockListResponse } from "../../../src/ports/named-locks.ts";
-import type { RevisionStatus, TrialStatus } from "../../../src/ports/rollout.ts";
+import type { LockListResponse } from "../../../src/features/locks/api.ts";
+import type { RevisionStatus, TrialStatus } from "../../../src/features/rollouts/api.ts";
 import { type ClusterResponse, type ClusterMember, type PastTenure, REASONS } from "../../../src/ports/application.ts";
 
 const TOKEN = fencingToken(251_301_442_093_057);

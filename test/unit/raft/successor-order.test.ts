@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { revisionInName } from "../../../src/node/revision.ts";
+import { revisionInName } from "../../../src/node/pod-name.ts";
 import type { CoreState, Progress } from "../../../src/raft/state.ts";
 import { Ranking } from "../../../src/raft/succession.ts";
 import { nowOf } from "../../support/entries.ts";

@@ -11,12 +11,12 @@ import {
   MAX_TRANSFERRED_WAITERS,
 } from "../../../src/base/limits.ts";
 import { fencingToken, term } from "../../../src/base/types.ts";
-import type { LockTableChunk, LockTableRow } from "../../../src/lock-protocol/message.ts";
+import type { LockTableChunk, LockTableRow } from "../../../src/features/locks/protocol/message.ts";
 import type { Transport } from "../../../src/ports/transport.ts";
 import { appendRequest } from "../../support/messages.ts";
 import { tlsFixture } from "../../support/transport-fixture.ts";
 import { localPeer, peerAt, Recorder } from "../../support/transport-recorder.ts";
-import { reportOf } from "../lock-protocol/support/fixture.ts";
+import { reportOf } from "../features/locks/protocol/support/fixture.ts";
 
 const LONG_MS = 1_234.567_890_123_456_7;
 

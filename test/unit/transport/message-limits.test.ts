@@ -37,7 +37,7 @@ import type { TenureHistory } from "../../../src/lease/register.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
-import { LOCKS_PER_PAGE } from "../../../src/ports/operator.ts";
+import { LOCKS_PER_PAGE } from "../../../src/features/operator/api.ts";
 import type { JobRecord } from "../../../src/job-records/table.ts";
 import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
 

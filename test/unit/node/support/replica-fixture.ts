@@ -1,7 +1,7 @@
 /** A `Replica` of m0 without a node around it. Its messages and snapshots are recorded, and its timers never fire. */
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
 import { PodState } from "../../../../src/node/pod-state.ts";
-import { Revisions } from "../../../../src/node/rollout/revisions.ts";
+import { Revisions } from "../../../../src/features/rollouts/revisions.ts";
 import { Replica } from "../../../../src/node/replica.ts";
 import { capacityLimits, type NodeOptions } from "../../../../src/node/options.ts";
 import type { Clock } from "../../../../src/ports/clock.ts";

@@ -1,0 +1,113 @@
+/** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
+import type { Member, Now } from "../../base/types.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { JobReply, JobRequest } from "../../ports/snapshot-parts.ts";
+import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS, MIN_REVISION_NAMED_FORGET } from "../../ports/transport.ts";
+import type { Core } from "../../raft/core.ts";
+import type { Effects, Input } from "../../raft/effect.ts";
+import type { JobRecord } from "../../job-records/table.ts";
+import type { LeadershipView } from "../../raft/leadership-view.ts";
+import { AbandonedRuns } from "./abandoned-runs.ts";
+import { ClockOffsets } from "./clock-offsets.ts";
+import { JobLeader } from "./leader.ts";
+import type { JobOperations, JobReplica } from "./operations.ts";
+
+export interface JobDriverOptions {
+  readonly core: Core;
+  readonly self: Member;
+  readonly clock: Clock;
+  readonly maxJobs: number;
+  readonly operations: JobOperations;
+  readonly leaseDurationMs: number;
+  /** Whether the peer implements this revision of the protocol. A peer of unknown version is assumed to. */
+  readonly supportsRevision: (revision: number, peer: Member) => boolean;
+  readonly send: (to: Member, message: JobRequest | JobReply) => void;
+  /** Submits an input to the Raft core. */
+  readonly offer: (input: Input) => boolean;
+}
+
+export class JobDriver implements JobReplica {
+  readonly #options: JobDriverOptions;
+  readonly #leader: JobLeader;
+  readonly #offsets: ClockOffsets;
+  readonly #abandoned: AbandonedRuns;
+
+  constructor(options: JobDriverOptions) {
+    const { core, self, clock, maxJobs, offer } = options;
+    this.#options = options;
+    this.#abandoned = new AbandonedRuns(core, self.name, options.operations, options.leaseDurationMs);
+    this.#offsets = new ClockOffsets(maxJobs);
+    this.#leader = new JobLeader({
+      core,
+      maxJobs,
+      offer,
+      self,
+      offsets: this.#offsets,
+      clock,
+      isMixed: () => this.isMixed,
+      send: (to, reply) => this.send(to, reply),
+    });
+  }
+
+  get isMixed(): boolean {
+    return !this.#options.core.members.every((member) => this.supportsJobs(member));
+  }
+
+  supportsJobs(member: Member): boolean {
+    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOBS, member);
+  }
+
+  supportsOutcomes(member: Member): boolean {
+    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOB_OUTCOMES, member);
+  }
+
+  supportsNamedForget(member: Member): boolean {
+    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_NAMED_FORGET, member);
+  }
+
+  leadership(): LeadershipView {
+    return this.#options.core.leadershipView();
+  }
+
+  committed(name: string): JobRecord | undefined {
+    return this.#options.core.jobs.get(name);
+  }
+
+  latest(name: string): JobRecord | undefined {
+    return this.#options.core.latestJobs().get(name);
+  }
+
+  send(to: Member, message: JobRequest | JobReply): void {
+    const { self, send } = this.#options;
+    if (to.id === self.id) this.onMessage(self, message);
+    else send(to, message);
+  }
+
+  onMessage(from: Member, message: JobRequest | JobReply): void {
+    if (message.kind === "jobRequest") this.#leader.onRequest(from, message);
+    else this.#options.operations.onReply(from, message);
+  }
+
+  /** Called after each batch of the Raft core. */
+  afterBatch(batch: readonly Effects[], now: Now): void {
+    const { operations } = this.#options;
+    for (const { persist, events, apply } of batch) {
+      for (const entry of persist?.entries ?? []) {
+        // An entry that is committed on arrival is part of a backlog, and may be old.
+        if (entry.kind !== "noop" || entry.job === undefined || entry.index <= (apply.at(-1)?.index ?? 0)) continue;
+        this.#offsets.recordRun(entry.job.record, now.monotonicMs);
+      }
+      for (const event of events) {
+        if (event.kind === "jobsDecided") this.#leader.onDecided(event.id, event.results, event.index);
+      }
+      for (const entry of apply) {
+        if (entry.kind !== "noop" || entry.job === undefined) continue;
+        this.#abandoned.watch(entry.job.record);
+        operations.onRecordChanged(entry.job.record);
+      }
+    }
+    this.#abandoned.checkIfDue(now);
+    this.#leader.flush();
+    operations.flush();
+  }
+}

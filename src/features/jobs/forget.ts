@@ -1,0 +1,48 @@
+/** Resets a job's record at an operator's request. */
+import { TenureError } from "../../base/errors.ts";
+import { isForgotten } from "../../job-records/rules.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { Sleeper } from "../../node/timers.ts";
+import type { JobOperations, JobOutcome } from "./operations.ts";
+
+/** Outlasts a failover. */
+export const FORGET_TIMEOUT_MS = 15_000;
+
+/** Resolves once the change has been committed. Rejects with `job_not_found` or `pod_unavailable`. */
+export async function forgetJob(jobs: JobOperations, clock: Clock, name: string): Promise<void> {
+  const { driver } = jobs;
+  const leader = driver?.leadership().leader ?? null;
+  if (driver === null || leader === null) {
+    throw new TenureError("pod_unavailable", "this pod knows no Raft leader; see `status`");
+  }
+  if (!driver.supportsOutcomes(leader)) {
+    throw new TenureError("pod_unavailable", `the Raft leader ${leader.name} is older than 0.7.0; upgrade it first`);
+  }
+  const record = driver.latest(name);
+  if (record === undefined || isForgotten(record)) {
+    throw new TenureError("job_not_found", `no job is named ${JSON.stringify(name)}; see \`jobs\``);
+  }
+  const sleeper = new Sleeper(clock);
+  const results = new Set<JobOutcome["kind"]>();
+  const settle = (result: JobOutcome["kind"]): void => {
+    results.add(result);
+    sleeper.wake();
+  };
+  // If the reply is lost, only the log shows that the request has taken effect.
+  const unwatch = jobs.watch(name, (changed) => {
+    if (isForgotten(changed)) settle("recorded");
+  });
+  const last = { run: record.run, startedAt: record.startedAt };
+  jobs.submit(
+    () => ({ kind: "forget", name, last }),
+    ({ kind }) => settle(kind),
+  );
+  await sleeper.sleep(FORGET_TIMEOUT_MS);
+  unwatch();
+  if (results.has("recorded")) return;
+  if (results.has("duplicate")) {
+    const problem = "the job has run again since the request was made, and that run was not forgotten";
+    throw new TenureError("pod_unavailable", `${problem}; see \`jobs\` before you repeat the command`);
+  }
+  throw new TenureError("pod_unavailable", "the Raft leader has not confirmed the request; it may still take effect");
+}

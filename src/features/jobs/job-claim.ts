@@ -1,0 +1,364 @@
+/**
+ * A session's request for one run of a scheduled job (docs/internals/jobs.md). Once the pod holds the lock, the request
+ * claims the run from the Raft leader, and the client is granted the lock only after that claim has been committed.
+ *
+ * The times in a claim derive from the client's `calledAt`, so the sidecar's own wall clock does not affect a record.
+ */
+import { TenureError } from "../../base/errors.ts";
+import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
+import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
+import { type LeaseTiming, namedLockTtlMs } from "../../lease/timing.ts";
+import type { LocalHold } from "../locks/protocol/effect.ts";
+import { isLockName } from "../locks/protocol/name.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { JobRequestOutcome, NodeEvent } from "../../ports/observer.ts";
+import type { JobRun, JobSkip, Obstacle, ReleaseMessage } from "../locks/session/api.ts";
+import { denialOf, isRepeated } from "../../job-records/claim.ts";
+import type { Denial, JobClaim } from "../../job-records/operation.ts";
+import { isInProgress } from "../../job-records/outcome.ts";
+import { isRunning, type JobRecord, withoutDetails } from "../../job-records/table.ts";
+import {
+  type Duplicate,
+  occurrenceIsTooOld,
+  skipOfDuplicate,
+  skipOfObstacle,
+  tableIsFull,
+  tooLateWithoutRecord,
+} from "./job-skip.ts";
+import { needsRetention } from "../locks/pod/keep-time.ts";
+import type { JobOperations, JobOutcome } from "./operations.ts";
+import { unixMs } from "../../ports/wall-clock.ts";
+import type { CapacityLimits } from "../../node/options.ts";
+import type { PendingRequests } from "../locks/pod/requests.ts";
+
+/** How long a request waits for a change of the job's record that another pod has probably just sent to the leader. */
+const IN_FLIGHT_MS = 250;
+
+export interface JobClaimsOptions {
+  readonly podName: string;
+  readonly clock: Clock;
+  readonly timing: LeaseTiming;
+  readonly limits: Pick<CapacityLimits, "maxLockRequests">;
+  readonly jobs: JobOperations;
+  readonly observe: (event: NodeEvent) => void;
+}
+
+/** Creates the pod's jobs, and keeps those that are running while their clients reconnect. */
+export class JobClaims {
+  readonly podName: string;
+  readonly clock: Clock;
+  readonly jobs: JobOperations;
+  readonly observe: (event: NodeEvent) => void;
+  readonly requests: Pick<PendingRequests, "release" | "drainCause" | "holdOf">;
+  readonly #timing: LeaseTiming;
+  readonly #maxParked: number;
+  /** By lock name, oldest first. */
+  readonly #parked = new Map<string, { readonly token: FencingToken; readonly job: PendingJob }>();
+
+  constructor({ podName, clock, timing, limits, jobs, observe }: JobClaimsOptions, requests: JobClaims["requests"]) {
+    this.podName = podName;
+    this.clock = clock;
+    this.jobs = jobs;
+    this.observe = observe;
+    this.requests = requests;
+    this.#timing = timing;
+    this.#maxParked = limits.maxLockRequests;
+  }
+
+  /** The longest time for which a crashed holder keeps a lock from the next one. It stretches with the lease (L9). */
+  get jobWaitMs(): number {
+    const leaseMs = Math.max(this.#timing.leaseDurationMs, this.jobs.driver?.leadership().largestPromiseMs ?? 0);
+    // The extra lease duration covers clock drift, and the renewals that the leader sent after the crash.
+    return namedLockTtlMs(leaseMs) + leaseMs;
+  }
+
+  open(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
+    return new PendingJob(this, lock, run, now, onChange);
+  }
+
+  park(lock: string, token: FencingToken, job: PendingJob): void {
+    this.#parked.set(lock, { token, job });
+    const [oldest = ""] = this.#parked.keys();
+    if (this.#parked.size > this.#maxParked) this.#parked.delete(oldest);
+  }
+
+  resume(lock: string, token: FencingToken): PendingJob | null {
+    const parked = this.#parked.get(lock);
+    if (parked?.token !== token) return null;
+    this.#parked.delete(lock);
+    return parked.job;
+  }
+}
+
+/** One claim, with the token of the hold under which it was made. */
+interface Attempt {
+  readonly token: FencingToken;
+  outcome: JobOutcome | null;
+  /** Whether the job's record has changed since the claim was made. */
+  isOutdated: boolean;
+}
+
+export class PendingJob {
+  readonly #host: JobClaims;
+  readonly #lock: string;
+  readonly #claim: JobClaim;
+  readonly #validationError: TenureError | null;
+  readonly #receivedAt: MonotonicMs;
+  readonly #unwatch: () => void;
+  /** Null once the request is no longer waiting. */
+  #onChange: (() => void) | null;
+  #attempt: Attempt | null = null;
+  #grantedAt = 0;
+  /** The longest `jobWaitMs` so far, because a lock keeps its TTL when the lease shrinks again. */
+  #longestWaitMs = 0;
+  /** The pod that holds the lock, and since when this request has known that. */
+  #blocked: { readonly by: string | null; readonly since: MonotonicMs } | null = null;
+
+  /** @param onChange called when `mayStart` or `refusal` may have changed, but never from within a method. */
+  constructor(host: JobClaims, lock: string, run: JobRun, now: Now, onChange: () => void) {
+    const [calledAt, dueAt] = [Math.round(run.calledAt), run.dueAt === undefined ? null : Math.round(run.dueAt)];
+    const times = { calledAt, startedAt: calledAt, keepMs: Math.ceil(run.keepMs), dueAt };
+    this.#host = host;
+    this.#lock = lock;
+    this.#claim = {
+      kind: "claim",
+      name: run.name ?? lock,
+      run: hashOf(run.run),
+      ...times,
+      reportsEnd: true,
+      ...(run.periodMs !== undefined && { periodMs: Math.min(Math.ceil(run.periodMs), MAX_JOB_TIME_MS) }),
+      ...(run.retryFailed === true && { retryFailed: true }),
+    };
+    this.#validationError = validate(this.#claim);
+    this.#receivedAt = now.monotonicMs;
+    this.#onChange = onChange;
+    this.#unwatch = host.jobs.watch(this.#claim.name, () => {
+      if (this.#attempt !== null) this.#attempt.isOutdated = true;
+      this.#onChange?.();
+    });
+  }
+
+  /** Whether the outcome of the granted run will be recorded. */
+  get recordsOutcome(): boolean {
+    return this.#attempt?.outcome?.hasOutcomes === true;
+  }
+
+  /** Returns true if the job may start under this token. Otherwise claims the run, unless that has been done. */
+  mayStart(token: FencingToken): boolean {
+    if (this.refusal() !== null) return false;
+    if (this.#attempt?.token === token) {
+      const { outcome, isOutdated } = this.#attempt;
+      if (outcome?.kind !== "duplicate") return outcome !== null;
+      // A retry has found the run in progress although its lock was free, so that run's outcome is on its way (J10).
+      if (!isOutdated) return false;
+    }
+    const attempt: Attempt = { token, outcome: null, isOutdated: false };
+    this.#attempt = attempt;
+    const { jobs, requests } = this.#host;
+    jobs.trackRun(this.#claim.run, () => this.#onChange !== null || requests.holdOf(this.#lock)?.token === token);
+    jobs.submit(
+      () => ({ ...this.#claim, startedAt: this.#clientWallMs() }),
+      (outcome) => {
+        attempt.outcome = outcome;
+        this.#onChange?.();
+      },
+    );
+    return false;
+  }
+
+  /** Returns the reason why the job will not start, whatever the state of its lock, or null if it still may. */
+  refusal(): Obstacle | TenureError | null {
+    if (this.#validationError !== null) return this.#validationError;
+    const { requests, clock } = this.#host;
+    const { name, calledAt, keepMs } = this.#claim;
+    const outcome = this.#attempt?.outcome ?? null;
+    if (outcome?.kind === "full") return tableIsFull(name);
+    const duplicate = this.#knownDuplicate();
+    if (duplicate?.cause === "tooOld") return occurrenceIsTooOld(this.#claim);
+    if (duplicate !== null && !this.#awaitsOutcome(duplicate)) return { holder: duplicate.pod, reason: "already-ran" };
+    if (requests.drainCause !== null) return { holder: null, reason: requests.drainCause };
+    // A run in an older pod leaves no record, and the keep time of its lock may have ended by now (J9).
+    const isTooLate = outcome?.isMixed === true && keepMs > 0 && unixMs(clock) - calledAt > keepMs / 2;
+    return isTooLate ? tooLateWithoutRecord(name) : null;
+  }
+
+  /**
+   * Whether the request keeps waiting although the lock is taken.
+   *
+   * @param obstacle null if the lock is not known to be taken.
+   */
+  keepsWaiting(obstacle: Obstacle | null, { monotonicMs: now }: Now): boolean {
+    if (obstacle === null || this.#attempt?.outcome === null) {
+      this.#blocked = null;
+      return true;
+    }
+    if (this.#blocked?.by !== obstacle.holder) this.#blocked = { by: obstacle.holder, since: now };
+    return now - this.#blocked.since < this.#patienceMs();
+  }
+
+  /** Ends a request that has been granted. */
+  start(): void {
+    this.#grantedAt = this.#host.clock.monotonic();
+    this.#observe("started");
+    this.detach();
+  }
+
+  /**
+   * Ends a request that has been denied, and returns the fields of the denial. A request that finds the lock taken
+   * never reaches its claim, but counts as a duplicate if the record shows that the claim would have been denied.
+   */
+  deny(obstacle: Obstacle): Obstacle & JobSkip {
+    const found = this.#knownDuplicate() ?? this.#duplicateIn(this.#latest);
+    const duplicate = found?.cause === "tooOld" ? null : found;
+    const skip = duplicate ? skipOfDuplicate(duplicate, this.#claim, this.#host.podName) : skipOfObstacle(obstacle);
+    this.#observe(duplicate !== null || obstacle.reason === "kept" ? "duplicate" : "busy", skip);
+    if (obstacle.reason === "already-ran") this.detach();
+    else this.cancel();
+    if (duplicate === null || this.#claim.dueAt === null)
+      return { holder: obstacle.holder, reason: obstacle.reason, ...skip };
+    return { holder: duplicate.pod, reason: "already-ran", ...skip };
+  }
+
+  /** Ends a request that has been rejected. A claim that does not lead to a start is withdrawn (J4). */
+  fail({ message }: TenureError): void {
+    if (this.#validationError !== null) return this.detach();
+    this.#observe("failed", { message, routine: false });
+    this.cancel();
+  }
+
+  /** The job has not started and will not. */
+  cancel(): void {
+    this.detach();
+    if (this.#mayBeClaimed) this.#host.jobs.amend(this.#claim.name, this.#claim.run, 0);
+  }
+
+  /** Stops waiting but leaves any claim in place, because the client may repeat the request on a new connection. */
+  detach(): void {
+    this.#onChange = null;
+    this.#unwatch();
+  }
+
+  /** The job is running and its client's connection has closed. See `LocalLocks.resumeJob`. */
+  park(lock: string, token: FencingToken): void {
+    this.#host.park(lock, token, this);
+  }
+
+  /**
+   * The client has released the grant, and `keepMs` replaces the rest of the keep time if it is given.
+   *
+   * @param hold null if the hold has ended already.
+   */
+  release(hold: LocalHold | null, { keepMs, outcome }: Pick<ReleaseMessage, "keepMs" | "outcome">): void {
+    const { jobs, clock } = this.#host;
+    const { name, run, calledAt, dueAt } = this.#claim;
+    const wallMs = this.#clientWallMs();
+    const isWithdrawn = keepMs === 0 && outcome === undefined;
+    // A 0.6.0 leader may only have confirmed a claim that its predecessor recorded as running (J13).
+    const record = this.#latest;
+    if (!isWithdrawn && (this.recordsOutcome || (record !== undefined && isInProgress(record, run)))) {
+      const unreported = hold === null || hold.isDraining ? "interrupted" : "unknown";
+      jobs.finish(name, run, outcome ?? unreported, Math.round(clock.monotonic() - this.#grantedAt));
+    }
+    if (keepMs !== undefined) jobs.amend(name, run, isWithdrawn ? 0 : Math.ceil(wallMs + keepMs));
+    const isMixed = this.#attempt?.outcome?.isMixed === true || jobs.driver?.isMixed === true;
+    const comparesWallClocks = dueAt === null && !this.recordsOutcome;
+    const isRetained = needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, comparesWallClocks, isMixed });
+    const retainMs = Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
+    if (hold !== null) this.#host.requests.release(hold, isRetained ? retainMs : 0);
+  }
+
+  get #latest(): JobRecord | undefined {
+    return this.#host.jobs.driver?.latest(this.#claim.name);
+  }
+
+  /** Whether this request has claimed the run, or the same request on an earlier connection has. */
+  get #mayBeClaimed(): boolean {
+    if (this.#attempt !== null) return true;
+    const record = this.#latest;
+    return record !== undefined && isRepeated(record, this.#claim);
+  }
+
+  /** How long the request waits for a lock that one pod holds. */
+  #patienceMs(): number {
+    const { jobs } = this.#host;
+    const jobWaitMs = (this.#longestWaitMs = Math.max(this.#longestWaitMs, this.#host.jobWaitMs));
+    // A claim of its own is not given up just because a duplicate has the lock.
+    if (this.#mayBeClaimed) return jobWaitMs;
+    if (jobs.driver?.isMixed === true) return 0;
+    const record = this.#latest;
+    const duplicate = this.#duplicateIn(record);
+    if (duplicate !== null && this.#awaitsOutcome(duplicate)) return IN_FLIGHT_MS;
+    // The holder may have crashed before it claimed the occurrence (J2).
+    if (this.#claim.dueAt !== null) return jobWaitMs;
+    // The holder may be about to claim the same run, which would make this skip a routine one.
+    const mayBeUnclaimed = duplicate === null && !isRunning(record?.state);
+    return mayBeUnclaimed && this.#claim.keepMs > IN_FLIGHT_MS ? IN_FLIGHT_MS : 0;
+  }
+
+  /** A run that the record shows as in progress may have just failed, so a retry is not denied at once. */
+  #awaitsOutcome({ state }: Duplicate): boolean {
+    return this.#claim.retryFailed === true && isRunning(state);
+  }
+
+  /** Returns the leader's denial, or that of this pod's replica if it is conclusive. */
+  #knownDuplicate(): Duplicate | null {
+    const { jobs } = this.#host;
+    const { name, dueAt } = this.#claim;
+    const outcome = this.#attempt?.outcome;
+    if (outcome?.kind === "duplicate") return { ...(outcome.denial ?? this.#denialOfOldLeader()), pod: outcome.pod };
+    const committed = this.#duplicateIn(jobs.driver?.committed(name));
+    if (outcome?.kind === "unsupported") return committed;
+    // A keep time is left to the leader, because a release that this replica has not seen may have shortened it.
+    if (committed === null || outcome !== undefined || dueAt === null || jobs.isAmending(name)) return null;
+    const latest = this.#duplicateIn(this.#latest);
+    // So is the floor, because only the leader can compare it with the group's clocks (J6).
+    return committed.cause === "tooOld" || latest?.cause === "tooOld" ? null : latest;
+  }
+
+  /** A 0.6.0 leader gives no reason, knows no outcome, and applies keep times to some occurrences too (J13). */
+  #denialOfOldLeader(): Denial {
+    const record = this.#latest;
+    return { cause: this.#duplicateIn(record && withoutDetails(record))?.cause ?? "keep", state: "unknown" };
+  }
+
+  #duplicateIn(record: JobRecord | undefined): Duplicate | null {
+    const denial = record && denialOf(record, this.#claim, unixMs(this.#host.clock));
+    return denial ? { ...denial, pod: record.pod } : null;
+  }
+
+  #observe(outcome: JobRequestOutcome, skip?: JobSkip): void {
+    const details = skip && { reason: skip.message, routine: skip.routine };
+    const { name, dueAt } = this.#claim;
+    this.#host.observe({ kind: "jobRequested", name, dueAt, outcome, ...details });
+  }
+
+  #clientWallMs(): number {
+    return this.#claim.calledAt + Math.floor(this.#host.clock.monotonic() - this.#receivedAt);
+  }
+}
+
+/** Shortens a run ID to 52 bits, which keeps records small. Each half is an FNV-1a hash with its own multiplier. */
+function hashOf(run: string): number {
+  let [low, high] = [0x81_1c_9d_c5, 0x81_1c_9d_c5];
+  for (const character of run) {
+    const code = character.codePointAt(0) ?? 0;
+    low = Math.imul(low ^ code, 0x01_00_01_93);
+    high = Math.imul(high ^ code, 0x9e_37_79_b1);
+  }
+  return (high >>> 12) * 2 ** 32 + (low >>> 0);
+}
+
+/** Peers and the write-ahead log reject a record with an invalid name or time, so such a claim must never be made. */
+function validate({ name, calledAt, dueAt }: JobClaim): TenureError | null {
+  if (!isLockName(name)) {
+    const quoted = JSON.stringify(name.slice(0, MAX_LOCK_NAME_BYTES));
+    const expected = `1 to ${MAX_LOCK_NAME_BYTES} bytes without control characters`;
+    return new TenureError("lock_invalid", `invalid job name ${quoted}: expected ${expected}`);
+  }
+  for (const [field, time] of Object.entries({ calledAt, dueAt })) {
+    if (time === null || (time >= 0 && time <= MAX_JOB_TIME_MS)) continue;
+    const expected = "milliseconds since the Unix epoch, between the years 1970 and 9999";
+    return new TenureError("message_invalid", `invalid job.${field} ${time}: expected ${expected}`);
+  }
+  return null;
+}

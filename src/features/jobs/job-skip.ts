@@ -1,0 +1,67 @@
+/** The messages that explain to a client why its job was not started. */
+import { TenureError } from "../../base/errors.ts";
+import { MAX_JOB_OCCURRENCES } from "../../base/limits.ts";
+import type { Denial, JobClaim } from "../../job-records/operation.ts";
+import { isRunning, type RunState } from "../../job-records/table.ts";
+import type { JobSkip, Obstacle } from "../locks/session/api.ts";
+
+/** A denial by the job's record. `pod` started the last run. */
+export interface Duplicate extends Denial {
+  readonly pod: string;
+}
+
+const STATES: Readonly<Record<RunState, string>> = {
+  running: "is already running",
+  retrying: "is already running",
+  succeeded: "has already succeeded",
+  failed: "has already failed",
+  interrupted: "has already started and was interrupted",
+  unknown: "has already started",
+};
+
+/** @param ownPod a run without a due time in the same pod is more likely an earlier run than the same one */
+export function skipOfDuplicate({ cause, state, pod }: Duplicate, claim: JobClaim, ownPod: string): JobSkip {
+  const isRetry = claim.retryFailed === true;
+  if (cause === "keep") {
+    const remedy =
+      claim.dueAt === null
+        ? "repeat it later, or pass a shorter keep time"
+        : "a Raft leader older than 0.7.0 applies it to occurrences too";
+    return { routine: false, message: `the call is within the keep time of the last run, in ${pod}; ${remedy}` };
+  }
+  const subject = claim.dueAt === null ? "the call is within the keep time of a run that" : "this occurrence";
+  const message = `${subject} ${STATES[state]}${cause === "lastRun" ? ` in ${pod}` : ""}`;
+  if (state === "failed" && !isRetry) {
+    return { routine: false, message: `${message}; set the option to retry failed runs to run it again` };
+  }
+  if (state === "unknown" && isRetry) {
+    return { routine: false, message: `${message}, and cannot be retried because its outcome was not recorded` };
+  }
+  const isHealthy = isRunning(state) || state === "succeeded" || state === "unknown";
+  return { routine: isHealthy && (claim.dueAt !== null || pod !== ownPod), message };
+}
+
+export function skipOfObstacle({ holder, reason }: Obstacle): JobSkip {
+  if (reason === "draining") return { routine: false, message: "this pod is shutting down" };
+  if (reason === "ineligible") return { routine: false, message: "this pod is not eligible to hold locks" };
+  const cause = "by an earlier run, by a mutex of the same name or for a keep time";
+  return { routine: false, message: `the lock is held in ${holder ?? "this pod"}, ${cause}` };
+}
+
+export function tableIsFull(name: string): TenureError {
+  const problem = `cannot record the job ${JSON.stringify(name)}: the group has reached its limit on job records`;
+  return new TenureError("too_many_jobs", `${problem}; use fewer job names or shorter keep times`);
+}
+
+export function tooLateWithoutRecord(name: string): TenureError {
+  const problem = `the job ${JSON.stringify(name)} may have run in another pod: half of its keep time has passed`;
+  const cause = "the group has a sidecar older than 0.6.0, which does not record jobs";
+  return new TenureError("job_unrecorded", `${problem}, and ${cause}; upgrade all sidecars`);
+}
+
+export function occurrenceIsTooOld({ name, dueAt }: JobClaim): TenureError {
+  const due = new Date(dueAt ?? 0).toISOString();
+  const problem = `cannot determine whether the job ${JSON.stringify(name)} has run for ${due}`;
+  const cause = `later occurrences have started, and the group lists at most ${MAX_JOB_OCCURRENCES}`;
+  return new TenureError("job_unrecorded", `${problem}: ${cause}; to run it anyway, call the job without a due time`);
+}

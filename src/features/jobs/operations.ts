@@ -1,0 +1,226 @@
+/**
+ * This pod's operations on job records. They outlive a group, and are sent to the leader of the next one.
+ *
+ * Operations are sent in order, one batch at a time, and a batch is retransmitted unchanged until a leader replies
+ * (J4). No timer is needed, because the core processes a heartbeat whenever there is a leader.
+ */
+import type { Member, MonotonicMs, Term } from "../../base/types.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { JobReply, JobRequest } from "../../ports/snapshot-parts.ts";
+import { type JobOperation, type JobResult, needsOutcomes } from "../../job-records/operation.ts";
+import { hasRunSince, mergeRecords, unexpired } from "../../job-records/rules.ts";
+import type { JobRecord, RunOutcome } from "../../job-records/table.ts";
+import type { LeadershipView } from "../../raft/leadership-view.ts";
+import { unixMs } from "../../ports/wall-clock.ts";
+
+/** `unsupported` means that the Raft leader runs a version without job records. */
+export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & {
+  readonly isMixed: boolean;
+  /** Whether the leader that decided the operation records the outcomes of runs. */
+  readonly hasOutcomes: boolean;
+};
+
+/** The job records of this pod's current group, and the connection to its leader. */
+export interface JobReplica {
+  /** Whether this pod knows of a member that ignores job records (J9). */
+  readonly isMixed: boolean;
+  supportsJobs(member: Member): boolean;
+  supportsOutcomes(member: Member): boolean;
+  supportsNamedForget(member: Member): boolean;
+  leadership(): LeadershipView;
+  committed(name: string): JobRecord | undefined;
+  /** Includes uncommitted entries, because a follower learns of a commit only with the next heartbeat. */
+  latest(name: string): JobRecord | undefined;
+  send(to: Member, message: JobRequest): void;
+}
+
+interface Submission {
+  /** Evaluated at every transmission, so that a duration can reflect the time that has passed. */
+  readonly operation: () => JobOperation;
+  readonly done: ((outcome: JobOutcome) => void) | undefined;
+  wasSent: boolean;
+}
+
+interface Transmission {
+  readonly leader: Member;
+  readonly term: Term;
+  readonly at: MonotonicMs;
+}
+
+export class JobOperations {
+  readonly #clock: Clock;
+  readonly #retransmitMs: number;
+  readonly #maxBatchSize: number;
+  #driver: JobReplica | null = null;
+  readonly #queue: Submission[] = [];
+  #batch: readonly Submission[] = [];
+  /** Operations that wait for a leader which supports them. Their order does not matter. */
+  readonly #postponed: Submission[] = [];
+  /** By run: whether it still waits for its grant, holds its lock or is reporting its end. */
+  readonly #runs = new Map<number, () => boolean>();
+  #seq = 0;
+  #sent: Transmission | null = null;
+  /** The number of unanswered amendments, by job name. */
+  readonly #amendments = new Map<string, number>();
+  readonly #watchers = new Map<string, Set<(record: JobRecord) => void>>();
+
+  constructor(clock: Clock, retransmitMs: number, maxBatchSize: number) {
+    this.#clock = clock;
+    this.#retransmitMs = retransmitMs;
+    this.#maxBatchSize = maxBatchSize;
+  }
+
+  /** Null while this pod is not in a group. */
+  get driver(): JobReplica | null {
+    return this.#driver;
+  }
+
+  /** Whether the leader has answered every operation that it supports. */
+  get isIdle(): boolean {
+    return this.#batch.length + this.#queue.length === 0;
+  }
+
+  attach(driver: JobReplica | null): void {
+    this.#driver = driver;
+    this.#sent = null;
+  }
+
+  /** `done` is never called before this method has returned. */
+  submit(operation: () => JobOperation, done?: (outcome: JobOutcome) => void): void {
+    this.#queue.push({ operation, done, wasSent: false });
+    if (this.#queue.length === 1 && this.#batch.length === 0) queueMicrotask(() => this.flush());
+  }
+
+  /** Replaces the keep time of a run. With a `keepUntil` of 0, its claim is withdrawn. */
+  amend(name: string, run: number, keepUntil: number): void {
+    this.#submitAmendment({ kind: "amend", name, run, keepUntil });
+  }
+
+  /** Records the end of a run, which counts as active until then. */
+  finish(name: string, run: number, outcome: RunOutcome, durationMs: number): void {
+    this.trackRun(run, () => true);
+    this.#submitAmendment({ kind: "finish", name, run, outcome, durationMs }, () => this.#runs.delete(run));
+  }
+
+  /** Whether this pod has submitted an amendment or an outcome that the job's record may not show yet. */
+  isAmending(name: string): boolean {
+    return this.#amendments.has(name);
+  }
+
+  /** Protects a run of this pod from being recorded as interrupted until `isActive` returns false (J11). */
+  trackRun(run: number, isActive: () => boolean): void {
+    this.#runs.set(run, isActive);
+  }
+
+  activeRuns(): Pick<ReadonlySet<number>, "has"> {
+    for (const [run, isActive] of this.#runs) if (!isActive()) this.#runs.delete(run);
+    return this.#runs;
+  }
+
+  /** Submits those records of an earlier group that would add something to the current group's table (J5). */
+  restore(records: readonly JobRecord[]): void {
+    for (const record of unexpired(records, unixMs(this.#clock))) {
+      const current = this.#driver?.committed(record.name);
+      if (mergeRecords(current, record) === current) continue;
+      this.submit(() => ({ kind: "restore", record }));
+    }
+  }
+
+  /** Calls `listener` whenever a change of the job's record is committed, until the returned function is called. */
+  watch(name: string, listener: (record: JobRecord) => void): () => void {
+    const listeners = this.#watchers.get(name) ?? new Set();
+    this.#watchers.set(name, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#watchers.delete(name);
+    };
+  }
+
+  onRecordChanged(record: JobRecord): void {
+    for (const listener of this.#watchers.get(record.name) ?? []) listener(record);
+  }
+
+  /** Sends the current batch if it is new, the leader has changed, or the reply is overdue. */
+  flush(): void {
+    const driver = this.#driver;
+    if (driver === null || this.#batch.length + this.#queue.length + this.#postponed.length === 0) return;
+    const { leader, term, round, bootId } = driver.leadership();
+    if (leader === null) return;
+    if (!driver.supportsJobs(leader)) return this.#failAll();
+    this.#prepareBatch(driver.supportsOutcomes(leader));
+    if (this.#batch.length === 0) return;
+    const [sent, now] = [this.#sent, this.#clock.monotonic()];
+    if (sent?.leader.id === leader.id && sent.term === term && now - sent.at < this.#retransmitMs) return;
+    if (!driver.supportsNamedForget(leader) && this.#dropStaleForgets(driver)) return this.flush();
+    for (const each of this.#batch) each.wasSent = true;
+    this.#sent = { leader, term, at: now };
+    const [operations, wallMs] = [this.#batch.map(({ operation }) => operation()), unixMs(this.#clock)];
+    driver.send(leader, { kind: "jobRequest", term, round, bootId, seq: this.#seq, wallMs, operations });
+  }
+
+  /**
+   * A 0.7.0 leader forgets whatever the record contains, so it receives no request that was sent before or that a run
+   * has overtaken (J14). Such a request stays unanswered. Returns whether the batch has changed.
+   */
+  #dropStaleForgets(driver: JobReplica): boolean {
+    const batch = this.#batch.filter((each) => {
+      const operation = each.operation();
+      if (operation.kind !== "forget") return true;
+      const record = driver.latest(operation.name);
+      return !each.wasSent && record !== undefined && !hasRunSince(record, operation);
+    });
+    if (batch.length === this.#batch.length) return false;
+    this.#replaceBatch(batch);
+    return true;
+  }
+
+  #submitAmendment(operation: JobOperation & { readonly name: string }, done?: () => void): void {
+    const { name } = operation;
+    this.#amendments.set(name, (this.#amendments.get(name) ?? 0) + 1);
+    this.submit(
+      () => operation,
+      () => {
+        const left = (this.#amendments.get(name) ?? 0) - 1;
+        if (left > 0) this.#amendments.set(name, left);
+        else this.#amendments.delete(name);
+        done?.();
+      },
+    );
+  }
+
+  #prepareBatch(hasOutcomes: boolean): void {
+    const isSupported = ({ operation }: Submission): boolean => hasOutcomes || !needsOutcomes(operation());
+    if (hasOutcomes) this.#queue.push(...this.#postponed.splice(0));
+    if (this.#batch.length > 0 && this.#batch.every(isSupported)) return;
+    // A batch that the leader does not support has not been decided in this leadership, so it can be replaced.
+    let batch = this.#batch;
+    do {
+      if (batch.length === 0) batch = this.#queue.splice(0, this.#maxBatchSize);
+      this.#postponed.push(...batch.filter((each) => !isSupported(each)));
+      batch = batch.filter(isSupported);
+    } while (batch.length === 0 && this.#queue.length > 0);
+    this.#replaceBatch(batch);
+  }
+
+  #replaceBatch(batch: readonly Submission[]): void {
+    this.#batch = batch;
+    if (batch.length > 0) this.#seq += 1;
+    this.#sent = null;
+  }
+
+  onReply(from: Member, { bootId, seq, results, isMixed }: JobReply): void {
+    const batch = this.#batch;
+    if (bootId !== this.#driver?.leadership().bootId || seq !== this.#seq || results.length !== batch.length) return;
+    // Once the batch has been sent to another leader, only that leader's reply shows that it is no longer pending.
+    if (from.id !== this.#sent?.leader.id) return;
+    const hasOutcomes = this.#driver.supportsOutcomes(from);
+    this.#batch = [];
+    for (const [position, result] of results.entries()) batch[position]?.done?.({ ...result, isMixed, hasOutcomes });
+    this.flush();
+  }
+
+  #failAll(): void {
+    const all = [...this.#batch, ...this.#queue.splice(0), ...this.#postponed.splice(0)];
+    this.#batch = [];
+    for (const { done } of all) done?.({ kind: "unsupported", isMixed: true, hasOutcomes: false });
+  }
+}

@@ -1,0 +1,49 @@
+/** Derives from the state of the node why the Raft leader has not reported the status of a named lock. */
+import type { Member, Now } from "../../../base/types.ts";
+import { majoritySize } from "../../../lease/majority.ts";
+import type { CommonReason } from "../../../ports/application.ts";
+import { MIN_REVISION_LOCKS } from "../../../ports/transport.ts";
+import type { GroupHealth } from "./status.ts";
+import type { Peers } from "../../../node/peers.ts";
+import type { Replica } from "../../../node/replica.ts";
+
+interface NodeState {
+  readonly replica: Replica | null;
+  readonly self: Member | null;
+  readonly peers: Peers;
+  readonly isOutsideGroup: boolean;
+}
+
+export class NodeGroupHealth implements GroupHealth {
+  readonly #node: NodeState;
+
+  constructor(node: NodeState) {
+    this.#node = node;
+  }
+
+  explainUnknown(revision: number, now: Now): CommonReason | "old-version" {
+    const { replica, isOutsideGroup } = this.#node;
+    if (replica === null) return isOutsideGroup ? "joining" : "starting";
+    const { reason } = replica.lock.status(now);
+    const isGroupHealthy = reason === "holder" || reason === "other-process" || reason === "follower";
+    if (!isGroupHealthy) return reason;
+    return this.#isUnsupported(replica, revision, now) ? "old-version" : "waiting";
+  }
+
+  isGroupLeaseExpired(now: Now): boolean {
+    return this.#node.replica?.core.lockView(now).isGroupLeaseExpired === true;
+  }
+
+  /** Whether the leader lacks the revision, or fewer than a quorum of the voters support named locks. */
+  #isUnsupported({ core }: Replica, revision: number, now: Now): boolean {
+    const { self, peers } = this.#node;
+    const { voters } = core.configuration;
+    // The usual case is cheap, because every request that has to wait is explained.
+    if (voters.every((voter) => voter.id === self?.id || peers.supportsRevision(revision, voter))) return false;
+    const { leader } = core.lockView(now);
+    const votersBelow = (minimum: number): readonly Member[] =>
+      voters.filter((voter) => voter.id !== self?.id && !peers.supportsRevision(minimum, voter));
+    const withLocks = voters.length - votersBelow(MIN_REVISION_LOCKS).length;
+    return withLocks < majoritySize(voters.length) || votersBelow(revision).some(({ id }) => id === leader);
+  }
+}

@@ -1,0 +1,66 @@
+/** The sessions and polls that await a change in the status of their requests. */
+import { type Interest, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
+import type { LockNotification } from "../api.ts";
+
+/** The status has changed, or some request has received its first response from the leader. */
+export type TopicEvent = "change" | "answer";
+
+export type Listener = (notification: LockNotification) => void;
+
+export class Notifications {
+  readonly #listeners = new Map<Topic, Map<Listener, Interest>>();
+  /** The number of listeners, by `keyOf`. A poll may outlast its request and create another. */
+  readonly #counts = new Map<string, number>();
+  readonly #classify: (interest: Interest, event: TopicEvent) => LockNotification;
+  #pending = new Map<Topic, TopicEvent>();
+
+  /** @param classify returns what an event means for one request, at the time of the notification. */
+  constructor(classify: (interest: Interest, event: TopicEvent) => LockNotification) {
+    this.#classify = classify;
+  }
+
+  get isEmpty(): boolean {
+    return this.#listeners.size === 0;
+  }
+
+  get topics(): readonly Topic[] {
+    return [...this.#listeners.keys()];
+  }
+
+  /** Whether a session or a poll awaits the request. */
+  has(interest: Interest): boolean {
+    return this.#counts.has(keyOf(interest));
+  }
+
+  /** Call the returned function once, to remove the listener. */
+  add(interest: Interest, listener: Listener): () => void {
+    const topic = topicOf(interest);
+    const key = keyOf(interest);
+    const listeners = this.#listeners.get(topic) ?? new Map<Listener, Interest>();
+    this.#listeners.set(topic, listeners.set(listener, interest));
+    this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
+    return () => {
+      const remaining = (this.#counts.get(key) ?? 0) - 1;
+      if (remaining > 0) this.#counts.set(key, remaining);
+      else this.#counts.delete(key);
+      listeners.delete(listener);
+      if (listeners.size === 0) this.#listeners.delete(topic);
+    };
+  }
+
+  /** Listeners run in a microtask, so that they never interrupt a step or the building of a response. */
+  schedule(topic: Topic, event: TopicEvent): void {
+    if (!this.#listeners.has(topic)) return;
+    const isFirst = this.#pending.size === 0;
+    if (this.#pending.get(topic) !== "change") this.#pending.set(topic, event);
+    if (isFirst) queueMicrotask(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    const batch = this.#pending;
+    this.#pending = new Map();
+    batch.forEach((event, topic) => {
+      this.#listeners.get(topic)?.forEach((interest, listener) => listener(this.#classify(interest, event)));
+    });
+  }
+}

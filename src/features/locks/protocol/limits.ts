@@ -1,0 +1,32 @@
+/** The limits of the named-lock protocol. Tests and the simulator lower them, so that a few locks reach each one. */
+import {
+  LOCK_TOKEN_RESERVE,
+  MAX_JOB_RECORDS,
+  MAX_LOCK_ROWS,
+  MAX_LOCKS,
+  MAX_TRANSFERRED_WAITERS,
+} from "../../../base/limits.ts";
+
+export interface LockLimits {
+  /** Locks of the group that are held or requested. The leader enforces it. */
+  readonly maxLocks: number;
+  /** Job records of the group, and therefore the recorded keep times that can run at once. The leader enforces it. */
+  readonly maxJobs: number;
+  /** Rows per report, update and table chunk. All members of a group must use the same value. */
+  readonly maxLockRows: number;
+  /** Waiters per lock that a leader transfers to its successor. */
+  readonly maxTransferredWaiters: number;
+  /** Log entries that a leader reserves as fencing tokens (N9). */
+  readonly lockTokenReserve: number;
+  /** Caps the time for which a pod retains the token of a released lock (N7), which is otherwise one TTL. */
+  readonly maxTombstoneMs: number;
+}
+
+export const LOCK_LIMITS: LockLimits = {
+  maxLocks: MAX_LOCKS,
+  maxJobs: MAX_JOB_RECORDS,
+  maxLockRows: MAX_LOCK_ROWS,
+  maxTransferredWaiters: MAX_TRANSFERRED_WAITERS,
+  lockTokenReserve: LOCK_TOKEN_RESERVE,
+  maxTombstoneMs: Infinity,
+};

@@ -1,0 +1,239 @@
+/**
+ * One connection of a client process, over which it holds and awaits any number of named locks and shares
+ * (docs/reference/session-protocol.md). This class routes messages to their locks, renews all grants together, and
+ * detects a client that has stopped sending.
+ *
+ * Deadlines are issued only with a grant or in response to `renew`, so a frozen process loses its locks.
+ */
+import { unreachable } from "../../../base/assert.ts";
+import { TenureError } from "../../../base/errors.ts";
+import { MAX_LOCK_NAME_BYTES, MIN_OBSTACLE_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
+import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
+import { isLockName, isSetName } from "../protocol/name.ts";
+import {
+  type AcquireMessage,
+  type ClientMessage,
+  type Session,
+  SESSION_FEATURES,
+  type SessionEvent,
+  type ShareMessage,
+} from "./api.ts";
+import { DeadlineTimer } from "../../../node/timers.ts";
+import { type Grant, SessionContext, type SessionHost } from "./context.ts";
+import { LockQueue } from "./lock-queue.ts";
+import { PermitRequest } from "./permit.ts";
+import { SessionShare } from "./share.ts";
+import type { Target } from "./target.ts";
+
+/** Keeps the reporting of obstacles to about a tenth of the sidecar's time, however many locks are awaited. */
+const OBSTACLE_INTERVAL_PER_WAITER_MS = 0.1;
+
+export class LockSession implements Session {
+  readonly #host: SessionHost;
+  readonly #context: SessionContext;
+  readonly #disconnect: () => void;
+  readonly #timer: DeadlineTimer;
+  /** By lock name. */
+  readonly #queues = new Map<string, LockQueue>();
+  /** By set name. */
+  readonly #shares = new Map<string, SessionShare>();
+  readonly #permits = new Set<PermitRequest>();
+  /** By request ID. */
+  readonly #requests = new Map<number, Target>();
+  /** Includes every target that has a waiting request. */
+  readonly #waiting = new Set<Target>();
+  #lastMessageAt: MonotonicMs;
+  #lastObstaclesAt = -Infinity;
+  /** The client has been silent for WAITER_TIMEOUT_MS, and all targets are paused. */
+  #isPaused = false;
+
+  constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
+    this.#host = host;
+    this.#context = new SessionContext(host, client, send);
+    this.#disconnect = host.locks.trackConnection(client);
+    this.#lastMessageAt = host.clock.monotonic();
+    this.#timer = new DeadlineTimer(
+      host.clock,
+      (now) => (this.#silentAt > now.monotonicMs ? this.#silentAt : null),
+      () => this.#pauseIfSilent(),
+    );
+    send({ event: "hello", leaseMs: host.leaseMs, features: SESSION_FEATURES });
+  }
+
+  receive(messages: readonly ClientMessage[]): void {
+    const { locks, clock, client } = this.#context;
+    const now = clock.now();
+    this.#lastMessageAt = now.monotonicMs;
+    this.#timer.rearm(now);
+    locks.touch(client);
+    const wasPaused = this.#isPaused;
+    this.#isPaused = false;
+    if (wasPaused) this.#forEachTarget((target) => target.activate());
+    locks.batchEach(messages, (message) => this.#handle(message, now));
+    // After the messages, which may cancel requests that would otherwise be queued again.
+    if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
+    if (messages.some(({ op }) => op === "renew")) this.#renew(now);
+  }
+
+  close(): void {
+    this.#timer.stop();
+    this.#forEachTarget((target) => target.close());
+    this.#host.locks.countSessionRequests(-this.#requests.size);
+    this.#requests.clear();
+    this.#queues.clear();
+    this.#shares.clear();
+    this.#permits.clear();
+    this.#waiting.clear();
+    this.#disconnect();
+  }
+
+  #handle(message: ClientMessage, now: Now): void {
+    if ("at" in message) this.#context.recordTimestamp(message.at, now);
+    switch (message.op) {
+      case "acquire":
+        return message.permits === undefined
+          ? this.#acquire(message, now)
+          : this.#acquirePermit(message, message.permits, now);
+      case "share":
+        return this.#share(message, now);
+      case "release":
+        return this.#requests.get(message.id)?.release(message, now);
+      case "abandon":
+        return this.#requests.get(message.id)?.abandon(message.id, message.name);
+      case "renew":
+        return;
+      default:
+        unreachable(message);
+    }
+  }
+
+  #acquire(message: AcquireMessage, now: Now): void {
+    const { id, name } = message;
+    if (!this.#admit(id, name, isLockName(name))) return;
+    const queue = this.#queues.get(name) ?? this.#openQueue(name);
+    this.#addRequest(id, queue);
+    queue.add(message, now);
+  }
+
+  #acquirePermit(message: AcquireMessage, permits: number, now: Now): void {
+    const { id, name, job, token } = message;
+    if (!this.#admit(id, name, isSetName(name, permits))) return;
+    if (job !== undefined || token !== undefined) {
+      const text = "permits cannot be combined with job or token; resume a permit by the name of its slot";
+      return this.#context.reject(id, new TenureError("message_invalid", text));
+    }
+    const onEnd = (): void => {
+      this.#removeRequest(id);
+      this.#permits.delete(request);
+      this.#waiting.delete(request);
+      request.close();
+    };
+    const request: PermitRequest = new PermitRequest(this.#context, message, onEnd, (grant) => this.#adopt(grant));
+    this.#permits.add(request);
+    this.#addRequest(id, request);
+    request.activate();
+    request.refresh(now);
+  }
+
+  /** A permit that has been granted continues as a hold of its slot. */
+  #adopt(grant: Grant): void {
+    const queue = this.#queues.get(grant.name) ?? this.#openQueue(grant.name);
+    this.#addRequest(grant.id, queue);
+    queue.adopt(grant);
+  }
+
+  #openQueue(name: string): LockQueue {
+    const queue = new LockQueue(this.#context, name, (id) => {
+      this.#removeRequest(id);
+      if (!queue.isEmpty) return;
+      this.#queues.delete(name);
+      this.#waiting.delete(queue);
+      queue.close();
+    });
+    this.#queues.set(name, queue);
+    queue.activate();
+    return queue;
+  }
+
+  #share(message: ShareMessage, now: Now): void {
+    const { id, name } = message;
+    const existing = this.#shares.get(name);
+    if (existing !== undefined && this.#requests.get(id) === existing) return existing.update(message, now);
+    // Declining more partitions can cross the error that ended the share, and must not revive it.
+    if (message.more === false && Object.keys(message.held ?? {}).length === 0) return;
+    if (!this.#admit(id, name, isSetName(name, message.of))) return;
+    if (existing !== undefined) {
+      const text = `this session already has a share of ${JSON.stringify(name)}; release it first`;
+      return this.#context.reject(id, new TenureError("message_invalid", text));
+    }
+    const share = new SessionShare(this.#context, message, () => {
+      this.#removeRequest(id);
+      this.#shares.delete(name);
+      this.#waiting.delete(share);
+      share.close();
+    });
+    this.#shares.set(name, share);
+    this.#addRequest(id, share);
+    share.activate();
+    share.update(message, now);
+  }
+
+  /** Returns false after it has sent an error. */
+  #admit(id: number, name: string, isValidName: boolean): boolean {
+    if (this.#requests.has(id)) {
+      // An error with this ID would make the client believe that the first request has ended.
+      this.#context.send({ event: "error", code: "message_invalid", message: `request ID ${id} is already in use` });
+    } else if (!isValidName) {
+      const quoted = JSON.stringify(name.slice(0, MAX_LOCK_NAME_BYTES));
+      const expected = `1 to ${MAX_LOCK_NAME_BYTES} bytes without control characters`;
+      this.#context.reject(id, new TenureError("lock_invalid", `invalid lock name ${quoted}: expected ${expected}`));
+    } else {
+      const error = this.#host.locks.checkSessionRequest();
+      if (error === null) return true;
+      this.#context.reject(id, error);
+    }
+    return false;
+  }
+
+  #addRequest(id: number, target: Target): void {
+    this.#requests.set(id, target);
+    this.#waiting.add(target);
+    this.#host.locks.countSessionRequests(1);
+  }
+
+  #removeRequest(id: number): void {
+    if (this.#requests.delete(id)) this.#host.locks.countSessionRequests(-1);
+  }
+
+  /** The response comes first, because its cost depends on neither the grants nor the waiting requests. */
+  #renew(now: Now): void {
+    for (const grant of this.#context.dropped) this.#requests.get(grant.id)?.lose(grant);
+    this.#context.renew(now);
+    this.#reportObstacles(now);
+  }
+
+  #reportObstacles(now: Now): void {
+    const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, this.#waiting.size * OBSTACLE_INTERVAL_PER_WAITER_MS);
+    if (now.monotonicMs - this.#lastObstaclesAt < intervalMs) return;
+    this.#lastObstaclesAt = now.monotonicMs;
+    this.#context.locks.batchEach(this.#waiting, (target) => {
+      if (target.isWaiting) target.reportObstacles(now);
+      else this.#waiting.delete(target);
+    });
+  }
+
+  get #silentAt(): MonotonicMs {
+    return monotonicMs(this.#lastMessageAt + WAITER_TIMEOUT_MS);
+  }
+
+  /** A lock that was granted to a frozen client would be idle until its deadline. */
+  #pauseIfSilent(): void {
+    if (this.#isPaused || this.#host.clock.monotonic() < this.#silentAt) return;
+    this.#isPaused = true;
+    this.#forEachTarget((target) => target.pause());
+  }
+
+  #forEachTarget(action: (target: Target) => void): void {
+    this.#host.locks.batchEach([...this.#queues.values(), ...this.#shares.values(), ...this.#permits], action);
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * One session's share of a set. Each partition is granted, renewed, lost and released like a single lock, under the
+ * share's request ID.
+ */
+import type { TenureError } from "../../../base/errors.ts";
+import type { Now } from "../../../base/types.ts";
+import type { ShareInterest } from "../protocol/interest.ts";
+import type { ReleaseMessage, ShareMessage } from "./api.ts";
+import type { Grant, SessionContext, Waiter } from "./context.ts";
+import { type OnEnd, Target } from "./target.ts";
+
+interface Partition {
+  readonly grant: Grant;
+  /** A lost partition is no longer renewed, but the client may still release it. */
+  isLost: boolean;
+  /** What the client was last notified of. */
+  isWanted: boolean;
+}
+
+export class SessionShare extends Target {
+  protected interest: ShareInterest;
+  /** A share waits whenever it has no partitions. */
+  readonly isWaiting = true;
+  readonly #request: Waiter;
+  /** By name. A new grant replaces a lost one, whose hold must have ended. */
+  readonly #partitions = new Map<string, Partition>();
+
+  constructor(context: SessionContext, { id, name, of: size }: ShareMessage, onEnd: OnEnd) {
+    super(context, onEnd);
+    this.interest = { kind: "share", set: `${name}/`, size, more: true, client: context.client };
+    this.#request = { id, reported: null };
+  }
+
+  /** Applies the first `share` message or a repetition of it. */
+  update({ more = true, held = {} }: ShareMessage, now: Now): void {
+    this.interest = { ...this.interest, more };
+    for (const [name, token] of Object.entries(held)) this.#resume({ id: this.#request.id, name, token }, now);
+    this.refresh(now);
+  }
+
+  refresh(now: Now): void {
+    const { context, interest } = this;
+    const status = context.locks.request(interest) ?? context.locks.shareStatus(interest, now);
+    if (status.kind === "refused") return this.#reject(status.error);
+    for (const partition of this.#renewed()) {
+      if (!context.isRenewable(partition.grant)) this.#lose(partition);
+    }
+    for (const { name, token, issuedDeadline, isWanted } of context.locks.holdsOf(interest)) {
+      if (issuedDeadline === null) this.#accept({ id: this.#request.id, name, token }, now);
+      const partition = this.#partitions.get(name);
+      if (partition?.isLost !== false || partition.isWanted === isWanted) continue;
+      partition.isWanted = isWanted;
+      context.send({ event: "wanted", id: this.#request.id, name, wanted: isWanted });
+    }
+  }
+
+  lose(grant: Grant): void {
+    const partition = this.#partitions.get(grant.name);
+    if (partition?.grant === grant) this.#lose(partition);
+  }
+
+  reportObstacles(now: Now): void {
+    const { context, interest } = this;
+    if (this.#partitions.size > 0) return;
+    const status = context.locks.shareStatus(interest, now);
+    if (status.kind === "refused") this.#reject(status.error);
+    else context.reportObstacle(this.#request, { holder: null, reason: status.reason });
+  }
+
+  release({ name, token }: ReleaseMessage): void {
+    if (name === undefined) return this.#releaseAll();
+    const grant = this.#partitions.get(name)?.grant;
+    if (grant === undefined || (token !== undefined && token !== grant.token)) return;
+    this.#partitions.delete(name);
+    this.context.release(grant);
+  }
+
+  abandon(_id: number, name: string | undefined): void {
+    for (const partition of this.#renewed()) {
+      if (name !== undefined && name !== partition.grant.name) continue;
+      partition.isLost = true;
+      this.context.abandon(partition.grant);
+    }
+  }
+
+  protected get grants(): Iterable<Grant> {
+    return [...this.#partitions.values()].map(({ grant }) => grant);
+  }
+
+  #renewed(): readonly Partition[] {
+    return [...this.#partitions.values()].filter(({ isLost }) => !isLost);
+  }
+
+  #accept(grant: Grant, now: Now): void {
+    if (!this.interest.more) return this.context.release(grant);
+    if (this.context.grant(grant, now)) this.#partitions.set(grant.name, { grant, isLost: false, isWanted: false });
+  }
+
+  #resume(grant: Grant, now: Now): void {
+    if (this.#partitions.has(grant.name)) return;
+    const share = this.context.holdOf(grant)?.share ?? null;
+    if (share?.set !== this.interest.set || share.size !== this.interest.size) return this.context.lose(grant);
+    const partition = { grant, isLost: false, isWanted: false };
+    this.#partitions.set(grant.name, partition);
+    if (!this.context.grant(grant, now)) this.#lose(partition);
+  }
+
+  #lose(partition: Partition): void {
+    partition.isLost = true;
+    this.context.lose(partition.grant);
+  }
+
+  /** The request is withdrawn first, or the leader could assign a released partition to it again. */
+  #releaseAll(): void {
+    const grants = [...this.grants];
+    this.#partitions.clear();
+    this.onEnd(this.#request.id);
+    for (const grant of grants) this.context.release(grant);
+  }
+
+  #reject(error: TenureError): void {
+    for (const partition of this.#renewed()) this.#lose(partition);
+    this.context.reject(this.#request.id, error);
+    this.onEnd(this.#request.id);
+  }
+}

@@ -1,0 +1,46 @@
+/** Runs an operator command in this pod, at the request of any member. */
+import { TenureError } from "../../base/errors.ts";
+import type { FencingToken, Member } from "../../base/types.ts";
+import { LOCKS_PER_PAGE, type OperatorCommand, type OperatorResult } from "./api.ts";
+import type { TenureNode } from "../../node/node.ts";
+import { byName, locksOfPod, locksOfTable } from "./lock-details.ts";
+import { CALL_TIMEOUT_MS } from "./peer-calls.ts";
+
+const PENDING = { kind: "pending" } as const;
+const ENDED = { kind: "ended" } as const;
+
+export async function runCommand(node: TenureNode, command: OperatorCommand, from: Member): Promise<OperatorResult> {
+  if (command.kind === "revoke") return revoke(node, command.name, command.token, from);
+  if (command.kind === "transfer") return transfer(node, command.token, command.to);
+  const { source, prefix, after } = command;
+  const [local, now] = [node.pod.locks, node.options.clock.now()];
+  const isSelected = (name: string): boolean => name > after && name.startsWith(prefix);
+  const locks =
+    source === "pod" ? locksOfPod(local, node.options.name, isSelected, now) : locksOfTable(local, isSelected, now);
+  return { kind: "page", locks: locks.toSorted(byName).slice(0, LOCKS_PER_PAGE) };
+}
+
+function revoke(node: TenureNode, name: string, token: FencingToken, from: Member): OperatorResult {
+  const { locks } = node.pod;
+  const hold = locks.holdOf(name);
+  if (hold?.token !== token) return ENDED;
+  if (hold.isDraining) {
+    // The client has been notified. Unless it extends its deadline, it no longer gets the rest of a drain's timeout.
+    locks.expire(hold);
+  } else {
+    node.observe({ kind: "lockRevoked", name, token, requestedBy: from.name });
+    locks.revoke(name, node.options.drainTimeoutMs);
+  }
+  return PENDING;
+}
+
+function transfer({ replica, options }: TenureNode, token: FencingToken, to: string | null): OperatorResult {
+  if (replica?.core.lockView(options.clock.now()).held?.tenure.token !== token) return ENDED;
+  try {
+    replica.handovers.poll(token, to, CALL_TIMEOUT_MS);
+  } catch (error) {
+    if (!(error instanceof TenureError)) throw error;
+    if (error.code === "unknown_target") return { kind: "rejected", message: error.message };
+  }
+  return PENDING;
+}

@@ -1,0 +1,50 @@
+/** The schemas of the messages in src/features/operator/api.ts. */
+import * as v from "valibot";
+import { MAX_CLIENT_LENGTH, MAX_LOCK_NAME_BYTES, MAX_NAME_LENGTH } from "../../base/limits.ts";
+import { isLockName } from "../locks/protocol/name.ts";
+import { type LockDetails, LOCKS_PER_PAGE, type OperatorRequest, type OperatorResponse } from "./api.ts";
+import { count, list, nameSchema, type Schema, token } from "../../schemas/state.ts";
+
+/** A rejection quotes a pod name. */
+const MAX_MESSAGE_LENGTH = 2 * MAX_NAME_LENGTH;
+
+const textUpTo = (maxLength: number): Schema<string> => v.pipe(v.string(), v.maxLength(maxLength));
+const lockName = v.pipe(v.string(), v.check(isLockName, "must be a lock name"));
+
+const lockDetails: Schema<LockDetails> = v.object({
+  name: lockName,
+  pod: v.nullable(nameSchema),
+  client: v.nullable(textUpTo(MAX_CLIENT_LENGTH)),
+  token: v.nullable(token),
+  heldMs: v.nullable(count),
+  draining: v.boolean(),
+  keptMs: count,
+  waiters: count,
+  longestWaitMs: v.nullable(count),
+});
+
+export const operatorRequest: Schema<OperatorRequest> = v.object({
+  kind: v.literal("operatorRequest"),
+  id: count,
+  command: v.variant("kind", [
+    v.object({
+      kind: v.literal("list"),
+      source: v.picklist(["pod", "table"]),
+      prefix: textUpTo(MAX_LOCK_NAME_BYTES),
+      after: textUpTo(MAX_LOCK_NAME_BYTES),
+    }),
+    v.object({ kind: v.literal("revoke"), name: lockName, token }),
+    v.object({ kind: v.literal("transfer"), token, to: v.nullable(textUpTo(MAX_NAME_LENGTH)) }),
+  ]),
+});
+
+export const operatorResponse: Schema<OperatorResponse> = v.object({
+  kind: v.literal("operatorResponse"),
+  id: count,
+  result: v.variant("kind", [
+    v.object({ kind: v.literal("page"), locks: list(lockDetails, 0, LOCKS_PER_PAGE) }),
+    v.object({ kind: v.literal("pending") }),
+    v.object({ kind: v.literal("ended") }),
+    v.object({ kind: v.literal("rejected"), message: textUpTo(MAX_MESSAGE_LENGTH) }),
+  ]),
+});

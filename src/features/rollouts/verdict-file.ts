@@ -1,0 +1,34 @@
+/**
+ * Implements the `VerdictStore` port as a JSON file in the data directory. The file is hidden, because every version
+ * accepts hidden files in a directory that has no WAL.
+ */
+import * as v from "valibot";
+import type { VerdictStore } from "./api.ts";
+import { verdictList } from "./messages.ts";
+import { corrupt } from "../../storage/failures.ts";
+import { replaceFile } from "../../storage/files.ts";
+import { createNodeFiles } from "../../storage/node-files.ts";
+
+export const VERDICT_FILE = ".verdicts";
+
+const Stored = v.pipe(v.string(), v.parseJson(), v.object({ records: verdictList }));
+
+/** The caller must hold the directory's lock. */
+export function openVerdictFile(directory: string): VerdictStore {
+  const files = createNodeFiles(directory, () => undefined);
+  return {
+    async load() {
+      const bytes = await files.read(VERDICT_FILE);
+      if (bytes === null) return null;
+      const parsed = v.safeParse(Stored, bytes.toString("utf8"));
+      if (parsed.success) return parsed.output.records;
+      throw corrupt(files.pathOf(VERDICT_FILE), null, "the verdicts on revisions are not valid");
+    },
+    async save(records) {
+      // 0.8.0 requires `heldRevision`.
+      const text = JSON.stringify({ records, heldRevision: null });
+      const file = await replaceFile(files, VERDICT_FILE, Buffer.from(text));
+      await file.close();
+    },
+  };
+}
