@@ -2,12 +2,13 @@
 import { fileURLToPath } from "node:url";
 import { TIMER_LAG_WINDOW_MS, MAX_SLEEP_MS } from "../../src/base/limits.ts";
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
-import { createMetrics, type MetricRow } from "../../src/ops/metrics.ts";
+import type { MetricRow } from "../../src/ops/metrics.ts";
+import { createAllMetrics } from "../../test/support/all-metrics.ts";
 
 export const METRICS_PAGE = fileURLToPath(new URL("../../docs/reference/metrics.md", import.meta.url));
 
 export function renderMetrics(): string {
-  const metrics = createMetrics({
+  const metrics = createAllMetrics({
     sample: () => {
       throw new Error("describing the metrics must not sample the node");
     },

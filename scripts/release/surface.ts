@@ -40,6 +40,12 @@ export function surfaceOf(tree: Tree): Surface {
       fact(`error ${name}`, /^\d+$/u.test(status) ? status : ""),
     ),
     ...named("log event", namesOf(read("src/ops/log-lines.ts"), /^ {2}(\w+): \{/gmu)),
+    ...named(
+      "log event",
+      namesIn("src/features/", /^(\w+\/log-lines\.ts)$/u).flatMap((path) =>
+        namesOf(read(`src/features/${path}`), /(?:case|kind [!=]==) "(\w+)"/gu),
+      ),
+    ),
     ...chartFacts(JSON.parse(read("charts/tenure/values.schema.json")), parse(read("charts/tenure/values.yaml")), []),
     ...named(
       "chart template",

@@ -10,57 +10,26 @@ import { type IncomingMessage, ServerResponse } from "node:http";
 import express from "express";
 import * as v from "valibot";
 import { messageOf, TenureError } from "../base/errors.ts";
-import { MAX_BODY_BYTES, MAX_LOCK_KEEP_MS, MAX_NAME_LENGTH, MAX_PRIORITY, MAX_SHARED_LOCKS } from "../base/limits.ts";
+import { MAX_BODY_BYTES, MAX_NAME_LENGTH, MAX_PRIORITY } from "../base/limits.ts";
 import { fencingToken, type FencingToken } from "../base/types.ts";
-import { isLockName } from "../features/locks/protocol/name.ts";
-import type { OwnProgramReport, RelayReport } from "../features/programs/api.ts";
-import { exitFields, programState, workloadName } from "../features/programs/messages.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
-const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
+export const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
 const Resignation = v.strictObject({ to: Target, token: v.optional(v.nullable(Token), null) });
-const KeepMs = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_LOCK_KEEP_MS)), 0);
-const LockResignation = v.strictObject({ token: v.optional(v.nullable(Token), null), keepMs: KeepMs });
-const ShareRequest = v.strictObject({
-  of: v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
-  more: v.optional(v.boolean(), true),
-});
 const Extension = v.strictObject({ token: Token });
 const Transfer = v.strictObject({ to: Target });
-const Revocation = v.strictObject({
-  name: v.pipe(v.string(), v.check(isLockName)),
-  token: v.optional(v.nullable(Token), null),
-});
-const JobName = v.strictObject({ name: v.pipe(v.string(), v.check(isLockName)) });
 const Eligibility = v.strictObject({ eligible: v.boolean() });
 const Priority = v.strictObject({
   priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))),
 });
-const Program = v.strictObject({
-  token: Token,
-  state: programState,
-  status: v.optional(exitFields.status),
-  cause: v.optional(exitFields.cause),
-  startTimeoutMs: v.exactOptional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
-});
-const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const Relay = v.strictObject({ held: Count, rejected: Count });
-const Workload = v.strictObject({ name: workloadName });
 
 /** The schema of each field, by the kind of body. */
 export const BODY_FIELDS = {
   resignation: Resignation.entries,
-  lockResignation: LockResignation.entries,
-  share: ShareRequest.entries,
   extension: Extension.entries,
   transfer: Transfer.entries,
-  revocation: Revocation.entries,
-  jobName: JobName.entries,
   eligibility: Eligibility.entries,
   priority: Priority.entries,
-  program: Program.entries,
-  relay: Relay.entries,
-  workload: Workload.entries,
 } as const;
 
 export function isJsonObject(value: unknown): value is object {
@@ -72,24 +41,6 @@ export function parseResignation(body: unknown): { readonly to: string | null; r
   return parse(Resignation, body, 'an object with the optional fields "token" (positive integer) and "to" (pod name)');
 }
 
-/** `keepMs` is the lock-delay: how long the lock stays unavailable after its release. Throws `body_invalid`. */
-export function parseLockResignation(body: unknown): { readonly token: FencingToken | null; readonly keepMs: number } {
-  const expected = `an object with the optional fields "token" (1 or more) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`;
-  return parse(LockResignation, body, expected);
-}
-
-/**
- * `of` is the number of partitions in the set, and `more` is whether the client accepts additional partitions. Throws
- * `body_invalid`.
- */
-export function parseShare(body: unknown): { readonly of: number; readonly more: boolean } {
-  return parse(
-    ShareRequest,
-    body,
-    `an object with "of" (1 to ${MAX_SHARED_LOCKS}, the same in all pods) and optionally "more" (boolean)`,
-  );
-}
-
 /** Returns the token whose deadline is to be extended. Throws `body_invalid`. */
 export function parseExtension(body: unknown): FencingToken {
   return parse(Extension, body, 'an object with "token" (positive integer)').token;
@@ -98,16 +49,6 @@ export function parseExtension(body: unknown): FencingToken {
 /** Returns the target of a transfer, or null for any pod. Throws `body_invalid`. */
 export function parseTarget(body: unknown): string | null {
   return parse(Transfer, body, 'an object with the optional field "to" (pod name)').to;
-}
-
-/** A null `token` means the current hold. Throws `body_invalid`. */
-export function parseRevocation(body: unknown): { readonly name: string; readonly token: FencingToken | null } {
-  return parse(Revocation, body, 'an object with "name" (a lock name) and optionally "token" (positive integer)');
-}
-
-/** Throws `body_invalid`. */
-export function parseJobName(body: unknown): string {
-  return parse(JobName, body, 'an object with "name" (a job name)').name;
 }
 
 /** Throws `body_invalid`. */
@@ -121,29 +62,12 @@ export function parsePriority(body: unknown): number | null {
   return parse(Priority, body, expected).priority;
 }
 
-/** Throws `body_invalid`. */
-export function parseProgramReport(body: unknown): OwnProgramReport {
-  const expected =
-    'an object with "token", "state" (starting, ready, not-ready or exited), optionally "startTimeoutMs" (1 or more) ' +
-    'and, only if the program has exited, "status" (0 to 255) and "cause" (self, probe or stop)';
-  const { status, cause, ...report } = parse(Program, body, expected);
-  const { state } = report;
-  if (state === "exited" && status !== undefined && cause !== undefined) return { ...report, exit: { status, cause } };
-  if (state !== "exited" && status === undefined && cause === undefined) return { ...report, exit: null };
-  throw new TenureError("body_invalid", `invalid request body: expected ${expected}`);
-}
-
-/** Throws `body_invalid`. */
-export function parseRelayReport(body: unknown): RelayReport {
-  return parse(Relay, body, 'an object with "held" and "rejected" (integers, 0 or more)');
-}
-
-/** Throws `body_invalid`. */
-export function parseWorkload(body: unknown): string {
-  return parse(Workload, body, `an object with "name" (1 to ${MAX_NAME_LENGTH} characters)`).name;
-}
-
-function parse<Schema extends v.GenericSchema>(schema: Schema, body: unknown, expected: string): v.InferOutput<Schema> {
+/** `expected` describes the schema for the error message. Throws `body_invalid`. */
+export function parse<Schema extends v.GenericSchema>(
+  schema: Schema,
+  body: unknown,
+  expected: string,
+): v.InferOutput<Schema> {
   const parsed = v.safeParse(schema, body === undefined ? {} : body);
   // valibot accepts an array as an object.
   if (parsed.success && !Array.isArray(body)) return parsed.output;

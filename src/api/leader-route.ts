@@ -7,7 +7,7 @@ import type { OnFault } from "../net/http-port.ts";
 import type { Application } from "../ports/application.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLeaderPoll } from "./long-poll.ts";
-import { readParameters } from "./parameters.ts";
+import { PARAMETERS, readParameters } from "./parameters.ts";
 import { sendFailure, sendLeader, sendMethodNotAllowed } from "./reply.ts";
 import { type ClientTracker, parseAfter, parseLongPoll, parsePollTerms, queryOf } from "./request.ts";
 import { hasBody } from "./unexpected-body.ts";
@@ -34,7 +34,7 @@ export function createLeaderRoute(
       rejectCrossOrigin(req);
       if (req.method !== "GET" && req.method !== "HEAD") return sendMethodNotAllowed(res, "GET, HEAD");
       if (!hasBody(req)) return respond(req, res, queryOf(req));
-      readParameters(req, LEADER_PATH)
+      readParameters(req, PARAMETERS.leader)
         .then(({ query }) => respond(req, res, query))
         .catch((error: unknown) => sendFailure(error, LEADER_PATH, res, onFault));
     } catch (error) {

@@ -1,22 +1,18 @@
 /**
- * Long polling (`?index=N&wait=30s`) for `/leader`, `/holder`, named locks and shares. The status is read again for
+ * Long polling (`?index=N&wait=30s`) for `/leader`, `/holder` and the routes of features. The status is read again for
  * every response, so its deadline is computed from the clocks at the moment it is sent.
  *
  * A poll returns immediately if the current index is higher than the client's, and otherwise at the next change or when
  * the wait expires. A client can have an index above the current one if the sidecar has restarted and the wall clock
- * was set back. Its poll also waits for the next change, unless the client holds a named lock or partition, which that
- * very request may have acquired. A poll of `/leader` with `after` also returns once the lease has been renewed.
- *
- * A request for a named lock or share also waits until the leader has reported the status, even without an index,
- * because a negative response would be meaningless before then.
+ * was set back. Its poll also waits for the next change, unless the client holds a grant, which that very request may
+ * have acquired. A poll of `/leader` with `after` also returns once the lease has been renewed.
  */
 import type { ServerResponse } from "node:http";
 import { ERRORS, TenureError } from "../base/errors.ts";
-import { WAITER_NOTIFY_DELAY_MS, WAITER_TIMEOUT_MS } from "../base/limits.ts";
+import { WAITER_NOTIFY_DELAY_MS } from "../base/limits.ts";
 import type { Application, LeaderResponse, PollTerms } from "../ports/application.ts";
-import type { LockNotification, LockRequest, NamedLocks, ShareRequest } from "../features/locks/api.ts";
-import { sendError, sendJson, sendLeader, sendLock, sendShare } from "./reply.ts";
-import type { LockQuery, LongPollQuery } from "./request.ts";
+import { sendError, sendJson, sendLeader } from "./reply.ts";
+import type { LongPollQuery } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
 
 /**
@@ -26,14 +22,17 @@ import type { Waiters } from "./waiters.ts";
 const MIN_RENEWAL_FRACTION = 1 / 16;
 const NS_PER_MS = 1_000_000;
 
+/** The client has been granted the resource, its status has changed or become known, or the request was refused. */
+export type PollEvent = "grant" | "change" | "answer" | "refusal";
+
 /** The status of a polled resource at one moment. */
 interface Reading {
   readonly index: number;
   /** False while the leader has not reported the status. It is then sent only when the wait ends. */
   readonly isKnown: boolean;
-  /** The client holds a named lock or partition. This very request may have acquired it. */
+  /** The client holds a grant. This very request may have acquired it. */
   readonly hasGrant: boolean;
-  /** The client is in the wait queue of a named lock. */
+  /** The client is in a wait queue. */
   readonly isQueued: boolean;
   /** The client has requested a later deadline than its own, and there is one. */
   readonly isRenewed?: boolean;
@@ -41,10 +40,10 @@ interface Reading {
 }
 
 /** The part of a long poll that differs between routes. */
-interface PollSource {
+export interface PollSource {
   read(): Reading;
   /** Returns a function that unsubscribes. */
-  subscribe(notify: (notification: LockNotification) => void): () => void;
+  subscribe(notify: (notification: PollEvent) => void): () => void;
   /** The client has disconnected, or its request could not be registered as a waiter. */
   onAbort?(): void;
   /** The wait has expired while the client was still queued. */
@@ -114,58 +113,8 @@ export function handleHolderRequest(
   respondWhenReady(res, source, poll?.index ?? null, poll?.waitMs ?? 0, waiters);
 }
 
-/** `GET` or `PUT /locks/NAME/leader`. Throws like `Waiters.add` and `NamedLocks.requestLock`. */
-export function handleLockRequest(
-  res: ServerResponse,
-  request: LockRequest,
-  { tryMs, poll }: LockQuery,
-  locks: NamedLocks,
-  waiters: Waiters,
-): void {
-  const source: PollSource = {
-    read() {
-      const { response, isAnswered } = locks.requestLock(request);
-      const { isLeader, reason, index } = response;
-      const send = (): void => {
-        sendLock(res, response);
-        // A try-lock does not stay in the queue.
-        if (tryMs !== null && !isLeader) locks.cancel(request);
-      };
-      const isQueued = request.wants === "lock" && !isLeader && reason !== "draining";
-      return { index, isKnown: isAnswered || isLeader, hasGrant: isLeader, isQueued, send };
-    },
-    subscribe: (notify) => locks.trackWait(request, notify),
-    onAbort: () => (tryMs === null ? locks.suspend(request) : locks.cancel(request)),
-    onQueueTimeout() {
-      // After a long poll has timed out, only another request shows that the client still wants the lock.
-      if (poll !== null) locks.suspend(request);
-    },
-  };
-  respondWhenReady(res, source, poll?.index ?? null, tryMs ?? poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);
-}
-
-/** `PUT /shares/SET`. Throws like `Waiters.add` and `NamedLocks.requestShare`. */
-export function handleShareRequest(
-  res: ServerResponse,
-  request: ShareRequest,
-  poll: LongPollQuery | null,
-  locks: NamedLocks,
-  waiters: Waiters,
-): void {
-  const source: PollSource = {
-    read() {
-      const { response, isAnswered } = locks.requestShare(request);
-      const send = (): void => sendShare(res, response);
-      return { index: response.index, isKnown: isAnswered, hasGrant: response.locks.length > 0, isQueued: false, send };
-    },
-    subscribe: (notify) => locks.trackWait(request, notify),
-    onAbort: () => locks.suspend(request),
-  };
-  respondWhenReady(res, source, poll?.index ?? null, poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);
-}
-
 /** @param seenIndex the index of the client's previous response, or null if the request is not a long poll. */
-function respondWhenReady(
+export function respondWhenReady(
   res: ServerResponse,
   source: PollSource,
   seenIndex: number | null,
@@ -197,7 +146,7 @@ function respondWhenReady(
     reading.send();
     if (isFinal && reading.isQueued) source.onQueueTimeout?.();
   };
-  const isRelevant = (event: LockNotification): boolean =>
+  const isRelevant = (event: PollEvent): boolean =>
     event === "grant" || event === "refusal" || (!isMuted && (event === "change" || seenIndex === null));
   const waiter = {
     changed: (): void => check(false),

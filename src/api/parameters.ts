@@ -12,48 +12,32 @@ import { BODY_FIELDS, isJsonObject, readJson } from "./body.ts";
 import { flagOf, invalidParameter, queryOf, singleValue } from "./request.ts";
 import { hasBody, readUnexpectedBody } from "./unexpected-body.ts";
 
-interface RouteParameters {
+type ValueType = "integer" | "flag" | "duration";
+
+/** The documented place of each parameter of a route. */
+export interface RouteParameters {
   readonly query: readonly string[];
   /** Absent if the route documents no body. */
   readonly body?: v.ObjectEntries;
+  /** The parameters that are neither text nor in COMMON_TYPES. */
+  readonly types?: Readonly<Record<string, ValueType>>;
 }
 
-/** The documented place of each parameter. `/session` is missing because it rejects every body. */
-const ROUTES = {
-  "/leader": { query: ["client", "index", "wait", "after", "stretch", "continuous"] },
-  "/holder": { query: ["index", "wait"] },
-  "/watch": { query: ["client"] },
-  "/resign": { query: ["expiring", "failed"], body: BODY_FIELDS.resignation },
-  "/extend": { query: ["stretch"], body: BODY_FIELDS.extension },
-  "/transfer": { query: [], body: BODY_FIELDS.transfer },
-  "/eligibility": { query: [], body: BODY_FIELDS.eligibility },
-  "/priority": { query: [], body: BODY_FIELDS.priority },
-  "/program": { query: [], body: BODY_FIELDS.program },
-  "/relay": { query: [], body: BODY_FIELDS.relay },
-  "/workload": { query: [], body: BODY_FIELDS.workload },
-  "/locks/{lock}/leader": { query: ["client", "index", "wait", "try", "fifo"] },
-  "/locks/{lock}/resign": { query: ["client"], body: BODY_FIELDS.lockResignation },
-  "/locks/{lock}/extend": { query: ["client"], body: BODY_FIELDS.extension },
-  "/shares/{set}": { query: ["client", "index", "wait"], body: BODY_FIELDS.share },
-  "/cluster/locks": { query: ["prefix"] },
-  "/cluster/revoke": { query: [], body: BODY_FIELDS.revocation },
-  "/cluster/transfer": { query: [], body: BODY_FIELDS.transfer },
-  "/jobs/forget": { query: [], body: BODY_FIELDS.jobName },
-} as const satisfies Readonly<Record<string, RouteParameters>>;
+const COMMON_TYPES: Readonly<Record<string, ValueType>> = { index: "integer", token: "integer", wait: "duration" };
 
-const INTEGERS: ReadonlySet<string> = new Set([
-  "index",
-  "token",
-  "keepMs",
-  "of",
-  "priority",
-  "status",
-  "startTimeoutMs",
-  "held",
-  "rejected",
-]);
-const FLAGS: ReadonlySet<string> = new Set(["stretch", "continuous", "expiring", "failed", "fifo", "more", "eligible"]);
-const DURATIONS: ReadonlySet<string> = new Set(["wait", "try"]);
+export const PARAMETERS = {
+  leader: {
+    query: ["client", "index", "wait", "after", "stretch", "continuous"],
+    types: { stretch: "flag", continuous: "flag" },
+  },
+  holder: { query: ["index", "wait"] },
+  watch: { query: ["client"] },
+  resign: { query: ["expiring", "failed"], body: BODY_FIELDS.resignation, types: { expiring: "flag", failed: "flag" } },
+  extend: { query: ["stretch"], body: BODY_FIELDS.extension, types: { stretch: "flag" } },
+  transfer: { query: [], body: BODY_FIELDS.transfer },
+  eligibility: { query: [], body: BODY_FIELDS.eligibility, types: { eligible: "flag" } },
+  priority: { query: [], body: BODY_FIELDS.priority, types: { priority: "integer" } },
+} as const satisfies Readonly<Record<string, RouteParameters>>;
 
 /** The inputs for the parsers in request.ts and body.ts. */
 export interface RequestParameters {
@@ -62,20 +46,26 @@ export interface RequestParameters {
 }
 
 /** Throws `query_invalid` if the query and the body conflict, and the errors of reading the body. */
-export async function readParameters(req: IncomingMessage, path: keyof typeof ROUTES): Promise<RequestParameters> {
-  const route: RouteParameters = ROUTES[path];
+export async function readParameters(req: IncomingMessage, route: RouteParameters): Promise<RequestParameters> {
   const query = queryOf(req);
   if (route.body === undefined && !hasBody(req)) return { query, body: undefined };
   const sent = route.body === undefined ? await readUnexpectedBody(req, route.query) : await readJson(req);
   // The route's parser rejects any other JSON value, and states what it expects.
   if (sent !== undefined && !isJsonObject(sent)) return { query, body: sent };
   const fields = new Map(Object.entries(sent ?? {}));
-  for (const name of route.query) moveToQuery(name, fields, query);
-  for (const [name, schema] of Object.entries(route.body ?? {})) moveToBody(name, schema, query, fields);
+  const parameter = (name: string): Parameter => ({ name, type: route.types?.[name] ?? COMMON_TYPES[name] });
+  for (const name of route.query) moveToQuery(parameter(name), fields, query);
+  for (const [name, schema] of Object.entries(route.body ?? {})) moveToBody(parameter(name), schema, query, fields);
   return { query, body: Object.fromEntries(fields) };
 }
 
-function moveToQuery(name: string, fields: Map<string, unknown>, query: URLSearchParams): void {
+interface Parameter {
+  readonly name: string;
+  readonly type: ValueType | undefined;
+}
+
+function moveToQuery(parameter: Parameter, fields: Map<string, unknown>, query: URLSearchParams): void {
+  const { name } = parameter;
   const value = fields.get(name);
   fields.delete(name);
   if (isUnset(name, value)) return;
@@ -86,13 +76,19 @@ function moveToQuery(name: string, fields: Map<string, unknown>, query: URLSearc
   }
   const text = singleValue(query, name);
   if (text === null) query.set(name, String(value));
-  else if (decode(name, text) !== decode(name, String(value))) throw conflict(name, text, value);
+  else if (decode(parameter, text) !== decode(parameter, String(value))) throw conflict(name, text, value);
 }
 
-function moveToBody(name: string, schema: v.GenericSchema, query: URLSearchParams, fields: Map<string, unknown>): void {
+function moveToBody(
+  parameter: Parameter,
+  schema: v.GenericSchema,
+  query: URLSearchParams,
+  fields: Map<string, unknown>,
+): void {
+  const { name } = parameter;
   const text = singleValue(query, name);
   if (text === null) return;
-  const [value, inBody] = [decode(name, text), fields.get(name)];
+  const [value, inBody] = [decode(parameter, text), fields.get(name)];
   // An unset shell variable leaves an empty value. A request without a token could release another process's lock.
   if (text === "" && (name !== "token" || !isUnset(name, inBody))) return;
   if (!isUnset(name, inBody) && inBody !== value) throw conflict(name, text, inBody);
@@ -110,12 +106,12 @@ function isUnset(name: string, value: unknown): boolean {
 }
 
 /** Returns the value that the text stands for. Malformed text is returned unchanged, for validation to reject. */
-function decode(name: string, text: string): unknown {
+function decode({ name, type }: Parameter, text: string): unknown {
   if (name === "priority" && text === "null") return null;
-  if (INTEGERS.has(name)) return /^-?\d+$/u.test(text) ? Number(text) : text;
-  if (FLAGS.has(name)) return flagOf(text) ?? text;
+  if (type === "integer") return /^-?\d+$/u.test(text) ? Number(text) : text;
+  if (type === "flag") return flagOf(text) ?? text;
   try {
-    return DURATIONS.has(name) ? parseDuration(text) : text;
+    return type === "duration" ? parseDuration(text) : text;
   } catch {
     return text;
   }

@@ -6,7 +6,6 @@ import { AssertionError } from "../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
 import type { OnFault } from "../net/http-port.ts";
 import type { LeaderResponse } from "../ports/application.ts";
-import type { LockResponse, ShareResponse } from "../features/locks/api.ts";
 
 /**
  * Responds to an error thrown by a handler. An error whose code has an HTTP status is sent as it is; any other error is
@@ -36,20 +35,6 @@ export function sendFailure(error: unknown, path: string, res: ServerResponse, o
 export function sendLeader(res: ServerResponse, response: LeaderResponse): void {
   const token = response.isLeader && response.token !== null ? ["Fencing-Token", String(response.token)] : [];
   sendJson(res, response.isLeader ? 200 : 503, response, token);
-}
-
-/** Sends the response of `/locks/NAME/leader`. `Remaining-Ms` serves clients that do not parse JSON. */
-export function sendLock(res: ServerResponse, response: LockResponse): void {
-  const { isLeader, token, remainingMs } = response;
-  const headers = isLeader && token !== null ? ["Fencing-Token", `${token}`, "Remaining-Ms", `${remainingMs}`] : [];
-  sendJson(res, isLeader ? 200 : 503, response, headers);
-}
-
-/** Sends the response of `/shares/SET`. */
-export function sendShare(res: ServerResponse, response: ShareResponse): void {
-  const { locks, remainingMs } = response;
-  const headers = locks.length > 0 ? ["Remaining-Ms", `${remainingMs}`] : [];
-  sendJson(res, locks.length > 0 ? 200 : 503, response, headers);
 }
 
 export function sendJson(res: ServerResponse, status: number, value: unknown, headers: readonly string[] = []): void {

@@ -96,21 +96,6 @@ export function parsePollTerms(query: URLSearchParams): PollTerms {
   return { acceptsStretch: parseFlag(query, "stretch"), isContinuous };
 }
 
-/** How a named-lock request waits. If both fields are null, it waits only briefly for the Raft leader's decision. */
-export interface LockQuery {
-  /** For a try-lock: how long to wait for the Raft leader's decision. A try-lock does not stay in the wait queue. */
-  readonly tryMs: number | null;
-  readonly poll: LongPollQuery | null;
-}
-
-/** Throws `query_invalid`. */
-export function parseLockQuery(query: URLSearchParams): LockQuery {
-  const text = singleValue(query, "try");
-  const poll = parseLongPoll(query);
-  if (text !== null && poll !== null) throw new TenureError("query_invalid", "try cannot be combined with index");
-  return { tryMs: text === null ? null : parseWait("try", text), poll };
-}
-
 /** Throws `query_invalid`. */
 export function parseFlag(query: URLSearchParams, name: string): boolean {
   const text = singleValue(query, name) ?? "false";
@@ -132,7 +117,8 @@ function parseIndex(text: string): number {
   return index;
 }
 
-function parseWait(name: "wait" | "try", text: string): number {
+/** Throws `query_invalid`. */
+export function parseWait(name: string, text: string): number {
   let waitMs: number;
   try {
     waitMs = parseDuration(text);

@@ -1,26 +1,14 @@
 /**
- * The express routes of the lock API: everything except `/leader` and the named-lock routes. Requests have already
+ * The express routes of the lock API: everything except `/leader` and the routes of features. Requests have already
  * passed the Host check. Responses have no ETag, because they must never be served from a cache.
  */
+import type { IncomingMessage, ServerResponse } from "node:http";
 import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../base/errors.ts";
-import { MAX_LOCK_NAME_BYTES } from "../base/limits.ts";
-import type { OnFault } from "../net/http-port.ts";
+import type { OnFault, Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
-import type { Operator } from "../features/operator/api.ts";
-import {
-  parseEligibility,
-  parseExtension,
-  parseJobName,
-  parsePriority,
-  parseProgramReport,
-  parseRelayReport,
-  parseResignation,
-  parseRevocation,
-  parseTarget,
-  parseWorkload,
-} from "./body.ts";
-import { readParameters } from "./parameters.ts";
+import { parseEligibility, parseExtension, parsePriority, parseResignation, parseTarget } from "./body.ts";
+import { PARAMETERS, readParameters } from "./parameters.ts";
 import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll } from "./request.ts";
 import { sendFailure, sendJson, sendMethodNotAllowed, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
@@ -28,10 +16,24 @@ import { handleHolderRequest } from "./long-poll.ts";
 import type { Waiters } from "./waiters.ts";
 import { watch, type WatchLimits } from "./watch.ts";
 
+/** The routes of one feature. */
+export interface Routes {
+  /** Declares ordinary routes, with `route`. */
+  addTo?(app: Express): void;
+  /** Serves the routes for which express is too slow. Returns false for any other path. */
+  handle?(req: IncomingMessage, res: ServerResponse): boolean;
+  /** At most one feature may switch connections to its own protocol. */
+  readonly upgrader?: Upgrader;
+  /** Completes the pending requests, because the server is closing. */
+  close?(): void;
+}
+
+export type CreateRoutes = (onFault: OnFault) => Routes;
+
 export interface RouteContext {
   readonly application: Application;
   readonly overview: Overview;
-  readonly operator: Operator;
+  readonly features: readonly Routes[];
   readonly callers: ClientTracker;
   readonly waiters: Waiters;
   readonly limits: WatchLimits;
@@ -39,7 +41,7 @@ export interface RouteContext {
 }
 
 export function createRoutes(context: RouteContext): Express {
-  const { application, overview, operator, callers, waiters, limits, onFault } = context;
+  const { application, overview, features, callers, waiters, limits, onFault } = context;
   const app = express();
   // If the error handler below fails, express's default handler responds. In production mode it hides the stack.
   app.set("env", "production");
@@ -52,7 +54,7 @@ export function createRoutes(context: RouteContext): Express {
 
   // Matched first, because the next leader is waiting for this request.
   route(app, "/resign", "POST").post(async (req, res) => {
-    const { query, body } = await readParameters(req, "/resign");
+    const { query, body } = await readParameters(req, PARAMETERS.resign);
     const { to, token } = parseResignation(body);
     const [isExpiring, hasFailed] = [parseFlag(query, "expiring"), parseFlag(query, "failed")];
     if (await hasDisconnected(req)) return;
@@ -60,7 +62,7 @@ export function createRoutes(context: RouteContext): Express {
     sendJson(res, 200, { released: true });
   });
   route(app, "/extend", "POST").post(async (req, res) => {
-    const { query, body } = await readParameters(req, "/extend");
+    const { query, body } = await readParameters(req, PARAMETERS.extend);
     const token = parseExtension(body);
     sendJson(res, 200, application.extend(token, parseFlag(query, "stretch")));
   });
@@ -68,24 +70,22 @@ export function createRoutes(context: RouteContext): Express {
     wantsStatusPage(req.headers.accept) ? sendStatusPage(res) : sendJson(res, 200, { name: electedName(application) }),
   );
   route(app, "/holder", "GET, HEAD").get(async (req, res) => {
-    const { query } = await readParameters(req, "/holder");
+    const { query } = await readParameters(req, PARAMETERS.holder);
     handleHolderRequest(res, parseLongPoll(query), application, waiters);
   });
   route(app, "/watch", "GET").get(async (req, res) => {
-    const { query } = await readParameters(req, "/watch");
+    const { query } = await readParameters(req, PARAMETERS.watch);
     watch(res, callers.clientIdOf(req, query), application, waiters, limits);
   });
   route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
-  addOperatorRoutes(app, operator);
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
-  route(app, "/jobs", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.jobs()));
   route(app, "/transfer", "POST").post(async (req, res) => {
-    const { body } = await readParameters(req, "/transfer");
+    const { body } = await readParameters(req, PARAMETERS.transfer);
     await application.transfer(parseTarget(body));
     sendJson(res, 200, { released: true });
   });
   addCandidacyRoutes(app, application);
-  addReportRoutes(app, application);
+  for (const feature of features) feature.addTo?.(app);
 
   // Legacy routes, kept to explain why they are no longer needed.
   route(app, "/init", "POST").post(() => {
@@ -123,7 +123,7 @@ function addCandidacyRoutes(app: Express, application: Application): void {
   route(app, "/eligibility", "GET, HEAD, PUT")
     .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
     .put(async (req, res) => {
-      const { body } = await readParameters(req, "/eligibility");
+      const { body } = await readParameters(req, PARAMETERS.eligibility);
       const eligible = parseEligibility(body);
       await application.setEligible(eligible);
       sendJson(res, 200, { eligible });
@@ -131,58 +131,14 @@ function addCandidacyRoutes(app: Express, application: Application): void {
   route(app, "/priority", "GET, HEAD, PUT")
     .get((_req, res) => sendJson(res, 200, { priority: application.priority() }))
     .put(async (req, res) => {
-      const { body } = await readParameters(req, "/priority");
+      const { body } = await readParameters(req, PARAMETERS.priority);
       application.setPriority(parsePriority(body));
       sendJson(res, 200, { priority: application.priority() });
     });
 }
 
-function addReportRoutes(app: Express, application: Application): void {
-  route(app, "/program", "PUT").put(async (req, res) => {
-    const { body } = await readParameters(req, "/program");
-    application.reportProgram(parseProgramReport(body));
-    sendJson(res, 200, { recorded: true });
-  });
-  route(app, "/workload", "PUT").put(async (req, res) => {
-    const { body } = await readParameters(req, "/workload");
-    application.reportWorkload(parseWorkload(body));
-    sendJson(res, 200, { recorded: true });
-  });
-  route(app, "/relay", "PUT").put(async (req, res) => {
-    const { body } = await readParameters(req, "/relay");
-    application.reportRelay(parseRelayReport(body));
-    sendJson(res, 200, { recorded: true });
-  });
-}
-
-function addOperatorRoutes(app: Express, operator: Operator): void {
-  route(app, "/cluster/locks", "GET, HEAD").get(async (req, res) => {
-    const { query } = await readParameters(req, "/cluster/locks");
-    const prefix = query.get("prefix") ?? "";
-    if (Buffer.byteLength(prefix) > MAX_LOCK_NAME_BYTES) {
-      throw new TenureError("query_invalid", `invalid prefix: expected at most ${MAX_LOCK_NAME_BYTES} bytes`);
-    }
-    sendJson(res, 200, await operator.locks(prefix));
-  });
-  route(app, "/cluster/revoke", "POST").post(async (req, res) => {
-    const { body } = await readParameters(req, "/cluster/revoke");
-    const { name, token } = parseRevocation(body);
-    sendJson(res, 200, await operator.revoke(name, token));
-  });
-  route(app, "/jobs/forget", "POST").post(async (req, res) => {
-    const { body } = await readParameters(req, "/jobs/forget");
-    const name = parseJobName(body);
-    await operator.forgetJob(name);
-    sendJson(res, 200, { forgotten: true, name });
-  });
-  route(app, "/cluster/transfer", "POST").post(async (req, res) => {
-    const { body } = await readParameters(req, "/cluster/transfer");
-    sendJson(res, 200, await operator.transfer(parseTarget(body)));
-  });
-}
-
 /** Declares a route that responds with 405 to any method not in `allowed`. */
-function route(app: Express, path: string, allowed: string): IRoute {
+export function route(app: Express, path: string, allowed: string): IRoute {
   return app.route(path).all((req, res, next) => {
     if (allowed.split(", ").includes(req.method)) next();
     else sendMethodNotAllowed(res, allowed);

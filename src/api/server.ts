@@ -2,7 +2,7 @@
  * The lock API server, which the application calls on loopback or on a Unix socket. Every response is computed from the
  * clocks at the moment it is written; none is cached.
  *
- * The routes are in leader-route.ts, named-lock-routes.ts, routes.ts and session.ts.
+ * The routes are in leader-route.ts and routes.ts, and the features add their own.
  */
 import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
@@ -11,33 +11,24 @@ import { createConnection } from "node:net";
 import { systemCodeOf } from "../base/errors.ts";
 import {
   MAX_HTTP_CONNECTIONS,
-  MAX_LOCK_WAITERS,
   MAX_PIPELINED_REQUESTS,
-  MAX_SESSIONS,
   MAX_WAITERS,
   MAX_WATCH_QUEUE_BYTES,
   WATCH_COMMENT_INTERVAL_MS,
 } from "../base/limits.ts";
 import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../ports/application.ts";
-import type { NamedLocks } from "../features/locks/api.ts";
-import type { Operator } from "../features/operator/api.ts";
-import type { Sessions } from "../features/locks/session/api.ts";
 import { isLoopbackRequest } from "./host.ts";
 import { createLeaderRoute, LEADER_PATH } from "./leader-route.ts";
-import { createLockRoutes } from "../features/locks/routes.ts";
 import { sendError } from "./reply.ts";
 import { createClientTracker, pathOf } from "./request.ts";
-import { createRoutes } from "./routes.ts";
-import { SessionServer } from "../features/locks/session/server.ts";
+import { createRoutes, type CreateRoutes } from "./routes.ts";
 import { createWaiters } from "./waiters.ts";
 
 /** The limits of the API. Only tests override the defaults from src/base/limits.ts. */
 export interface LockApiLimits {
   readonly maxConnections: number;
   readonly maxWaiters: number;
-  readonly maxLockWaiters: number;
-  readonly maxSessions: number;
   readonly maxWatchQueueBytes: number;
   readonly watchCommentIntervalMs: number;
   readonly settings: ServerOptions;
@@ -46,8 +37,6 @@ export interface LockApiLimits {
 const DEFAULT_LIMITS: LockApiLimits = {
   maxConnections: MAX_HTTP_CONNECTIONS,
   maxWaiters: MAX_WAITERS,
-  maxLockWaiters: MAX_LOCK_WAITERS,
-  maxSessions: MAX_SESSIONS,
   maxWatchQueueBytes: MAX_WATCH_QUEUE_BYTES,
   watchCommentIntervalMs: WATCH_COMMENT_INTERVAL_MS,
   settings: {},
@@ -56,8 +45,7 @@ const DEFAULT_LIMITS: LockApiLimits = {
 export interface LockApiOptions {
   readonly application: Application;
   readonly overview: Overview;
-  readonly operator: Operator;
-  readonly locks: NamedLocks & Sessions;
+  readonly features: readonly CreateRoutes[];
   /** A local address, normally 127.0.0.1. */
   readonly host: string;
   /** 0 selects a free port. */
@@ -80,34 +68,32 @@ export interface LockApi {
 
 /** Throws `listen_failed` if the address, port or socket path is unavailable, in which case nothing stays open. */
 export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
-  const { application, overview, operator, locks, host, port, socketPath, onFault } = options;
+  const { application, overview, host, port, socketPath, onFault } = options;
   const limits = { ...DEFAULT_LIMITS, ...options.limits };
-  const waiters = createWaiters(application, limits.maxWaiters);
+  const waiters = createWaiters(limits.maxWaiters);
   const callers = createClientTracker(application);
   const leaderRoute = createLeaderRoute(application, callers, waiters, onFault);
-  const routes = createRoutes({ application, overview, operator, callers, waiters, limits, onFault });
-  const lockWaiters = createWaiters(application, limits.maxLockWaiters);
-  const sessions = new SessionServer(locks, limits.maxSessions);
-  const lockRoutes = createLockRoutes(locks, sessions, lockWaiters, onFault);
+  const features = options.features.map((create) => create(onFault));
+  const routes = createRoutes({ application, overview, features, callers, waiters, limits, onFault });
   const handle: RequestListener = (req, res) => {
     if (pathOf(req) === LEADER_PATH) leaderRoute(req, res);
-    else if (!lockRoutes(req, res)) routes(req, res);
+    else if (!features.some((feature) => feature.handle?.(req, res) === true)) routes(req, res);
   };
   const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, isSingleRequest: false, lifetimeMs: null };
   const portOptions = { ...limits, ...requestLimits, name: "lock API", onFault };
-  const loopbackSessions: Upgrader = {
-    accepts: (req) => isLoopbackRequest(req) && sessions.accepts(req),
-    upgrade: (req, socket) => sessions.upgrade(req, socket),
+  const upgrader = features.find((feature) => feature.upgrader !== undefined)?.upgrader;
+  const loopbackUpgrader: Upgrader | undefined = upgrader && {
+    accepts: (req) => isLoopbackRequest(req) && upgrader.accepts(req),
+    upgrade: (req, socket) => upgrader.upgrade(req, socket),
   };
-  const tcp = createHttpPort({ ...portOptions, upgrader: loopbackSessions }, (req, res) => {
+  const tcp = createHttpPort({ ...portOptions, upgrader: loopbackUpgrader }, (req, res) => {
     if (isLoopbackRequest(req)) handle(req, res);
     else sendError(res, "host_forbidden", "the Host header must be a loopback name, such as localhost");
   });
-  const unix = createHttpPort({ ...portOptions, upgrader: sessions }, handle);
+  const unix = createHttpPort({ ...portOptions, upgrader }, handle);
   const close = async (): Promise<void> => {
     waiters.close();
-    lockWaiters.close();
-    sessions.close();
+    for (const feature of features) feature.close?.();
     await Promise.all([tcp.close(), unix.close()]);
   };
   try {

@@ -4,7 +4,6 @@
  * At most `maxWaiters` are registered at a time, of both kinds together. A removed waiter is not notified again.
  */
 import { TenureError } from "../base/errors.ts";
-import type { Application } from "../ports/application.ts";
 
 export interface Waiter {
   /** The status may have changed. */
@@ -18,19 +17,18 @@ export interface Waiters {
    * Registers a waiter, and returns an idempotent function that removes it. Throws `too_many_waiters` or
    * `shutting_down`.
    *
-   * @param subscribe subscribes to the source of changes, by default the default lock, and returns a function that
-   * unsubscribes.
+   * @param subscribe subscribes to the source of changes, and returns a function that unsubscribes.
    */
-  add(waiter: Waiter, subscribe?: (changed: () => void) => () => void): () => void;
+  add(waiter: Waiter, subscribe: (changed: () => void) => () => void): () => void;
   /** Calls `closing` on every waiter, and rejects new ones. */
   close(): void;
 }
 
-export function createWaiters(application: Pick<Application, "onChange">, maxWaiters: number): Waiters {
+export function createWaiters(maxWaiters: number): Waiters {
   const waiting = new Set<Waiter>();
   let closed = false;
   return {
-    add(waiter, subscribe = (changed) => application.onChange(changed)) {
+    add(waiter, subscribe) {
       if (closed) throw new TenureError("shutting_down", "the sidecar is stopping");
       if (waiting.size >= maxWaiters) {
         throw new TenureError(

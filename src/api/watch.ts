@@ -7,7 +7,7 @@
  */
 import type { ServerResponse } from "node:http";
 import type { Application } from "../ports/application.ts";
-import type { Waiters } from "./waiters.ts";
+import type { Waiter, Waiters } from "./waiters.ts";
 
 export interface WatchLimits {
   readonly maxWatchQueueBytes: number;
@@ -52,13 +52,14 @@ export function watch(
     sentIndex = status.index;
     write(`event: leadership\nid: ${status.index}\ndata: ${JSON.stringify(status)}\n\n`);
   };
-  const removeWaiter = waiters.add({
+  const waiter: Waiter = {
     changed: writeState,
     closing() {
       writeState();
       res.end();
     },
-  });
+  };
+  const removeWaiter = waiters.add(waiter, (changed) => application.onChange(changed));
   const endWait = client === null ? application.trackWait(null) : null;
   const keepAliveTimer = setInterval(() => write(":\n\n"), limits.watchCommentIntervalMs);
   res.once("close", finish);

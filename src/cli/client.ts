@@ -8,7 +8,8 @@ import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.t
 import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
 import { exchange } from "../net/exchange.ts";
-import type { ClusterResponse, HistoryResponse, JobListResponse } from "../ports/application.ts";
+import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
+import type { JobListResponse } from "../features/jobs/api.ts";
 import type { LockListResponse } from "../features/locks/api.ts";
 import type { ClusterLocksResponse, RevokeResponse, TransferResponse } from "../features/operator/api.ts";
 import { sidecarAddress } from "./address.ts";

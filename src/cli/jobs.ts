@@ -1,5 +1,5 @@
 /** The table of scheduled jobs, for the CLI and the status page: the last run of each job. */
-import type { JobListResponse, JobListing } from "../ports/application.ts";
+import type { JobListResponse, JobListing } from "../features/jobs/api.ts";
 import { formatElapsed, printable, renderTable } from "./format.ts";
 
 const JOB_HEADERS = ["JOB", "LAST START", "POD", "DUE", "KEPT FOR", "OUTCOME", "DURATION"];

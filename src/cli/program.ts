@@ -1,6 +1,6 @@
 /** Describes the leader's program, for `status` and the status page. */
-import type { LeaderProgram, PastTenure } from "../ports/application.ts";
-import { describeProgram, hasCompleted, hasFailed } from "../features/programs/api.ts";
+import { type LeaderProgram, describeProgram, hasCompleted, hasFailed } from "../features/programs/api.ts";
+import type { PastTenure } from "../ports/application.ts";
 import { formatElapsed } from "./format.ts";
 
 /** One failure is absorbed by a failover. This many in ten minutes are a crash loop, as for TenureProgramDown. */

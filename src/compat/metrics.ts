@@ -7,6 +7,6 @@ export function legacyMetrics(replicas: number | null): ExtraMetrics {
   return (factory) => {
     const size = factory.gauge("tenure_replicas", METRICS.tenure_replicas);
     factory.gauge("tenure_rescue_needed", METRICS.tenure_rescue_needed).set(0);
-    return ({ members }) => size.set(replicas ?? members.voter + members.learner);
+    return { update: ({ members }) => size.set(replicas ?? members.voter + members.learner) };
   };
 }

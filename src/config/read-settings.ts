@@ -4,8 +4,7 @@ import { messageOf } from "../base/errors.ts";
 import { crossChecks } from "./cross-checks.ts";
 import { FILE_PREFIX } from "./setting-types.ts";
 import { readEnvironment, type Environment } from "./environment.ts";
-import { firstLabel, KEYS, VARIABLES } from "./variables.ts";
-import type { Draft, Key, Settings, Variable } from "./variables.ts";
+import { firstLabel, KEYS, VARIABLES, type Draft, type Key, type Settings, type Variable } from "./variables.ts";
 
 /** One configuration error, described for the operator. */
 export interface ConfigError {

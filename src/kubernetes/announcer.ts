@@ -4,12 +4,11 @@
  * components see.
  */
 import { messageOf, TenureError } from "../base/errors.ts";
-import type { Observer } from "../ports/observer.ts";
 import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents, type ElectionEventsOptions } from "./election-events.ts";
 import { LeaderMarks, type MarkSettings } from "./leader-marks.ts";
 import { updateLeaderService } from "./leader-service.ts";
-import { ProgramEvents } from "./program-events.ts";
+import { type PodWarning, ProgramEvents } from "./program-events.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
 
 export interface AnnouncerOptions extends Omit<ElectionEventsOptions, "api" | "lease"> {
@@ -25,7 +24,9 @@ export interface AnnouncerOptions extends Omit<ElectionEventsOptions, "api" | "l
   readonly root?: string;
 }
 
-export interface Announcer extends Observer {
+export interface Announcer {
+  /** Records the warning as an Event of this pod. */
+  readonly warn: (warning: PodWarning) => void;
   /** Call this whenever the holder may have changed. */
   readonly notifyChanged: () => void;
   /** Returns the reason why this pod's last update of the Service failed, or null. */
@@ -87,8 +88,9 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
   };
   reconcile();
   return {
-    observe: (event) => {
-      if (problems?.record(event) === true) problemsLoop?.schedule(0);
+    warn: (warning) => {
+      problems?.record(warning);
+      problemsLoop?.schedule(0);
     },
     notifyChanged: () => {
       marks?.trackHolder();

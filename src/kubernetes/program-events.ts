@@ -1,10 +1,12 @@
-/** Records the problems of the leader's program or revision as warnings on its pod, for `kubectl describe pod`. */
+/** Records the problems that features report as warnings on this pod, for `kubectl describe pod`. */
 import { TenureError } from "../base/errors.ts";
-import type { NodeEvent } from "../ports/observer.ts";
-import { describeProgram } from "../features/programs/api.ts";
-import { SHARED_CAUSE } from "../features/rollouts/api.ts";
 import type { KubernetesApi } from "./api.ts";
 import { createEvent, leaseSubject, type NewEvent } from "./create-event.ts";
+
+export interface PodWarning extends Pick<NewEvent, "reason" | "message"> {
+  /** The warnings of one series replace each other. */
+  readonly series: string;
+}
 
 export interface ProgramEventsOptions {
   readonly api: () => Promise<KubernetesApi>;
@@ -17,42 +19,25 @@ export interface ProgramEventsOptions {
 export class ProgramEvents {
   readonly #options: ProgramEventsOptions;
   /** The latest problem of each series, until it has been announced. */
-  readonly #pending = new Map<"program" | "revision", Pick<NewEvent, "reason" | "message">>();
+  readonly #pending = new Map<string, Pick<NewEvent, "reason" | "message">>();
 
   constructor(options: ProgramEventsOptions) {
     this.#options = options;
   }
 
-  /** Returns whether the event is a problem, which the next `update` announces. */
-  record(event: NodeEvent): boolean {
-    if (event.kind === "revisionJudged" && event.reason !== null) {
-      const { revision, verdict, reason, pod } = event;
-      const message =
-        verdict === "failed"
-          ? `Revision ${revision} failed: ${reason}. To retry it, run "tenure transfer --to ${pod}". ` +
-            "To let it through, deploy it with verified rollouts turned off."
-          : `Revision ${revision} worked before the failed release, but now fails too: ${reason}. ${SHARED_CAUSE}.`;
-      this.#pending.set("revision", { reason: "RevisionFailed", message });
-      return true;
-    }
-    if (event.kind !== "programChanged" || !(event.failed || event.state === "not-ready")) return false;
-    const { state, status, cause } = event;
-    const exit = status === undefined || cause === undefined ? null : { status, cause };
-    this.#pending.set("program", {
-      reason: event.failed ? "ProgramFailed" : "ProgramNotReady",
-      message: `The leader's program in ${this.#options.pod} ${describeProgram({ state, exit })}`,
-    });
-    return true;
+  /** The next `update` announces the warning. */
+  record({ series, ...problem }: PodWarning): void {
+    this.#pending.set(series, problem);
   }
 
   /** After an error, the caller should retry. If the request is forbidden, the problem is not announced again. */
   async update(): Promise<void> {
-    // A conflict in one series must not hold up the other.
-    const results = await Promise.allSettled([this.#announce("program"), this.#announce("revision")]);
+    // A conflict in one series must not hold up the others.
+    const results = await Promise.allSettled([...this.#pending.keys()].map((series) => this.#announce(series)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  async #announce(series: "program" | "revision"): Promise<void> {
+  async #announce(series: string): Promise<void> {
     const problem = this.#pending.get(series);
     if (problem === undefined) return;
     const { lease, pod, podUid = null } = this.#options;

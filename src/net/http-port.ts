@@ -33,7 +33,7 @@ export interface HttpPortOptions {
   /** Each connection is reset after this time, even if it is active. Null means no limit. */
   readonly lifetimeMs: number | null;
   /** Without it, every request is served as plain HTTP. */
-  readonly upgrader?: Upgrader;
+  readonly upgrader?: Upgrader | undefined;
   /** Overrides the server's default options, for tests. */
   readonly settings?: ServerOptions;
 }

@@ -1,36 +1,32 @@
 /**
- * The top-level object of a sidecar. It connects the replica manager, the group-lease manager and the peer search, and
- * dispatches peer messages.
+ * One pod's part in the election. It joins a group or bootstraps one, passes peer messages to its replica, keeps the
+ * group lease renewed, reports changes to the application, and finally leaves.
  *
- * A node joins a group or bootstraps one. When that group ends or removes it, the node starts again under a new
- * incarnation (docs/internals/group-lease.md).
+ * When the group ends or removes the pod, it starts again under a new incarnation (docs/internals/group-lease.md).
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
 import { MAX_JOB_RECORDS } from "../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import type { BootstrapWait } from "../ports/application.ts";
+import { type Hooks, overhangOf } from "../ports/hooks.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/snapshot-parts.ts";
 import type { NodeEvent } from "../ports/observer.ts";
-import { isOperatorMessage, type OperatorMessage } from "../features/operator/api.ts";
-import type { ProgramRun } from "../features/programs/api.ts";
 import type { Snapshot } from "../ports/storage.ts";
-import { isLockMessage } from "../features/locks/protocol/message.ts";
 import {
   MIN_REVISION_JOBS,
-  MIN_REVISION_LARGE_TABLES,
   MIN_REVISION_TICKETS,
   MIN_REVISION_STRETCH,
   MIN_REVISION_TWO_VOTERS,
-  type MembershipMessage,
+  type FeatureMessage,
   type PeerMessage,
   type TransportHandlers,
 } from "../ports/transport.ts";
 import type { Effects } from "../raft/effect.ts";
 import { isMemberOf } from "../raft/entry.ts";
+import { isRaftMessage, type Message } from "../raft/message.ts";
 import { unexpired } from "../job-records/rules.ts";
 import { API_PROBE_INTERVAL_MS } from "../succession/takeover.ts";
-import { NodeGroupHealth } from "../features/locks/pod/group-health.ts";
 import { PodState } from "./pod-state.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
@@ -45,11 +41,10 @@ import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 import { revisionInName } from "./pod-name.ts";
-import { Revisions } from "../features/rollouts/revisions.ts";
 import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */
-type GroupMessage = Exclude<PeerMessage, MembershipMessage | { readonly kind: "snapshotPart" | "snapshotPartAck" }>;
+type GroupMessage = Message | FeatureMessage;
 
 const SEED_RANGE = 2 ** 32;
 
@@ -62,8 +57,8 @@ export class TenureNode {
   readonly #snapshots: SnapshotTransfer;
   readonly replicas: ReplicaManager;
   readonly leaderWait: LeaderWaitMonitor;
-  /** Receives the operator messages of this group's members. Set by operator/peer-calls.ts. */
-  onOperatorMessage: ((from: Member, message: OperatorMessage) => void) | null = null;
+  /** The hooks of the optional features. Add them before `start`. */
+  readonly features: Hooks[] = [];
   readonly #listeners = new Set<(now?: Now) => void>();
   /** The expiry of the group lease that was last reported to the observer. Every read repeats the current one. */
   #reportedExpiry: HolderMs | null = null;
@@ -77,17 +72,7 @@ export class TenureNode {
     this.options = options;
     const { clock, name, transport, entropy, groupLease, addresses, timing } = options;
     const limits = capacityLimits(options);
-    this.pod = new PodState({
-      clock,
-      timing,
-      limits,
-      podName: name,
-      locksOnly: options.locksOnly,
-      applicationTimeoutMs: options.applicationTimeoutMs,
-      group: new NodeGroupHealth(this),
-      observe: (event) => this.observe(event),
-      revisions: new Revisions(options),
-    });
+    this.pod = new PodState(options, this.features);
     this.peers = new Peers(name, transport, () => this.replicas.membership());
     this.#snapshots = new SnapshotTransfer({
       clock,
@@ -101,7 +86,7 @@ export class TenureNode {
       pod: this.pod,
       snapshots: this.#snapshots,
       publishedTickets: () => this.#leaseManager.observed?.object?.record?.tickets ?? [],
-      supportsRevision: (revision, peer) => this.peers.supportsRevision(revision, peer),
+      features: this.features,
       observe: (event) => this.#onReplicaEvent(event),
       afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
       changed: (now) => this.notifyChange(now),
@@ -164,9 +149,239 @@ export class TenureNode {
     return this.replicas.current?.tokenBase ?? null;
   }
 
+  // Joining a group
+
+  /** Restores the state from disk, opens the peer port and starts to join. Throws storage and listen errors. */
+  async start(): Promise<void> {
+    for (const loading of this.features.flatMap((feature) => feature.load?.() ?? [])) await loading;
+    const unfinishedRelease = await this.replicas.resume();
+    this.#search.incompatiblePeers.recordLocalPredecessor(
+      this.replicas.legacyGroup?.promiseMs ?? 0,
+      this.options.clock.monotonic(),
+    );
+    this.peers.syncConnections(this.options.clock.monotonic());
+    await this.options.transport.start(this.replicas.localPeer(), this.#handlers());
+    this.replicas.current?.start();
+    this.#leaseManager.start(unfinishedRelease);
+    this.notifyChange();
+  }
+
+  /** Whether this pod is running without a group and is not about to enter one. */
+  get #needsGroup(): boolean {
+    return this.replicas.current === null && !this.replicas.isInTransition && !this.#leaving && !this.#failed;
+  }
+
+  #hasNoLeader(now?: Now): boolean {
+    if (this.replicas.isInTransition || this.#leaving || this.#failed) return false;
+    if (this.replicas.current === null) return true;
+    const { core, lock } = this.replicas.current;
+    const at = now ?? this.options.clock.now();
+    return core.lockView(at).role !== "leader" && lock.isLeaderless(at);
+  }
+
+  /** Sends join requests to members that a probe found. They are repeated on connection and in each search round. */
+  #onMembersFound(members: readonly Member[]): void {
+    const { clock, transport } = this.options;
+    for (const member of members) {
+      this.peers.addTransient(member, clock.monotonic());
+      if (this.#needsGroup) transport.sendTo(member.name, this.replicas.joinRequest);
+    }
+  }
+
+  #onNoGroupFound(): void {
+    this.#leaseManager.wake();
+    // A pod that has no group to join knows at once that its wait will be long.
+    const plan = this.#needsGroup ? this.#leaseManager.bootstrapPlan(this.options.clock.now()) : null;
+    if (plan !== null && (plan.reason !== "none" || plan.obstacle !== null)) this.leaderWait.report();
+  }
+
+  #onJoinRequest(from: Member, supportsTickets: boolean): void {
+    const { clock } = this.options;
+    this.peers.addTransient(from, clock.monotonic());
+    this.replicas.current?.joinRequests.onRequest(from, clock.now(), supportsTickets);
+    this.replicas.current?.reconcileMembership(clock.now());
+  }
+
+  #onRedirect(from: Member, leader: Member): void {
+    if (this.peers.shouldFollowRedirect(from, leader)) this.#onMembersFound([leader]);
+  }
+
+  /**
+   * A Raft leader reports that a committed configuration includes this incarnation, which has never voted or promised.
+   */
+  #onJoinAccepted(snapshot: Snapshot): void {
+    const { configuration, groupId, tokenBase } = snapshot;
+    const newestTokenBase = this.#leaseManager.observed?.object?.record?.tokenBase ?? 0;
+    // A higher token base in the Lease means that the sender's group has ended (G5).
+    if (!isMemberOf(configuration, this.replicas.requireSelf().id) || !this.#needsGroup || tokenBase < newestTokenBase)
+      return;
+    void this.replicas.join(snapshot, this.#leaseManager.validityOf(groupId));
+  }
+
+  /** Sends by name, because `Transport.send` would drop a message to or from a pod that has no group yet. */
+  #sendSnapshotMessage(to: Member, message: SnapshotPart | SnapshotPartAck): boolean {
+    const { transport } = this.options;
+    // An incarnation that has ended must not continue its transfers while its disk is being erased.
+    if (this.replica === null && !this.#needsGroup) return false;
+    return transport.connectedId(to.name) === to.id && transport.sendTo(to.name, message);
+  }
+
+  // Electing a leader: peer messages go to the replica, and each batch of its core comes back
+
+  #handlers(): TransportHandlers {
+    const { transport } = this.options;
+    const search = this.#search.handlers;
+    return {
+      message: (...args) => this.#onMessage(...args),
+      connected: (peer, _groupId, version, revision) => {
+        this.peers.recordHandshake(peer, { version, revision }, this.options.clock.monotonic());
+        this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
+        if (this.#needsGroup) transport.sendTo(peer.name, this.replicas.joinRequest);
+        this.replicas.current?.onConnected(peer);
+        for (const feature of this.features) feature.onConnected?.(peer);
+      },
+      disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
+      error: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
+      roundTrip: (peer, durationMs) => {
+        this.peers.recordPong(peer, this.options.clock.monotonic());
+        this.observe({ kind: "peerRoundTrip", peer, durationMs });
+      },
+      ...search,
+      discovered: (peer) => {
+        search.discovered?.(peer);
+        this.#notifyIfRemoved(peer);
+      },
+    };
+  }
+
+  #onMessage(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {
+    const { clock } = this.options;
+    const replica = this.replicas.current;
+    this.peers.recordMessage(from, clock.monotonic());
+    switch (message.kind) {
+      case "joinRequest":
+        return this.#onJoinRequest(from, revision >= MIN_REVISION_TICKETS && message.withoutTickets !== true);
+      case "joinElsewhere":
+        return this.#onRedirect(from, message.leader);
+      case "joinAccepted":
+        return this.#onJoinAccepted(message.snapshot);
+      case "snapshotPart": {
+        const whole = this.#snapshots.onPart(from, message);
+        return whole === null ? undefined : this.#onMessage(from, whole, groupId, revision);
+      }
+      case "snapshotPartAck":
+        return this.#snapshots.onAck(from, message);
+      case "removed":
+        if (message.member === this.self?.id && (replica === null || replica.groupId === message.groupId))
+          this.#onRemoved();
+        return;
+      default:
+        if (replica !== null && groupId === replica.groupId) this.#onGroupMessage(replica, from, message, revision);
+    }
+  }
+
+  #onGroupMessage(replica: Replica, from: Member, message: GroupMessage, revision: number): void {
+    // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
+    // brings newer ones.
+    this.peers.addTransient(from, this.options.clock.monotonic());
+    if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
+    if (!isRaftMessage(message)) {
+      for (const feature of this.features) feature.onMessage?.(from, message);
+      return;
+    }
+    const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];
+    const assumedRevision = revisionInName(from.name);
+    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch, assumedRevision })) return;
+    this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
+  }
+
+  #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {
+    const eventKinds = batch.flatMap(({ events }) => events).map(({ kind }) => kind);
+    if (eventKinds.some((kind) => kind === "configurationChanged" || kind === "configurationCommitted"))
+      this.peers.syncConnections(now.monotonicMs);
+    this.peers.tick(now.monotonicMs);
+    if (eventKinds.includes("removed")) return this.#onRemoved();
+    if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
+    replica.reconcileMembership(now);
+    const manager = this.#leaseManager;
+    replica.triggers.tick(now, manager.observed?.lastResponseAt ?? null);
+    const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
+    replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
+    const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);
+    if (isPlanDue || replica.mayNeedGroupLeaseWrite(eventKinds, now)) manager.wakeDebounced();
+  }
+
+  #onReplicaEvent(event: NodeEvent): void {
+    this.observe(event);
+    if (event.kind === "waiting") this.leaderWait.onElected(event.waitMs);
+    if (event.kind === "released") for (const feature of this.features) feature.onReleased?.(event.token);
+  }
+
+  // Renewing the group lease
+
   /** The Lease as last observed, and the last error in accessing it. */
   get groupLease(): Pick<GroupLeaseManager, "observed" | "lastError" | "failingMs"> {
     return this.#leaseManager;
+  }
+
+  #localState(now: Now): LocalState {
+    const group = this.replicas.current?.localGroup(now) ?? null;
+    const [durationMs, isBusy] = [
+      this.replicas.groupLeaseDurationMs(now),
+      this.replicas.isInTransition || this.#failed,
+    ];
+    // A bootstrap write with an unknown result is repeated, because it could otherwise leave a group without members.
+    const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
+    this.#hasBeenMember ||= group !== null;
+    const isCutOff = this.#hasBeenMember && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
+    const isStranded = isCutOff && !this.pod.eligible;
+    // Without a response from any pod, every pod is waiting only if the Service lists no other.
+    const defersBootstrap = isCutOff && this.pod.locksOnly && !this.#search.isEveryPodWaiting;
+    const maxReadIntervalMs = this.options.handoverOnApiLoss === true ? API_PROBE_INTERVAL_MS : undefined;
+    const findings = this.#search.findings(now);
+    return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, defersBootstrap, isBusy, ...findings };
+  }
+
+  #onGroupLeaseOutcome(outcome: GroupLeaseOutcome): Promise<void> | void {
+    switch (outcome.kind) {
+      case "bootstrapped":
+        return this.replicas.bootstrap(outcome);
+      case "groupEnded":
+        this.observe({ kind: "groupOver", groupId: outcome.groupId });
+        return this.replicas.reset();
+      case "planWritten":
+        return this.replicas.current?.perform(outcome);
+      case "extended": {
+        if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isInTransition) return;
+        this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
+        if (outcome.validity.end === this.#reportedExpiry) return;
+        this.#reportedExpiry = outcome.validity.end;
+        const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
+        return this.observe({ kind: "groupLeaseRenewed", leftMs });
+      }
+      case "released":
+        return this.#search.onReleased();
+      case "requestFailed":
+        return this.observe({ ...outcome, kind: "fault", where: "the group lease" });
+    }
+  }
+
+  // Answering the application and the operator, through src/node/services
+
+  onChange(listener: (now?: Now) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  notifyChange(now?: Now): void {
+    for (const listener of this.#listeners) listener(now);
+    // The fatal error may have come from the clock.
+    if (!this.#failed) this.leaderWait.update(now ?? this.options.clock.now());
+    if (this.#hasNoLeader(now)) this.#search.start();
+  }
+
+  observe(event: NodeEvent): void {
+    this.options.observer.observe(event);
   }
 
   /** Whether the Lease names an unreleased group while this pod is not in any. */
@@ -201,25 +416,7 @@ export class TenureNode {
     return this.replicas.current === null && this.#search.incompatiblePeers.isAnyKnown(this.options.clock.monotonic());
   }
 
-  onChange(listener: (now?: Now) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  }
-
-  /** Restores the state from disk, opens the peer port and starts to join. Throws storage and listen errors. */
-  async start(): Promise<void> {
-    if (this.options.verdictStore !== undefined) await this.pod.revisions.restore();
-    const unfinishedRelease = await this.replicas.resume();
-    this.#search.incompatiblePeers.recordLocalPredecessor(
-      this.replicas.legacyGroup?.promiseMs ?? 0,
-      this.options.clock.monotonic(),
-    );
-    this.peers.syncConnections(this.options.clock.monotonic());
-    await this.options.transport.start(this.replicas.localPeer(), this.#handlers());
-    this.replicas.current?.start();
-    this.#leaseManager.start(unfinishedRelease);
-    this.notifyChange();
-  }
+  // Leaving
 
   /**
    * Shuts down gracefully; see shutdown.ts. This member is removed so that it no longer counts toward the quorum. The
@@ -259,204 +456,13 @@ export class TenureNode {
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
     const jobs = unexpired(core.latestJobRecords(), unixMs(clock)).slice(-MAX_JOB_RECORDS);
     const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
-    const overhangMs = this.pod.locks.overhangMs(clock.now());
+    const overhangMs = overhangOf(this.features, clock.now());
     const release = { groupId, tokenBase, ticket, inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
     const disk = await this.replicas.storeRelease(release);
     const isDone = await this.#leaseManager.release(release);
     if (!isDone) this.observe({ kind: "releaseAbandoned", groupId });
     // The release must not outlive its purpose, because a Lease that is restored from a backup names the group again.
     if (isDone && disk === "stored") await storage.wipe();
-  }
-
-  async close(): Promise<void> {
-    this.#search.stop();
-    this.leaderWait.stop();
-    await this.#leaseManager.close();
-    if (this.replicas.isInTransition) await this.replicas.settled();
-    await this.replicas.current?.stop();
-    await this.options.transport.close();
-    this.options.groupLease.close();
-    if (this.options.verdictStore !== undefined) await this.pod.revisions.flush();
-    // Otherwise this pod would take itself for a member after a restart, and `recover` would count it as a survivor.
-    if (this.replica !== null && this.replica === this.#removedReplica) await this.options.storage.wipe();
-    await this.options.storage.close();
-  }
-
-  observe(event: NodeEvent): void {
-    this.options.observer.observe(event);
-  }
-
-  fail(error: unknown): void {
-    if (this.#failed) return;
-    this.#failed = true;
-    this.notifyChange();
-    // Stop sending now. The process may take a moment to exit, and its state in memory may be ahead of the disk.
-    void this.options.transport.close().catch(() => {});
-    this.options.fatal(error);
-  }
-
-  notifyChange(now?: Now): void {
-    for (const listener of this.#listeners) listener(now);
-    this.pod.locks.onGroupChange(now);
-    // The fatal error may have come from the clock.
-    if (!this.#failed) this.leaderWait.update(now ?? this.options.clock.now());
-    if (this.#hasNoLeader(now)) this.#search.start();
-  }
-
-  #onNoGroupFound(): void {
-    this.#leaseManager.wake();
-    // A pod that has no group to join knows at once that its wait will be long.
-    const plan = this.#needsGroup ? this.#leaseManager.bootstrapPlan(this.options.clock.now()) : null;
-    if (plan !== null && (plan.reason !== "none" || plan.obstacle !== null)) this.leaderWait.report();
-  }
-
-  #onReplicaEvent(event: NodeEvent): void {
-    this.observe(event);
-    if (event.kind === "waiting") this.leaderWait.onElected(event.waitMs);
-    if (event.kind === "released") this.announceProgram(this.pod.programs.onReleased(event.token));
-  }
-
-  /** Sends the state of this pod's program to every member. A disconnected one receives it when it connects. */
-  announceProgram(run: ProgramRun | null): void {
-    if (run === null) return;
-    for (const member of this.replica?.core.members ?? []) this.#sendProgramRuns(member, [run]);
-  }
-
-  #sendProgramRuns(to: Member, runs: readonly ProgramRun[]): void {
-    if (runs.length === 0 || this.replica === null || !this.peers.isConnected(to)) return;
-    this.options.transport.send(to, { kind: "programRuns", runs });
-  }
-
-  /** Whether this pod is running without a group and is not about to enter one. */
-  get #needsGroup(): boolean {
-    return this.replicas.current === null && !this.replicas.isInTransition && !this.#leaving && !this.#failed;
-  }
-
-  /** Sends by name, because `Transport.send` would drop a message to or from a pod that has no group yet. */
-  #sendSnapshotMessage(to: Member, message: SnapshotPart | SnapshotPartAck): boolean {
-    const { transport } = this.options;
-    // An incarnation that has ended must not continue its transfers while its disk is being erased.
-    if (this.replica === null && !this.#needsGroup) return false;
-    return transport.connectedId(to.name) === to.id && transport.sendTo(to.name, message);
-  }
-
-  #hasNoLeader(now?: Now): boolean {
-    if (this.replicas.isInTransition || this.#leaving || this.#failed) return false;
-    if (this.replicas.current === null) return true;
-    const { core, lock } = this.replicas.current;
-    const at = now ?? this.options.clock.now();
-    return core.lockView(at).role !== "leader" && lock.isLeaderless(at);
-  }
-
-  /** Sends join requests to members that a probe found. They are repeated on connection and in each search round. */
-  #onMembersFound(members: readonly Member[]): void {
-    const { clock, transport } = this.options;
-    for (const member of members) {
-      this.peers.addTransient(member, clock.monotonic());
-      if (this.#needsGroup) transport.sendTo(member.name, this.replicas.joinRequest);
-    }
-  }
-
-  #handlers(): TransportHandlers {
-    const { transport } = this.options;
-    const search = this.#search.handlers;
-    return {
-      message: (...args) => this.#onMessage(...args),
-      connected: (peer, _groupId, version, revision) => {
-        this.peers.recordHandshake(peer, { version, revision }, this.options.clock.monotonic());
-        this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
-        if (this.#needsGroup) transport.sendTo(peer.name, this.replicas.joinRequest);
-        this.replicas.current?.onConnected(peer);
-        this.#sendProgramRuns(peer, this.pod.programs.shareable);
-      },
-      disconnected: (peer) => this.observe({ kind: "peerDisconnected", peer }),
-      error: (code, where, message) => this.observe({ kind: "fault", code, where, message }),
-      roundTrip: (peer, durationMs) => {
-        this.peers.recordPong(peer, this.options.clock.monotonic());
-        this.observe({ kind: "peerRoundTrip", peer, durationMs });
-      },
-      ...search,
-      discovered: (peer) => {
-        search.discovered?.(peer);
-        this.#notifyIfRemoved(peer);
-      },
-    };
-  }
-
-  /** A removed member that knows none of the current members addresses no message to them. Only its probes arrive. */
-  #notifyIfRemoved(peer: Member): void {
-    const replica = this.replicas.current;
-    if (replica?.core.isRemoved(peer.id) !== true) return;
-    this.peers.addTransient(peer, this.options.clock.monotonic());
-    replica.joinRequests.rejectRemoved(peer);
-  }
-
-  #onMessage(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {
-    const { clock } = this.options;
-    const replica = this.replicas.current;
-    this.peers.recordMessage(from, clock.monotonic());
-    switch (message.kind) {
-      case "joinRequest":
-        return this.#onJoinRequest(from, revision >= MIN_REVISION_TICKETS && message.withoutTickets !== true);
-      case "joinElsewhere":
-        return this.#onRedirect(from, message.leader);
-      case "joinAccepted":
-        return this.#onJoinAccepted(message.snapshot);
-      case "snapshotPart": {
-        const whole = this.#snapshots.onPart(from, message);
-        return whole === null ? undefined : this.#onMessage(from, whole, groupId, revision);
-      }
-      case "snapshotPartAck":
-        return this.#snapshots.onAck(from, message);
-      case "removed":
-        if (message.member === this.self?.id && (replica === null || replica.groupId === message.groupId))
-          this.#onRemoved();
-        return;
-      default:
-        if (replica !== null && groupId === replica.groupId) this.#onGroupMessage(replica, from, message, revision);
-    }
-  }
-
-  #onGroupMessage(replica: Replica, from: Member, message: GroupMessage, revision: number): void {
-    // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
-    // brings newer ones.
-    this.peers.addTransient(from, this.options.clock.monotonic());
-    if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
-    if (message.kind === "jobRequest" || message.kind === "jobReply") return replica.jobs.onMessage(from, message);
-    if (message.kind === "programRuns") {
-      if (message.workload !== undefined) this.pod.workloads.record(from.id, message.workload, replica.core.members);
-      return this.pod.programs.merge(message.runs);
-    }
-    if (message.kind === "verdicts") return replica.verdicts.onMessage(from, message, this.options.clock.now());
-    if (isOperatorMessage(message)) return this.onOperatorMessage?.(from, message);
-    if (isLockMessage(message)) return this.pod.locks.onMessage(from, message);
-    const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];
-    const assumedRevision = revisionInName(from.name);
-    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch, assumedRevision })) return;
-    this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
-  }
-
-  #onJoinRequest(from: Member, supportsTickets: boolean): void {
-    const { clock } = this.options;
-    this.peers.addTransient(from, clock.monotonic());
-    this.replicas.current?.joinRequests.onRequest(from, clock.now(), supportsTickets);
-    this.replicas.current?.reconcileMembership(clock.now());
-  }
-
-  #onRedirect(from: Member, leader: Member): void {
-    if (this.peers.shouldFollowRedirect(from, leader)) this.#onMembersFound([leader]);
-  }
-
-  /**
-   * A Raft leader reports that a committed configuration includes this incarnation, which has never voted or promised.
-   */
-  #onJoinAccepted(snapshot: Snapshot): void {
-    const { configuration, groupId, tokenBase } = snapshot;
-    const newestTokenBase = this.#leaseManager.observed?.object?.record?.tokenBase ?? 0;
-    // A higher token base in the Lease means that the sender's group has ended (G5).
-    if (!isMemberOf(configuration, this.replicas.requireSelf().id) || !this.#needsGroup || tokenBase < newestTokenBase)
-      return;
-    void this.replicas.join(snapshot, this.#leaseManager.validityOf(groupId));
   }
 
   #onRemoved(): void {
@@ -469,63 +475,34 @@ export class TenureNode {
     void this.replicas.reset();
   }
 
-  #onGroupLeaseOutcome(outcome: GroupLeaseOutcome): Promise<void> | void {
-    switch (outcome.kind) {
-      case "bootstrapped":
-        return this.replicas.bootstrap(outcome);
-      case "groupEnded":
-        this.observe({ kind: "groupOver", groupId: outcome.groupId });
-        return this.replicas.reset();
-      case "planWritten":
-        return this.replicas.current?.perform(outcome);
-      case "extended": {
-        if (this.replicas.current?.groupId !== outcome.groupId || this.replicas.isInTransition) return;
-        this.replicas.current.offer({ kind: "groupLease", ...outcome.validity });
-        if (outcome.validity.end === this.#reportedExpiry) return;
-        this.#reportedExpiry = outcome.validity.end;
-        const leftMs = outcome.validity.end - this.options.clock.now().holderMs;
-        return this.observe({ kind: "groupLeaseRenewed", leftMs });
-      }
-      case "released":
-        return this.#search.onReleased();
-      case "requestFailed":
-        return this.observe({ ...outcome, kind: "fault", where: "the group lease" });
-    }
+  /** A removed member that knows none of the current members addresses no message to them. Only its probes arrive. */
+  #notifyIfRemoved(peer: Member): void {
+    const replica = this.replicas.current;
+    if (replica?.core.isRemoved(peer.id) !== true) return;
+    this.peers.addTransient(peer, this.options.clock.monotonic());
+    replica.joinRequests.rejectRemoved(peer);
   }
 
-  #localState(now: Now): LocalState {
-    const group = this.replicas.current?.localGroup(now) ?? null;
-    const [durationMs, isBusy] = [
-      this.replicas.groupLeaseDurationMs(now),
-      this.replicas.isInTransition || this.#failed,
-    ];
-    // A bootstrap write with an unknown result is repeated, because it could otherwise leave a group without members.
-    const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
-    this.#hasBeenMember ||= group !== null;
-    const isCutOff = this.#hasBeenMember && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
-    const isStranded = isCutOff && !this.pod.eligible;
-    // Without a response from any pod, every pod is waiting only if the Service lists no other.
-    const defersBootstrap = isCutOff && this.pod.locksOnly && !this.#search.isEveryPodWaiting;
-    const maxReadIntervalMs = this.options.handoverOnApiLoss === true ? API_PROBE_INTERVAL_MS : undefined;
-    const findings = this.#search.findings(now);
-    return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, defersBootstrap, isBusy, ...findings };
+  async close(): Promise<void> {
+    this.#search.stop();
+    this.leaderWait.stop();
+    await this.#leaseManager.close();
+    if (this.replicas.isInTransition) await this.replicas.settled();
+    await this.replicas.current?.stop();
+    await this.options.transport.close();
+    this.options.groupLease.close();
+    for (const saving of this.features.flatMap((feature) => feature.flush?.() ?? [])) await saving;
+    // Otherwise this pod would take itself for a member after a restart, and `recover` would count it as a survivor.
+    if (this.replica !== null && this.replica === this.#removedReplica) await this.options.storage.wipe();
+    await this.options.storage.close();
   }
 
-  #afterBatch(replica: Replica, batch: readonly Effects[], now: Now): void {
-    const eventKinds = batch.flatMap(({ events }) => events).map(({ kind }) => kind);
-    if (eventKinds.some((kind) => kind === "configurationChanged" || kind === "configurationCommitted"))
-      this.peers.syncConnections(now.monotonicMs);
-    this.peers.tick(now.monotonicMs);
-    if (eventKinds.includes("removed")) return this.#onRemoved();
-    if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
-    const isOlder = (member: Member): boolean => !this.peers.supportsRevision(MIN_REVISION_LARGE_TABLES, member);
-    this.pod.locks.setMixed(replica.core.members.some(isOlder));
-    replica.reconcileMembership(now);
-    const manager = this.#leaseManager;
-    replica.triggers.tick(now, manager.observed?.lastResponseAt ?? null);
-    const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
-    replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
-    const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);
-    if (isPlanDue || replica.mayNeedGroupLeaseWrite(eventKinds, now)) manager.wakeDebounced();
+  fail(error: unknown): void {
+    if (this.#failed) return;
+    this.#failed = true;
+    this.notifyChange();
+    // Stop sending now. The process may take a moment to exit, and its state in memory may be ahead of the disk.
+    void this.options.transport.close().catch(() => {});
+    this.options.fatal(error);
   }
 }

@@ -1,19 +1,11 @@
 /** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
-import {
-  MAX_INPUT_QUEUE,
-  MAX_JOB_OPERATIONS,
-  MAX_RELEASES_PER_TURN,
-  SNAPSHOT_PART_RECORDS,
-  TOKEN_HEADROOM,
-} from "../base/limits.ts";
+import { MAX_INPUT_QUEUE, SNAPSHOT_PART_RECORDS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
-import { LOCK_LIMITS, type LockLimits } from "../features/locks/protocol/limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 import type { Observer } from "../ports/observer.ts";
-import type { VerdictStore } from "../features/rollouts/api.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 import { CORE_LIMITS, type CoreLimits } from "../raft/limits.ts";
@@ -29,20 +21,14 @@ export interface Entropy {
   readonly seed: () => number;
 }
 
-/** Capacities that tests and the simulator lower so that they are reached. Only `maxLocks` is a user setting. */
-export interface CapacityLimits extends CoreLimits, LockLimits {
+/** Capacities that tests and the simulator lower so that they are reached. */
+export interface CapacityLimits extends CoreLimits {
   /** Inputs that are queued for the Raft core. Default: MAX_INPUT_QUEUE. */
   readonly maxInputQueue: number;
-  /** Pairs of a client and a lock or share that one pod tracks. Default: twice `maxLocks`. */
-  readonly maxLockRequests: number;
-  /** Expired holds that are released in one turn of the event loop. Default: MAX_RELEASES_PER_TURN. */
-  readonly maxReleasesPerTurn: number;
   /** Fencing tokens that a renewal of the group lease reserves above the log. Default: TOKEN_HEADROOM. */
   readonly tokenHeadroom: number;
   /** The shortest pledge of one of three or more voters, and so the time to recover from quorum loss. Default: 10 s. */
   readonly minPledgeMs: number;
-  /** Operations on job records per message. Default: MAX_JOB_OPERATIONS. */
-  readonly maxJobOperations: number;
   /** Job records per message of a snapshot. Default: SNAPSHOT_PART_RECORDS. */
   readonly snapshotPartRecords: number;
 }
@@ -50,13 +36,9 @@ export interface CapacityLimits extends CoreLimits, LockLimits {
 export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): CapacityLimits {
   return {
     ...CORE_LIMITS,
-    ...LOCK_LIMITS,
     maxInputQueue: MAX_INPUT_QUEUE,
-    maxLockRequests: 2 * (limits?.maxLocks ?? LOCK_LIMITS.maxLocks),
-    maxReleasesPerTurn: MAX_RELEASES_PER_TURN,
     tokenHeadroom: TOKEN_HEADROOM,
     minPledgeMs: MIN_PLEDGE_MS,
-    maxJobOperations: MAX_JOB_OPERATIONS,
     snapshotPartRecords: SNAPSHOT_PART_RECORDS,
     ...limits,
   };
@@ -84,11 +66,6 @@ export interface NodeOptions {
   readonly locksOnly?: boolean;
   /** The hash of this pod's template, from its labels. */
   readonly podRevision?: string | null;
-  /** The pod stays unready until its revision has led, and been healthy, for `trialDurationMs`. */
-  readonly verifyRollouts?: boolean;
-  readonly trialDurationMs?: number;
-  /** If absent, the verdicts on revisions are kept in memory only. */
-  readonly verdictStore?: VerdictStore;
   readonly drainTimeoutMs: number;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;

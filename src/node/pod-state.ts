@@ -2,18 +2,15 @@
  * The state of this pod that applies to all locks and outlives group membership: eligibility, shutdown and client
  * activity.
  *
- * This is the only owner of eligibility and shutdown. Named locks drain exactly while `mayHold` is false.
+ * This is the only owner of eligibility and shutdown. The features drain exactly while `mayHold` is false.
  */
-import type { RelayReport } from "../features/programs/api.ts";
 import type { FencingToken, MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Hooks } from "../ports/hooks.ts";
 import { Backoff } from "../succession/backoff.ts";
 import { ApplicationActivity } from "./client-liveness.ts";
-import { JobOperations } from "../features/jobs/operations.ts";
-import { LocalLocks, type LocalLocksOptions } from "../features/locks/pod/local-locks.ts";
-import { ProgramRuns } from "../features/programs/runs.ts";
-import type { Revisions } from "../features/rollouts/revisions.ts";
-import { Workloads } from "../features/programs/workloads.ts";
+import type { NodeOptions } from "./options.ts";
+import { revisionInName } from "./pod-name.ts";
 
 export interface Failure {
   readonly token: FencingToken;
@@ -22,40 +19,30 @@ export interface Failure {
   readonly silentClient: string | null;
 }
 
-interface PodStateOptions extends Omit<LocalLocksOptions, "jobs"> {
-  readonly locksOnly?: boolean | undefined;
-  readonly revisions: Revisions;
-}
+type Settings = "applicationTimeoutMs" | "clock" | "locksOnly" | "name" | "podRevision" | "timing";
 
 export class PodState {
   readonly activity: ApplicationActivity;
-  readonly locks: LocalLocks;
-  readonly jobs: JobOperations;
-  readonly programs: ProgramRuns;
-  readonly revisions: Revisions;
-  readonly workloads = new Workloads();
-  /** The latest report of the relay in this pod. */
-  relay: (RelayReport & { readonly atMs: number }) | null = null;
+  /** The revision of this pod's template, if it is known. */
+  readonly revision: string | null;
   /** The priority that the application has set, or null for the configured one. */
   priorityOverride: number | null = null;
   /** The pod never holds the default lock. Unlike eligibility, this is fixed and does not affect named locks. */
   readonly locksOnly: boolean;
   readonly backoff = new Backoff();
   readonly #clock: Pick<Clock, "monotonic">;
+  readonly #features: readonly Hooks[];
   #failure: Failure | null = null;
   #eligible = true;
   #stopping = false;
 
-  constructor(options: PodStateOptions) {
-    const { clock, applicationTimeoutMs, limits } = options;
-    const { leaseDurationMs } = options.timing;
+  constructor(options: Pick<NodeOptions, Settings>, features: readonly Hooks[]) {
+    const { clock, applicationTimeoutMs, timing } = options;
     this.#clock = clock;
-    this.revisions = options.revisions;
+    this.#features = features;
+    this.revision = options.podRevision ?? revisionInName(options.name);
     this.locksOnly = options.locksOnly ?? false;
-    this.activity = new ApplicationActivity(clock, applicationTimeoutMs, options.timing);
-    this.jobs = new JobOperations(clock, leaseDurationMs / 4, limits.maxJobOperations);
-    this.programs = new ProgramRuns(clock, options.podName, options.observe);
-    this.locks = new LocalLocks({ ...options, jobs: this.jobs });
+    this.activity = new ApplicationActivity(clock, applicationTimeoutMs, timing);
   }
 
   /** Whether the application or an operator allows this pod to hold locks. */
@@ -86,12 +73,11 @@ export class PodState {
     this.#eligible = eligible;
     // A shutdown overrides eligibility: its drain is neither cancelled nor shortened.
     if (this.#stopping) return;
-    if (eligible) this.locks.endDrain();
-    else this.locks.drain("ineligible", drainTimeoutMs);
+    for (const feature of this.#features) feature.onDrain?.(eligible ? null : "ineligible", drainTimeoutMs);
   }
 
   stop(drainTimeoutMs: number): void {
     this.#stopping = true;
-    this.locks.drain("draining", drainTimeoutMs);
+    for (const feature of this.#features) feature.onDrain?.("draining", drainTimeoutMs);
   }
 }

@@ -36,10 +36,7 @@ export function storedPodUid(podUid: string | null): string {
   return `${podUid ?? ""}+tickets`;
 }
 
-export interface ReplicaManagerOptions extends Pick<
-  ReplicaOptions,
-  "publishedTickets" | "snapshots" | "supportsRevision"
-> {
+export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "features" | "publishedTickets" | "snapshots"> {
   readonly node: NodeOptions;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
@@ -199,18 +196,13 @@ export class ReplicaManager {
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...this.#initialJobs(predecessor) };
       await storage.saveSnapshot(snapshot);
-      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, waitUntil);
-      this.#skipGracePeriodIfFirst(predecessor, previous);
+      // Only the first group of a throwaway group lease is known to have no earlier grants (N5).
+      const isFirstGroup = this.#options.node.isThrowaway === true && predecessor === null && previous === null;
+      this.#enterGroup(snapshot, validity, { hardState, entries: [] }, waitUntil, isFirstGroup);
       this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
     };
     // Once this pod's pledge has expired, the old group grants nothing, so a valid hold can continue (N11).
     await this.#transition(enter, ticket !== null);
-  }
-
-  /** Only the first group of a throwaway group lease is known to have no earlier grants (N5). */
-  #skipGracePeriodIfFirst(predecessor: GroupRecord | null, previous: Replica | null): void {
-    if (this.#options.node.isThrowaway !== true || predecessor !== null || previous !== null) return;
-    this.#options.pod.locks.skipGracePeriod();
   }
 
   /** Leaves a group that has ended or has removed this member, and starts a new incarnation. */
@@ -238,16 +230,16 @@ export class ReplicaManager {
     }
   }
 
-  #transition(change: () => Promise<void>, keepsNamedLocks = false): Promise<void> {
+  #transition(change: () => Promise<void>, keepsHolds = false): Promise<void> {
     this.#isInTransition = true;
-    this.#lastTransition = this.#runTransition(change, keepsNamedLocks);
+    this.#lastTransition = this.#runTransition(change, keepsHolds);
     return this.#lastTransition;
   }
 
-  async #runTransition(change: () => Promise<void>, keepsNamedLocks: boolean): Promise<void> {
-    const { pod, changed, onGroupChanged, fail } = this.#options;
+  async #runTransition(change: () => Promise<void>, keepsHolds: boolean): Promise<void> {
+    const { features, changed, onGroupChanged, fail } = this.#options;
     try {
-      await this.#replica?.stop(keepsNamedLocks);
+      await this.#replica?.stop(keepsHolds);
       this.#carriedJobs = this.#replica?.core.latestJobRecords() ?? this.#carriedJobs;
       this.#replica = null;
       changed();
@@ -256,7 +248,7 @@ export class ReplicaManager {
       fail(error);
     } finally {
       // Only the group that this transition enters may take over the holds.
-      if (this.#replica === null) pod.locks.leaveGroup();
+      if (this.#replica === null) for (const feature of features) feature.leaveGroup?.(false);
       this.#isInTransition = false;
       onGroupChanged();
       changed();
@@ -287,18 +279,23 @@ export class ReplicaManager {
     return { id: entropy.id(), name, podUid: storedPodUid(podUid) };
   }
 
-  /** A released Lease has the records of the latest group. `#enterGroup` merges this pod's own into them (J5). */
+  /** A released Lease has the records of the latest group. This pod's own are merged into them later (J5). */
   #initialJobs(predecessor: GroupRecord | null): Pick<Snapshot, "jobs"> {
     const jobs = predecessor?.jobs ?? this.#carriedJobs;
     return jobs.length > 0 ? { jobs } : {};
   }
 
-  #enterGroup(snapshot: Snapshot, validity: Validity | null, state: LogState, promisedUntil: MonotonicMs | null): void {
+  #enterGroup(
+    snapshot: Snapshot,
+    validity: Validity | null,
+    state: LogState,
+    promisedUntil: MonotonicMs | null,
+    isFirstGroup = false,
+  ): void {
     const replica = this.#createReplica(snapshot, state, validity, promisedUntil);
     this.#options.onGroupChanged();
     this.#options.node.transport.setLocal(this.localPeer());
-    replica.start();
-    this.#options.pod.jobs.restore(this.#carriedJobs);
+    replica.start({ carriedJobs: this.#carriedJobs, isFirstGroup });
     this.#carriedJobs = [];
     this.#options.changed();
   }

@@ -1,6 +1,6 @@
 /**
- * This pod as a member of one group, under one incarnation. A replica wires the Raft core and its runner to the default
- * lock, the named locks and the handling of join requests.
+ * This pod as a member of one group, under one incarnation. A replica runs the Raft core, which elects a leader and
+ * renews its lease. After each batch of the core, it updates the default lock, the membership and the features.
  *
  * Invariant: the member ID, group ID and token base of a replica never change. ReplicaManager creates a new replica
  * when the pod moves to another group.
@@ -9,6 +9,7 @@ import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import type { ChangeCause, PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
+import { type Arrival, type Group, type Hooks, overhangOf } from "../ports/hooks.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot, Storage, StoredState } from "../ports/storage.ts";
 import type { MembershipMessage, Transport } from "../ports/transport.ts";
@@ -19,20 +20,17 @@ import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { HandoverDriver } from "./default-lock/handover-driver.ts";
 import { HandoverTriggers } from "./default-lock/handover-triggers.ts";
-import { Trials } from "../features/rollouts/trials.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
 import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-timing.ts";
 import { causeOfChange, HolderWatch } from "./holder-watch.ts";
-import { JobDriver } from "../features/jobs/driver.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { checkIntervalMs, JoinRequests } from "./membership/join-requests.ts";
 import { needsDiskProbe } from "./membership/policy.ts";
 import { SeatRequests } from "./membership/seat-requests.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
-import { VerdictExchange } from "../features/rollouts/exchange.ts";
 import { CoreRunner } from "./runner.ts";
 import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
 import { DeadlineTimer, Debouncer } from "./timers.ts";
@@ -70,14 +68,13 @@ type NodeDependencies = Pick<
   | "storage"
   | "timing"
   | "transport"
-  | "trialDurationMs"
 >;
 
 export interface ReplicaOptions {
   readonly node: ReplicaDependencies;
   readonly pod: PodState;
   readonly snapshots: Pick<SnapshotTransfer, "prepare">;
-  readonly supportsRevision: (revision: number, peer: Member) => boolean;
+  readonly features: readonly Hooks[];
   /** The recovery tickets that this pod last saw in the Lease. */
   readonly publishedTickets: () => readonly string[];
   readonly self: Member;
@@ -108,8 +105,6 @@ export class Replica {
   readonly lock: DefaultLock;
   readonly handovers: HandoverDriver;
   readonly triggers: HandoverTriggers;
-  readonly verdicts: VerdictExchange;
-  readonly jobs: JobDriver;
   readonly joinRequests: JoinRequests;
   readonly seats: SeatRequests;
   readonly recoveryTiming: RecoveryTiming;
@@ -127,10 +122,12 @@ export class Replica {
   #ticketPolicy: TicketPolicy | undefined;
   readonly #unsent: UnsentMessages;
   #nextDiskProbeAtMs = -Infinity;
+  /** The features that have entered the group. */
+  #features: readonly Hooks[] = [];
   #isStopped = false;
 
   constructor(options: ReplicaOptions) {
-    const { node, pod, snapshot, changed, fail } = options;
+    const { node, pod, features, snapshot, changed, fail } = options;
     const { clock, storage, timing, transport } = node;
     const { groupId, tokenBase, configuration } = snapshot;
     this.groupId = groupId;
@@ -173,37 +170,32 @@ export class Replica {
     this.lock = lock;
     const handovers = this.#createHandovers();
     this.handovers = handovers;
-    this.verdicts = new VerdictExchange({ ...options, core, timing, revisions: pod.revisions, transport });
-    this.triggers = this.#createTriggers();
-    this.jobs = this.#createJobs();
-    this.#shutdown = new GracefulShutdown({
-      core,
-      clock,
-      perform,
-      lock,
-      handovers,
-      namedLocks: pod.locks,
-      jobs: pod.jobs,
-    });
+    const offer = (input: Input): boolean => this.offer(input);
+    this.triggers = new HandoverTriggers({ node, pod, core, lock, handovers, offer });
+    this.#shutdown = new GracefulShutdown({ core, clock, perform, lock, handovers, features });
     this.#statusTimer = this.#createStatusTimer();
     this.#sharedPass = new Debouncer(clock, SHARED_PASS_HEARTBEATS * timing.heartbeatIntervalMs, () => {
       this.offer({ kind: "tick" });
     });
   }
 
-  start(): void {
-    const { pod, self } = this.#options;
-    this.#runner.start();
-    pod.jobs.attach(this.jobs);
-    pod.locks.enterGroup({
+  // Joining the group, and admitting others
+
+  start(arrival: Arrival = { carriedJobs: [], isFirstGroup: false }): void {
+    const { features, self } = this.#options;
+    const group: Group = {
+      ...arrival,
       core: this.core,
       self,
-      send: (to, message) => {
-        // Named locks can outlive their replica (N11), but its incarnation must not send anything more.
-        if (!this.#isStopped) this.#unsent.send(to, message);
-      },
       offer: (input) => this.offer(input),
-    });
+      send: (to, message, isRetained) => {
+        // Grants can outlive their replica (N11), but its incarnation must not send anything more.
+        if (!this.#isStopped) this.#unsent.send(to, message, isRetained);
+      },
+    };
+    this.#runner.start();
+    for (const feature of features) feature.enterGroup?.(group);
+    this.#features = features;
     this.#statusTimer.rearm(this.#clock.now());
   }
 
@@ -213,11 +205,62 @@ export class Replica {
     if (!this.#isStopped) this.#unsent.onConnected(peer.id, this.core.lockView(this.#clock.now()).role === "leader");
   }
 
-  onClientDisconnected(): void {
-    const now = this.#clock.now();
-    this.handovers.releaseIfOwnerGone(now);
-    this.#statusTimer.rearm(now);
+  /** Proposes the next membership change, if this node is the Raft leader and one is due. */
+  reconcileMembership(now: Now): void {
+    const change = this.joinRequests.reconcile(now, this.#options.publishedTickets());
+    if (change !== null) this.offer({ kind: "change", change });
+    const { voters, learners } = this.core.configuration;
+    if (voters.length > 1 || learners.length === 0 || now.monotonicMs < this.#nextDiskProbeAtMs) return;
+    const { timing } = this.#options.node;
+    this.#nextDiskProbeAtMs = now.monotonicMs + timing.heartbeatIntervalMs;
+    if (needsDiskProbe(this.core.view(now), timing, now)) this.offer({ kind: "reserve", entries: 1 });
   }
+
+  /**
+   * Whether this member may have been removed without being notified. Either an uncommitted configuration omits it, or
+   * it is a learner without a Raft leader, and may have been evicted while it was unreachable.
+   */
+  mayBeRemoved(now: Now): boolean {
+    const { core } = this;
+    const { self } = this.#options;
+    if (!core.isMember) return true;
+    return core.configuration.learners.some(({ id }) => id === self.id) && core.lockView(now).leader === null;
+  }
+
+  /** The Raft leader responds by admitting this member again. A voter that knows of its removal responds with that. */
+  requestToJoin(request: MembershipMessage): void {
+    for (const { name } of this.core.configuration.voters) {
+      this.#transport.sendTo(name, request);
+    }
+  }
+
+  #createJoinRequests(): JoinRequests {
+    const { node, features, self, snapshots } = this.#options;
+    const { core, seats, groupId, tokenBase } = this;
+    const later = new Debouncer(node.clock, checkIntervalMs(node.timing), () => {
+      if (!this.#isStopped) this.reconcileMembership(node.clock.now());
+    });
+    return new JoinRequests({
+      // The core must have stopped stretching grants, and no queued policy may let it resume before the admission.
+      mayAdmitLegacy: () =>
+        this.#ticketPolicy?.hasLegacyJoiner !== false &&
+        core.expectsLegacyMember &&
+        overhangOf(features, node.clock.now()) === 0,
+      reconcileLater: () => later.trigger(),
+      core,
+      self,
+      timing: node.timing,
+      groupId,
+      seats,
+      acceptanceOf: (committed, to) =>
+        snapshots.prepare(to, { kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
+      sendTo: (name, message) => {
+        this.#transport.sendTo(name, message);
+      },
+    });
+  }
+
+  // Electing a leader and renewing its lease, which are steps of the core
 
   offer(input: Input): boolean {
     return this.#runner.offer(input);
@@ -226,6 +269,147 @@ export class Replica {
   /** Submits an input to the core. Resolves once its effects have been executed. */
   perform(input: Input): Promise<void> {
     return this.#runner.perform(input);
+  }
+
+  #afterBatch(batch: readonly Effects[], now: Now): void {
+    const { observe, changed, afterBatch: after } = this.#options;
+    for (const { events } of batch) {
+      for (const event of events) {
+        if (event.kind === "removed") this.#shutdown.onRemoved();
+        const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
+        if (translated?.kind === "lapsed") this.#holderWatch.recordLapse(translated.token);
+        if (translated !== null) observe(translated);
+      }
+    }
+    this.#watchHolder(now);
+    // After a handover, a feature can send its state directly behind the handover message.
+    for (const feature of this.#features) feature.afterBatch?.(batch, now);
+    this.#shutdown.wake();
+    this.handovers.tick();
+    after(batch, now);
+    this.#statusTimer.rearm(now);
+    changed(now);
+  }
+
+  /** Whether the batch has only recorded replies of learners, and no membership change is waiting for them. */
+  #isRoutine(batch: readonly Effects[], inputs: readonly Input[], now: Now): boolean {
+    const isLearnerReply = (input: Input): boolean =>
+      input.kind === "message" &&
+      input.message.kind === "appendReply" &&
+      this.core.configuration.voters.every(({ id }) => id !== input.from.id);
+    return inputs.every(isLearnerReply) && batch.every(hasNoEffect) && this.joinRequests.postponeIfSettled(now);
+  }
+
+  /**
+   * `#afterBatch` visits every member, so a pass for each reply would make a heartbeat quadratic in their number. Only
+   * a running handover or shutdown cannot wait for the shared pass.
+   */
+  #afterRoutineBatch(): void {
+    this.#shutdown.wake();
+    this.handovers.tick();
+    this.#sharedPass.trigger();
+  }
+
+  #watchHolder(now: Now): void {
+    const { current } = this.core.lockView(now);
+    const { last } = this.#holderWatch;
+    const released = last !== null && this.core.wasReleased(last.claim);
+    const cause = current === null || current.claim === last?.claim ? null : causeOfChange(this.core, current, now);
+    const seen = this.#holderWatch.update(current, released, now.monotonicMs, cause);
+    if (seen === null) return;
+    this.#options.pod.backoff.onTenure(seen.holder, released, now.monotonicMs);
+    this.#options.observe({ kind: "tenureSeen", ...seen });
+  }
+
+  // Renewing the group lease
+
+  /** The state of this group, as input to the group-lease policy. */
+  localGroup(now: Now): LocalGroup {
+    const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, recoveryTiming } = this;
+    const { node, self } = this.#options;
+    const { configuration, ticket } = core;
+    const needsProbe = configuration.voters.length > 2 && configuration.tickets !== undefined;
+    const { role, leader, isLeaseValid, groupLeaseEnd, current } = core.lockView(now);
+    const isLeader = role === "leader" && isLeaseValid;
+    const isFollower = role !== "leader" && leader !== null && !lock.isLeaderless(now);
+    const leaderMember = core.members.find(({ id }) => id === leader);
+    return {
+      groupId,
+      tokenBase,
+      wantedTokenCeiling,
+      isShortOfTokens,
+      role: isLeader ? "leader" : isFollower ? "follower" : "leaderless",
+      isVoter: configuration.voters.some(({ id }) => id === self.id),
+      expiresAt: groupLeaseEnd,
+      leader: isLeader ? this.#transport.address : (leaderMember?.address ?? null),
+      holder: current === null ? null : { name: current.holder.name, token: current.token },
+      ticket: ticket.id,
+      recoveryAt: ticket.recoveryAt,
+      ticketPlan: core.ticketPlan(now),
+      expectsRevocation: core.expectsRevocation(now),
+      probeIntervalMs: needsProbe ? recoveryTiming.probeIntervalMs : Infinity,
+      isVacant: this.#holderWatch.vacantMs(now.monotonicMs) > 2 * node.timing.leaseDurationMs,
+    };
+  }
+
+  /**
+   * Whether a batch with these events may have made a write of the Lease due. That includes a renewal of the leader
+   * lease while this pod has no group lease (G3).
+   */
+  mayNeedGroupLeaseWrite(eventKinds: readonly string[], now: Now): boolean {
+    const lacksGroupLease = eventKinds.includes("renewed") && this.core.lockView(now).groupLeaseEnd === null;
+    return lacksGroupLease || this.isShortOfTokens || eventKinds.some((kind) => GROUP_LEASE_TRIGGERS.has(kind));
+  }
+
+  /** The group-lease duration that is configured, or else the one that suits the size of this group. */
+  groupLeaseDurationMs({ monotonicMs }: Now): number {
+    return this.#groupLeaseDuration.update(this.core.configuration, monotonicMs, this.core.hasLocksOnlyMember);
+  }
+
+  /** The token ceiling that this pod would write into the Lease now (G8). */
+  get wantedTokenCeiling(): number {
+    const { used, ceiling } = this.core.tokenUsage;
+    return Math.max(ceiling, used + this.#limits.tokenHeadroom);
+  }
+
+  /** Less than half of the token headroom is left below the ceiling that this pod knows. */
+  get isShortOfTokens(): boolean {
+    const { used, ceiling } = this.core.tokenUsage;
+    return ceiling - used < this.#limits.tokenHeadroom / 2;
+  }
+
+  /** Notifies the core if the facts that determine which recovery tickets are wanted have changed. */
+  updateTicketPolicy(isStoreUnavailable: boolean, isTicketInUse: boolean): void {
+    const previous = this.#ticketPolicy;
+    if (previous === undefined) return;
+    const hasLegacyJoiner = this.joinRequests.hasLegacyJoiner(this.#clock.monotonic());
+    const isSame =
+      previous.isStoreUnavailable === isStoreUnavailable &&
+      previous.isTicketInUse === isTicketInUse &&
+      previous.hasLegacyJoiner === hasLegacyJoiner;
+    if (isSame) return;
+    const policy = { ...previous, isStoreUnavailable, isTicketInUse, hasLegacyJoiner };
+    this.#ticketPolicy = policy;
+    void this.perform({ kind: "setTicketPolicy", policy });
+  }
+
+  // Answering the application. `lock` has the status of `/leader`.
+
+  onClientDisconnected(): void {
+    const now = this.#clock.now();
+    this.handovers.releaseIfOwnerGone(now);
+    this.#statusTimer.rearm(now);
+  }
+
+  #createStatusTimer(): DeadlineTimer {
+    return new DeadlineTimer(
+      this.#clock,
+      (now) => this.lock.nextChangeAt(now),
+      () => {
+        this.handovers.releaseIfOwnerGone(this.#clock.now());
+        this.#options.changed();
+      },
+    );
   }
 
   /** How long this node has known of the current tenure, or null if there is none. */
@@ -257,135 +441,7 @@ export class Replica {
     return this.#runner.syncingMs(now.monotonicMs);
   }
 
-  /** Proposes the next membership change, if this node is the Raft leader and one is due. */
-  reconcileMembership(now: Now): void {
-    const change = this.joinRequests.reconcile(now, this.#options.publishedTickets());
-    if (change !== null) this.offer({ kind: "change", change });
-    const { voters, learners } = this.core.configuration;
-    if (voters.length > 1 || learners.length === 0 || now.monotonicMs < this.#nextDiskProbeAtMs) return;
-    const { timing } = this.#options.node;
-    this.#nextDiskProbeAtMs = now.monotonicMs + timing.heartbeatIntervalMs;
-    if (needsDiskProbe(this.core.view(now), timing, now)) this.offer({ kind: "reserve", entries: 1 });
-  }
-
-  /** Notifies the core if the facts that determine which recovery tickets are wanted have changed. */
-  updateTicketPolicy(isStoreUnavailable: boolean, isTicketInUse: boolean): void {
-    const previous = this.#ticketPolicy;
-    if (previous === undefined) return;
-    const hasLegacyJoiner = this.joinRequests.hasLegacyJoiner(this.#clock.monotonic());
-    const isSame =
-      previous.isStoreUnavailable === isStoreUnavailable &&
-      previous.isTicketInUse === isTicketInUse &&
-      previous.hasLegacyJoiner === hasLegacyJoiner;
-    if (isSame) return;
-    const policy = { ...previous, isStoreUnavailable, isTicketInUse, hasLegacyJoiner };
-    this.#ticketPolicy = policy;
-    void this.perform({ kind: "setTicketPolicy", policy });
-  }
-
-  /**
-   * Whether a batch with these events may have made a write of the Lease due. That includes a renewal of the leader
-   * lease while this pod has no group lease (G3).
-   */
-  mayNeedGroupLeaseWrite(eventKinds: readonly string[], now: Now): boolean {
-    const lacksGroupLease = eventKinds.includes("renewed") && this.core.lockView(now).groupLeaseEnd === null;
-    return lacksGroupLease || this.isShortOfTokens || eventKinds.some((kind) => GROUP_LEASE_TRIGGERS.has(kind));
-  }
-
-  /** The token ceiling that this pod would write into the Lease now (G8). */
-  get wantedTokenCeiling(): number {
-    const { used, ceiling } = this.core.tokenUsage;
-    return Math.max(ceiling, used + this.#limits.tokenHeadroom);
-  }
-
-  /** Less than half of the token headroom is left below the ceiling that this pod knows. */
-  get isShortOfTokens(): boolean {
-    const { used, ceiling } = this.core.tokenUsage;
-    return ceiling - used < this.#limits.tokenHeadroom / 2;
-  }
-
-  /** The state of this group, as input to the group-lease policy. */
-  localGroup(now: Now): LocalGroup {
-    const { groupId, tokenBase, wantedTokenCeiling, isShortOfTokens, core, lock, recoveryTiming } = this;
-    const { node, self } = this.#options;
-    const { configuration, ticket } = core;
-    const needsProbe = configuration.voters.length > 2 && configuration.tickets !== undefined;
-    const { role, leader, isLeaseValid, groupLeaseEnd, current } = core.lockView(now);
-    const isLeader = role === "leader" && isLeaseValid;
-    const isFollower = role !== "leader" && leader !== null && !lock.isLeaderless(now);
-    const leaderMember = core.members.find(({ id }) => id === leader);
-    return {
-      groupId,
-      tokenBase,
-      wantedTokenCeiling,
-      isShortOfTokens,
-      role: isLeader ? "leader" : isFollower ? "follower" : "leaderless",
-      isVoter: configuration.voters.some(({ id }) => id === self.id),
-      expiresAt: groupLeaseEnd,
-      leader: isLeader ? this.#transport.address : (leaderMember?.address ?? null),
-      holder: current === null ? null : { name: current.holder.name, token: current.token },
-      ticket: ticket.id,
-      recoveryAt: ticket.recoveryAt,
-      ticketPlan: core.ticketPlan(now),
-      expectsRevocation: core.expectsRevocation(now),
-      probeIntervalMs: needsProbe ? recoveryTiming.probeIntervalMs : Infinity,
-      isVacant: this.#holderWatch.vacantMs(now.monotonicMs) > 2 * node.timing.leaseDurationMs,
-    };
-  }
-
-  /** The group-lease duration that is configured, or else the one that suits the size of this group. */
-  groupLeaseDurationMs({ monotonicMs }: Now): number {
-    return this.#groupLeaseDuration.update(this.core.configuration, monotonicMs, this.core.hasLocksOnlyMember);
-  }
-
-  /**
-   * Whether this member may have been removed without being notified. Either an uncommitted configuration omits it, or
-   * it is a learner without a Raft leader, and may have been evicted while it was unreachable.
-   */
-  mayBeRemoved(now: Now): boolean {
-    const { core } = this;
-    const { self } = this.#options;
-    if (!core.isMember) return true;
-    return core.configuration.learners.some(({ id }) => id === self.id) && core.lockView(now).leader === null;
-  }
-
-  /** The Raft leader responds by admitting this member again. A voter that knows of its removal responds with that. */
-  requestToJoin(request: MembershipMessage): void {
-    for (const { name } of this.core.configuration.voters) {
-      this.#transport.sendTo(name, request);
-    }
-  }
-
-  /** Shuts down gracefully; see shutdown.ts. */
-  leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
-    const { pod, changed } = this.#options;
-    pod.stop(drainTimeoutMs);
-    changed();
-    return this.#shutdown.leave(drainTimeoutMs, outlook);
-  }
-
-  /** @param keepsNamedLocks Whether clients can keep using their named locks, until the pod enters another group. */
-  stop(keepsNamedLocks = false): Promise<void> {
-    const { jobs, locks } = this.#options.pod;
-    this.#isStopped = true;
-    this.handovers.stop();
-    this.#shutdown.onRemoved();
-    this.#statusTimer.stop();
-    if (!keepsNamedLocks) locks.leaveGroup();
-    if (jobs.driver === this.jobs) jobs.attach(null);
-    return this.#runner.stop();
-  }
-
-  #createStatusTimer(): DeadlineTimer {
-    return new DeadlineTimer(
-      this.#clock,
-      (now) => this.lock.nextChangeAt(now),
-      () => {
-        this.handovers.releaseIfOwnerGone(this.#clock.now());
-        this.#options.changed();
-      },
-    );
-  }
+  // Handing over and leaving
 
   #createHandovers(): HandoverDriver {
     return new HandoverDriver({
@@ -398,105 +454,22 @@ export class Replica {
     });
   }
 
-  #createTriggers(): HandoverTriggers {
-    const { node, pod, self } = this.#options;
-    const parts = { node, pod, core: this.core, lock: this.lock, offer: (input: Input) => this.offer(input) };
-    const trials = new Trials({ ...parts, name: self.name, exchange: this.verdicts, cause: () => this.cause });
-    return new HandoverTriggers({ ...parts, handovers: this.handovers, trials });
+  /** Shuts down gracefully; see shutdown.ts. */
+  leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
+    const { pod, changed } = this.#options;
+    pod.stop(drainTimeoutMs);
+    changed();
+    return this.#shutdown.leave(drainTimeoutMs, outlook);
   }
 
-  #createJoinRequests(): JoinRequests {
-    const { node, pod, self, snapshots } = this.#options;
-    const { core, seats, groupId, tokenBase } = this;
-    const later = new Debouncer(node.clock, checkIntervalMs(node.timing), () => {
-      if (!this.#isStopped) this.reconcileMembership(node.clock.now());
-    });
-    return new JoinRequests({
-      // The core must have stopped stretching grants, and no queued policy may let it resume before the admission.
-      mayAdmitLegacy: () =>
-        this.#ticketPolicy?.hasLegacyJoiner !== false &&
-        core.expectsLegacyMember &&
-        pod.locks.overhangMs(node.clock.now()) === 0,
-      reconcileLater: () => later.trigger(),
-      core,
-      self,
-      timing: node.timing,
-      groupId,
-      seats,
-      acceptanceOf: (committed, to) =>
-        snapshots.prepare(to, { kind: "joinAccepted", snapshot: { ...committed, groupId, tokenBase } }),
-      sendTo: (name, message) => {
-        this.#transport.sendTo(name, message);
-      },
-    });
-  }
-
-  #createJobs(): JobDriver {
-    const { node, pod, self, supportsRevision } = this.#options;
-    return new JobDriver({
-      core: this.core,
-      self,
-      clock: this.#clock,
-      maxJobs: this.#limits.maxJobs,
-      operations: pod.jobs,
-      leaseDurationMs: node.timing.leaseDurationMs,
-      supportsRevision,
-      send: (to, message) => {
-        this.#transport.send(to, message);
-      },
-      offer: (input) => this.offer(input),
-    });
-  }
-
-  /** Whether the batch has only recorded replies of learners, and no membership change is waiting for them. */
-  #isRoutine(batch: readonly Effects[], inputs: readonly Input[], now: Now): boolean {
-    const isLearnerReply = (input: Input): boolean =>
-      input.kind === "message" &&
-      input.message.kind === "appendReply" &&
-      this.core.configuration.voters.every(({ id }) => id !== input.from.id);
-    return inputs.every(isLearnerReply) && batch.every(hasNoEffect) && this.joinRequests.postponeIfSettled(now);
-  }
-
-  /**
-   * `#afterBatch` visits every member, so a pass for each reply would make a heartbeat quadratic in their number. Only
-   * a running handover or shutdown cannot wait for the shared pass.
-   */
-  #afterRoutineBatch(): void {
-    this.#shutdown.wake();
-    this.handovers.tick();
-    this.#sharedPass.trigger();
-  }
-
-  #afterBatch(batch: readonly Effects[], now: Now): void {
-    const { observe, changed, afterBatch: after } = this.#options;
-    for (const { events } of batch) {
-      for (const event of events) {
-        if (event.kind === "removed") this.#shutdown.onRemoved();
-        const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
-        if (translated?.kind === "lapsed") this.#holderWatch.recordLapse(translated.token);
-        if (translated !== null) observe(translated);
-      }
-    }
-    this.#watchHolder(now);
-    this.jobs.afterBatch(batch, now);
-    this.#shutdown.wake();
-    this.handovers.tick();
-    // After a handover, this sends the lock table directly behind the handover message.
-    this.#options.pod.locks.tick();
-    after(batch, now);
-    this.#statusTimer.rearm(now);
-    changed(now);
-  }
-
-  #watchHolder(now: Now): void {
-    const { current } = this.core.lockView(now);
-    const { last } = this.#holderWatch;
-    const released = last !== null && this.core.wasReleased(last.claim);
-    const cause = current === null || current.claim === last?.claim ? null : causeOfChange(this.core, current, now);
-    const seen = this.#holderWatch.update(current, released, now.monotonicMs, cause);
-    if (seen === null) return;
-    this.#options.pod.backoff.onTenure(seen.holder, released, now.monotonicMs);
-    this.#options.observe({ kind: "tenureSeen", ...seen });
+  /** @param keepsHolds Whether the grants of the features stay valid, until the pod enters another group. */
+  stop(keepsHolds = false): Promise<void> {
+    this.#isStopped = true;
+    this.handovers.stop();
+    this.#shutdown.onRemoved();
+    this.#statusTimer.stop();
+    for (const feature of this.#features) feature.leaveGroup?.(keepsHolds);
+    return this.#runner.stop();
   }
 }
 
@@ -516,7 +489,7 @@ function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolic
     timing,
     priority,
     locksOnly: node.locksOnly,
-    revision: options.pod.revisions.revision,
+    revision: options.pod.revision,
     seed,
     ...start,
     tokenCeiling,

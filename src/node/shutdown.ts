@@ -3,22 +3,19 @@
  *
  * The member keeps voting until the others no longer need it for a quorum, so that a shutdown does not cause an outage.
  */
-import type { MonotonicMs, Now } from "../base/types.ts";
+import type { Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Hooks } from "../ports/hooks.ts";
 import type { Core } from "../raft/core.ts";
 import type { Input } from "../raft/effect.ts";
 import { allMembers } from "../raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { HandoverDriver } from "./default-lock/handover-driver.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";
-import type { JobOperations } from "../features/jobs/operations.ts";
-import type { LocalLocks } from "../features/locks/pod/local-locks.ts";
 import { Sleeper } from "./timers.ts";
 
 /** A stopping member gives up after this long without a Raft leader, because only a leader can remove it. */
 const LEADERLESS_TIMEOUT_MS = 10_000;
-/** How long to wait for the Raft leader to acknowledge the release of named locks. Failing that, they expire. */
-const RELEASE_ACK_TIMEOUT_MS = 1_000;
 /** How often the exit conditions are checked in the absence of events. */
 const POLL_INTERVAL_MS = 100;
 
@@ -27,8 +24,7 @@ export interface GracefulShutdownOptions {
   readonly clock: Clock;
   readonly lock: DefaultLock;
   readonly handovers: HandoverDriver;
-  readonly namedLocks: LocalLocks;
-  readonly jobs: Pick<JobOperations, "isIdle">;
+  readonly features: readonly Hooks[];
   /** Submits an input to the core. Resolves once its effects have been executed. */
   readonly perform: (input: Input) => Promise<void>;
 }
@@ -47,8 +43,6 @@ export class GracefulShutdown {
   readonly #options: GracefulShutdownOptions;
   readonly #sleeper: Sleeper;
   #removed = false;
-  /** When this member reported the release of its named locks. */
-  #releaseReportedAt: MonotonicMs | null = null;
 
   constructor(options: GracefulShutdownOptions) {
     this.#options = options;
@@ -72,13 +66,13 @@ export class GracefulShutdown {
    * @param drainTimeoutMs How long to keep the lease for an application that does not confirm that it has stopped.
    */
   async leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
-    const { core, clock, lock, handovers, perform } = this.#options;
+    const { core, clock, lock, handovers, features, perform } = this.#options;
     await handovers.leave(drainTimeoutMs);
     let isLeaving = false;
     while (!this.#removed) {
       const now = clock.now();
-      // The pod remains a member while a process uses a named lock. The default lock is handed over regardless.
-      if (!isLeaving && this.#areNamedLocksReleased(now)) {
+      // A feature can keep the pod a member, for example for a named lock. The default lock is handed over regardless.
+      if (!isLeaving && features.every((feature) => feature.mayLeave?.(now) ?? true)) {
         isLeaving = true;
         await perform({ kind: "leave" });
       }
@@ -101,21 +95,6 @@ export class GracefulShutdown {
       await this.#sleeper.sleep(POLL_INTERVAL_MS);
     }
     return "withoutRelease";
-  }
-
-  /**
-   * Whether this pod holds no named lock, and either the Raft leader has acknowledged that and the outcomes of the
-   * pod's jobs, or the wait has timed out.
-   */
-  #areNamedLocksReleased({ monotonicMs }: Now): boolean {
-    const { namedLocks, jobs } = this.#options;
-    if (namedLocks.isIdle && jobs.isIdle) return true;
-    if (namedLocks.holds.length > 0) return false;
-    if (this.#releaseReportedAt === null) {
-      this.#releaseReportedAt = monotonicMs;
-      namedLocks.reportStop();
-    }
-    return monotonicMs - this.#releaseReportedAt >= RELEASE_ACK_TIMEOUT_MS;
   }
 
   /** Whether no other member is left, and every deadline of an earlier holder has passed. */

@@ -1,6 +1,5 @@
 /** Timers built on the `Clock` port, so that they run in simulated time as well as in real time. */
-import type { MonotonicMs, Now } from "../base/types.ts";
-import { monotonicMs } from "../base/types.ts";
+import { type MonotonicMs, type Now, monotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 
 /** A sleep that can be interrupted. It serves one caller at a time. */

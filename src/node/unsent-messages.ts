@@ -1,17 +1,16 @@
 /**
- * Sends the latest append, reply and lock report for a peer as soon as the connection to it is open. After a handover
- * to a new voter, each of them would otherwise wait for its retransmission, and named locks would wait for them in
- * turn. To the protocol, this is an ordinary network delay.
+ * Sends the latest append, reply and retained feature message for a peer as soon as the connection to it is open. After
+ * a handover to a new voter, each would otherwise wait for its retransmission. To the protocol, this is an ordinary
+ * network delay.
  */
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
-import type { LockMessage } from "../features/locks/protocol/message.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Transport } from "../ports/transport.ts";
+import type { FeatureMessage, Transport } from "../ports/transport.ts";
 import type { Message } from "../raft/message.ts";
 
-type Sendable = Message | LockMessage;
+type Sendable = Message | FeatureMessage;
 
-const RETAINED_KINDS: ReadonlySet<Sendable["kind"]> = new Set(["appendRequest", "appendReply", "lockReport"]);
+const RETAINED_KINDS: ReadonlySet<Sendable["kind"]> = new Set(["appendRequest", "appendReply"]);
 
 interface Unsent {
   readonly to: Member;
@@ -37,9 +36,9 @@ export class UnsentMessages {
     this.#maxAgeMs = 2 * heartbeatIntervalMs;
   }
 
-  send(to: Member, message: Sendable): void {
+  send(to: Member, message: Sendable, isRetained = RETAINED_KINDS.has(message.kind)): void {
     if (this.#transport.send(to, message)) return;
-    if (!RETAINED_KINDS.has(message.kind) || this.#transport.connectedId(to.name) !== null) return;
+    if (!isRetained || this.#transport.connectedId(to.name) !== null) return;
     this.#discardExpired();
     const key = `${to.id} ${message.kind}`;
     this.#latest.delete(key);

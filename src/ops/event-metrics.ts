@@ -4,8 +4,7 @@
  */
 import { ERRORS } from "../base/errors.ts";
 import { MAX_METRIC_PEERS } from "../base/limits.ts";
-import { RUN_OUTCOMES } from "../job-records/table.ts";
-import { ELECTION_OUTCOMES, JOB_REQUEST_OUTCOMES, type NodeEvent, type Observer } from "../ports/observer.ts";
+import { ELECTION_OUTCOMES, type NodeEvent, type Observer } from "../ports/observer.ts";
 import type { Counter, Histogram } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
@@ -13,10 +12,6 @@ import type { MetricFactory } from "./metric-factory.ts";
 const FAILOVER_BUCKETS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 10, 30, 60];
 /** A handover takes a few round trips: from half a millisecond within one zone up to a clearly abnormal second. */
 const HANDOVER_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
-/** From an uncontended lock to an hour in the wait queue. */
-const LOCK_WAIT_BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.05, 0.25, 1, 5, 30, 300, 3_600];
-/** From a mutex around one query to a named election. */
-const LOCK_HOLD_BUCKETS = [0.001, 0.01, 0.05, 0.25, 1, 5, 30, 300, 3_600];
 /** From the same host to another continent. */
 const ROUND_TRIP_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
 /** From a disk with a battery-backed cache to one that is slow enough to endanger a one-minute lease. */
@@ -30,20 +25,8 @@ export interface EventMetrics extends Observer {
 }
 
 export function createEventMetrics(factory: MetricFactory): EventMetrics {
-  const { countersByEvent, lockLapses, outcomes, faults } = createCounters(factory);
-  const { failover, handover, lockWait, lockHold, roundTrip, sync } = createHistograms(factory);
-  const jobRequests = factory.counter(
-    "tenure_job_requests_total",
-    "Number of requests in this pod to start a scheduled job, by outcome: started, duplicate, busy or failed.",
-    ["outcome"],
-  );
-  for (const outcome of JOB_REQUEST_OUTCOMES) jobRequests.inc({ outcome }, 0);
-  const jobRuns = factory.counter(
-    "tenure_job_runs_total",
-    "Number of ended job runs by outcome: succeeded, failed, interrupted or unknown. Counted by the Raft leader only.",
-    ["outcome"],
-  );
-  for (const outcome of RUN_OUTCOMES) jobRuns.inc({ outcome }, 0);
+  const { countersByEvent, outcomes, faults } = createCounters(factory);
+  const { failover, handover, roundTrip, sync } = createHistograms(factory);
   const peers = new Set<string>();
   const observeRoundTrip = (peer: string, durationMs: number): void => {
     if (!peers.has(peer) && peers.size >= MAX_METRIC_PEERS) return;
@@ -57,11 +40,6 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
       if (event.kind === "electionEnded") outcomes.inc({ outcome: event.outcome });
       else if (event.kind === "fault" || event.kind === "fatal") faults.inc({ code: event.code });
       else if (event.kind === "peerRoundTrip") observeRoundTrip(event.peer, event.durationMs);
-      else if (event.kind === "jobRequested") jobRequests.inc({ outcome: event.outcome });
-      else if (event.kind === "jobEnded") jobRuns.inc({ outcome: event.outcome });
-      else if (event.kind === "lockHeld") lockWait.observe(event.waitedMs / 1_000);
-      else if (event.kind === "lockGivenBack") lockHold.observe(event.heldMs / 1_000);
-      else if (event.kind === "locksLapsed") lockLapses.inc(event.count);
       else if (event.kind === "storageSynced") sync.observe(event.durationMs / 1_000);
       else if (event.kind === "tenureSeen" && event.leaderlessMs !== null) {
         (event.handover ? handover : failover).observe(event.leaderlessMs / 1_000);
@@ -79,7 +57,6 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
 
 interface Counters {
   readonly countersByEvent: Readonly<Partial<Record<NodeEvent["kind"], Counter>>>;
-  readonly lockLapses: Counter;
   readonly outcomes: Counter<"outcome">;
   readonly faults: Counter<"code">;
 }
@@ -98,10 +75,6 @@ function createCounters(factory: MetricFactory): Counters {
     transferStarted: counter("transfers_total", "Number of handovers that this pod attempted."),
     transferFailed: counter("transfer_failures_total", "Number of handover attempts by this pod that failed."),
   };
-  const lockLapses = counter(
-    "lock_lapses_total",
-    "Number of named locks that expired in this pod because no Raft leader renewed them.",
-  );
   const outcomes = factory.counter(
     "tenure_elections_total",
     "Number of elections this pod started, by outcome: won, lost, or refused (the PreVote did not reach a quorum).",
@@ -113,14 +86,12 @@ function createCounters(factory: MetricFactory): Counters {
   ]);
   // Initialize every series, so that the first error of a kind shows up as an increase and not as a new series.
   for (const code of Object.keys(ERRORS)) faults.inc({ code }, 0);
-  return { countersByEvent, lockLapses, outcomes, faults };
+  return { countersByEvent, outcomes, faults };
 }
 
 interface Histograms {
   readonly failover: Histogram;
   readonly handover: Histogram;
-  readonly lockWait: Histogram;
-  readonly lockHold: Histogram;
   readonly roundTrip: Histogram<"peer">;
   readonly sync: Histogram;
 }
@@ -136,16 +107,6 @@ function createHistograms(factory: MetricFactory): Histograms {
       "tenure_handover_duration_seconds",
       "Time without a leader during a handover, as observed by this pod.",
       HANDOVER_BUCKETS,
-    ),
-    lockWait: factory.histogram(
-      "tenure_lock_wait_seconds",
-      "Time that a process in this pod waited before acquiring a named lock.",
-      LOCK_WAIT_BUCKETS,
-    ),
-    lockHold: factory.histogram(
-      "tenure_lock_hold_seconds",
-      "Time that a process in this pod held a named lock, recorded when the lock is released.",
-      LOCK_HOLD_BUCKETS,
     ),
     roundTrip: factory.histogram(
       "tenure_peer_round_trip_seconds",

@@ -1,10 +1,10 @@
 /**
- * The level and message of each log event. Messages are constant so that they can be searched for; variable data goes
- * into the fields of the line.
+ * The level and message of each event of the election. Messages are constant so that they can be searched for;
+ * variable data goes into the fields of the line.
  *
  * At `info`, every state transition is logged, and only a countdown is repeated while the state is unchanged.
  */
-import type { NodeEvent } from "../ports/observer.ts";
+import type { ElectionEvent, NodeEvent } from "../ports/observer.ts";
 
 export type Level = "trace" | "debug" | "info" | "warn" | "fatal";
 
@@ -13,7 +13,7 @@ export interface LogLine {
   readonly text: string;
 }
 
-const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
+const LINES: Readonly<Record<ElectionEvent["kind"], LogLine>> = {
   started: { level: "info", text: "started" },
   listening: { level: "info", text: "listening on the API, operations and peer ports" },
   settingIgnored: { level: "warn", text: "ignoring a setting that is no longer supported" },
@@ -38,15 +38,6 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   lapsed: { level: "info", text: "lost leadership: the lease expired before it could be renewed" },
   released: { level: "info", text: "released leadership" },
   tenureSeen: { level: "info", text: "observed a new leader" },
-  lockHeld: { level: "debug", text: "acquired a named lock" },
-  lockGivenBack: { level: "debug", text: "released a named lock" },
-  lockRevoked: { level: "info", text: "revoking a named lock at an operator's request" },
-  partitionCountDiffers: { level: "warn", text: "a client receives no partitions because its partition count differs" },
-  jobRequested: { level: "debug", text: "decided a request to start a scheduled job" },
-  jobEnded: { level: "debug", text: "a scheduled job has ended" },
-  jobAhead: { level: "warn", text: "a scheduled job is dated far ahead; check its due time and the pod's clock" },
-  jobForgotten: { level: "info", text: "reset the record of a job at an operator's request" },
-  locksLapsed: { level: "warn", text: "lost named locks: they expired before they could be renewed" },
   transferStarted: { level: "info", text: "handing over leadership" },
   successorChosen: { level: "info", text: "chose the next leader" },
   transferFailed: { level: "warn", text: "handover failed; stepping down" },
@@ -59,12 +50,6 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
     text:
       "the application polls so rarely that it can take over only while the leader's pod receives no requests for " +
       "/leader, including health checks; to compete with those, poll every second with a client ID",
-  },
-  programChanged: { level: "info", text: "the state of the leader's program has changed" },
-  revisionJudged: { level: "info", text: "a revision has led successfully" },
-  revisionUnknown: {
-    level: "warn",
-    text: "TENURE_VERIFY_ROLLOUTS has no effect; set POD_TEMPLATE_HASH or POD_CONTROLLER_REVISION_HASH",
   },
   eligibilityChanged: { level: "info", text: "eligibility changed by the application" },
   priorityChanged: { level: "info", text: "priority changed by the application" },
@@ -81,40 +66,22 @@ const LINES: Readonly<Record<NodeEvent["kind"], LogLine>> = {
   stopped: { level: "info", text: "graceful shutdown complete" },
 };
 
+export function isElectionEvent(event: NodeEvent): event is ElectionEvent {
+  return Object.hasOwn(LINES, event.kind);
+}
+
 /** `previous` is the most recent event of the same kind. */
-export function logLineFor(event: NodeEvent, previous: NodeEvent | undefined): LogLine {
+export function logLineFor(event: ElectionEvent, previous: NodeEvent | undefined): LogLine {
   const { level, text } = LINES[event.kind];
   if (event.kind === "fault" || event.kind === "fatal") return { level, text: event.message };
   if (event.kind === "leaderChanged" && event.leader === null) return { level, text: "no Raft leader is known" };
   if (event.kind === "clientTimedOut")
     return { level, text: `${text}; to tolerate longer pauses, raise ${event.setting}` };
-  if (event.kind === "partitionCountDiffers") {
-    const counts = `it requests ${event.of} for "${event.set}", and waits until no process uses ${event.inUse}`;
-    return { level, text: `${text}: ${counts}; finish the rollout, or use the same count in every pod` };
-  }
   if (event.kind === "drained" && !event.confirmed) {
     return { level: "warn", text: "drain timed out: the application did not confirm that it has stopped" };
   }
-  if (event.kind === "jobRequested" && event.routine === false)
-    return { level: "warn", text: "skipped a scheduled job" };
-  const failure = describeFailure(event);
-  if (failure !== null) return { level: "warn", text: failure };
-  if (event.kind === "revisionJudged" && event.verdict === "untried")
-    return { level: "info", text: "the application has responded again, so its revision gets another trial" };
   if (event.kind === "electionEnded" && event.outcome === "won") return { level: "info", text };
   return { level: isRepetition(event, previous) ? "debug" : level, text };
-}
-
-function describeFailure(event: NodeEvent): string | null {
-  if (event.kind === "jobEnded" && (event.outcome === "failed" || event.outcome === "interrupted"))
-    return "a scheduled job has failed or was interrupted";
-  if (event.kind === "programChanged" && (event.failed || event.state === "not-ready"))
-    return "the leader's program has failed or is not ready";
-  if (event.kind === "revisionJudged" && event.verdict === "failed")
-    return "a revision has failed; to retry it, transfer leadership to one of its pods";
-  if (event.kind === "revisionJudged" && event.reason !== null)
-    return "the previous revision fails too; check the configuration and data that it shares with the failed one";
-  return null;
 }
 
 function isRepetition(event: NodeEvent, previous: NodeEvent | undefined): boolean {

@@ -16,7 +16,7 @@ import {
   PERSISTENT_PEER_ERROR_MS,
 } from "../base/limits.ts";
 import type { NodeEvent, Observer } from "../ports/observer.ts";
-import { type Level, logLineFor } from "./log-lines.ts";
+import { isElectionEvent, type Level, type LogLine, logLineFor } from "./log-lines.ts";
 import { StandardOutput } from "./standard-output.ts";
 
 interface ErrorRateLimiter {
@@ -75,6 +75,8 @@ export interface LogObserverOptions {
 }
 
 export interface LogObserver extends Observer {
+  /** Adds the lines of a feature's events. The function returns null for any other event. */
+  addLines(lineFor: (event: NodeEvent) => LogLine | null): void;
   /**
    * Writes the buffered lines in order. Resolves when they are written, or after one second if the reader is too slow.
    * Events observed afterwards are dropped.
@@ -105,11 +107,18 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
   const rateLimiter = createErrorRateLimiter();
   const peerErrors = new PeerErrorAges();
   const last = new Map<NodeEvent["kind"], NodeEvent>();
+  const features: ((event: NodeEvent) => LogLine | null)[] = [];
+  const lineOf = (event: NodeEvent): LogLine => {
+    if (isElectionEvent(event)) return logLineFor(event, last.get(event.kind));
+    const line = features.reduce<LogLine | null>((found, lineFor) => found ?? lineFor(event), null);
+    return line ?? { level: "debug", text: event.kind };
+  };
   let isEnded = false;
   return {
+    addLines: (lineFor) => void features.push(lineFor),
     observe(event) {
       if (isEnded) return;
-      const { level: defaultLevel, text } = logLineFor(event, last.get(event.kind));
+      const { level: defaultLevel, text } = lineOf(event);
       if (event.kind === "roleChanged") last.set(event.kind, event);
       const firstLevel: Level = peerErrors.isTransient(event, nowMs) ? "info" : defaultLevel;
       // The key includes the level, so that the line at `info` does not suppress the warning.

@@ -4,17 +4,19 @@
  * All metrics are registered at creation in a private registry, from which `npm run docs` generates
  * docs/reference/metrics.md.
  */
-import type { NodeSample, Observer } from "../ports/observer.ts";
+import type { NodeEvent, NodeSample, Observer } from "../ports/observer.ts";
 import { createEventMetrics } from "./event-metrics.ts";
 import { MetricFactory } from "./metric-factory.ts";
 import { createNodeMetrics } from "./node-metrics.ts";
 import { createProcessMetrics } from "./process-metrics.ts";
-import { createProgramMetrics } from "../features/programs/metrics.ts";
 import { Registry } from "prom-client";
 import { createAlertMetrics, type AlertMetricsOptions } from "./alert-metrics.ts";
 
-/** Registers the metrics of another module, and returns a function that updates them from a sample. */
-export type ExtraMetrics = (factory: MetricFactory) => (sample: NodeSample) => void;
+/** Registers the metrics of another module, such as a feature. `update` is called at each scrape. */
+export type ExtraMetrics = (factory: MetricFactory) => {
+  observe?(event: NodeEvent): void;
+  update(sample: NodeSample): void;
+};
 
 export interface MetricsOptions {
   /** Called once per scrape. */
@@ -22,7 +24,7 @@ export interface MetricsOptions {
   readonly ready: () => boolean;
   readonly version: string;
   readonly alerting: AlertMetricsOptions;
-  readonly extra?: ExtraMetrics;
+  readonly extra?: readonly ExtraMetrics[];
 }
 
 /** A row of docs/reference/metrics.md. */
@@ -39,29 +41,27 @@ export interface Metrics extends Observer {
   describe(): readonly MetricRow[];
 }
 
-export function createMetrics({ sample, ready, version, alerting: watch, extra: more }: MetricsOptions): Metrics {
+export function createMetrics({ sample, ready, version, alerting: watch, extra = [] }: MetricsOptions): Metrics {
   const registry = new Registry();
   const factory = new MetricFactory(registry);
   const updateNode = createNodeMetrics(factory);
   const events = createEventMetrics(factory);
   const alerting = createAlertMetrics(factory, watch);
-  const programs = createProgramMetrics(factory);
   const updateProcess = createProcessMetrics(factory, version);
-  const updateExtra = more?.(factory);
+  const others = extra.map((register) => register(factory));
   return {
     observe(event) {
       events.observe(event);
       alerting.observe(event);
-      programs.observe(event);
+      for (const other of others) other.observe?.(event);
     },
     async render() {
       const current = sample();
       updateNode(current, ready());
       alerting.set(current);
-      programs.set(current);
       events.keepPeers(current.peers.map((peer) => peer.name));
       updateProcess();
-      updateExtra?.(current);
+      for (const other of others) other.update(current);
       return registry.metrics();
     },
     describe: () => describe(registry),

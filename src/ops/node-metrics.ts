@@ -2,8 +2,7 @@
  * Gauges that are sampled from the node at each scrape. They all come from one sample, so a scrape never shows a leader
  * without a token.
  */
-import { LISTED_OUTCOMES } from "../ports/application.ts";
-import { LOCK_STATES, type NodeSample, ROLES } from "../ports/observer.ts";
+import { type NodeSample, ROLES } from "../ports/observer.ts";
 import type { Gauge } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
@@ -36,15 +35,6 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "application_silent_seconds",
     "Time since the application last polled for leadership, or 0 while a long poll is pending.",
   );
-  const locksHeld = gauge("locks_held", "Number of named locks held by processes in this pod.");
-  const oldestHold = gauge("lock_oldest_hold_seconds", "Age of the oldest hold of a named lock in this pod, or 0.");
-  const longestWait = gauge("lock_longest_wait_seconds", "Longest current wait for a named lock in this pod, or 0.");
-  const locks = factory.gauge(
-    "tenure_locks",
-    "Number of named locks by state: held, kept, or wanted (waiters but no holder). Reported by the Raft leader only.",
-    ["state"],
-  );
-  const updateJobs = createJobMetrics(factory);
   const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz?wait.");
 
   return (sample, ready) => {
@@ -65,12 +55,6 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     updateCandidacy(sample);
     draining.set(Number(sample.draining));
     applicationIdle.set(sample.applicationIdleMs / 1_000);
-    locksHeld.set(sample.locksHeld);
-    oldestHold.set(sample.oldestHoldMs / 1_000);
-    longestWait.set(sample.longestWaitMs / 1_000);
-    locks.reset();
-    for (const state of LOCK_STATES) if (sample.locks !== null) locks.set({ state }, sample.locks[state]);
-    updateJobs(sample);
     readiness.set(Number(ready));
   };
 }
@@ -92,22 +76,6 @@ function createCandidacyMetrics(factory: MetricFactory): (sample: NodeSample) =>
     eligible.set(Number(sample.eligible));
     locksOnly.set(Number(sample.locksOnly));
     wantsLeadership.set(Number(sample.wantsLeadership));
-  };
-}
-
-function createJobMetrics(factory: MetricFactory): (sample: NodeSample) => void {
-  const records = factory.gauge(
-    "tenure_job_records",
-    "Number of job records in this pod's replica. The limit is 8,192.",
-  );
-  const jobs = factory.gauge(
-    "tenure_jobs",
-    "Number of jobs by the outcome of their last run: running, succeeded, failed, interrupted or unknown.",
-    ["outcome"],
-  );
-  return (sample) => {
-    records.set(sample.jobRecords);
-    for (const outcome of LISTED_OUTCOMES) jobs.set({ outcome }, sample.jobs[outcome]);
   };
 }
 

@@ -4,11 +4,8 @@
  * The status is computed from the clocks on every call and is never cached. Whenever leadership is uncertain, the
  * status is "not the leader". The response types are serialized directly, so their field names are public.
  */
-import { RUN_OUTCOMES } from "../job-records/table.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
-import type { OwnProgramReport, ProgramReport, ProgramRun, RelayReport } from "../features/programs/api.ts";
-import type { RevisionStatus, TrialStatus } from "../features/rollouts/api.ts";
 import type { HandoverCause } from "../raft/message.ts";
 
 /** The reasons that apply to the default lock and to named locks alike. */
@@ -99,8 +96,6 @@ export interface ClusterMember {
   readonly priority?: number | null;
   /** The member's IP address, or null if it is unknown. Versions before 0.7.0 omit the field. */
   readonly address?: string | null;
-  /** The workload of the member's program, if `tenure-run` has reported one. */
-  readonly workload?: string;
 }
 
 /** A running member of a group that appears to be lost. */
@@ -186,19 +181,6 @@ export interface ClusterResponse {
   readonly members: readonly ClusterMember[];
   /** Newest first. */
   readonly faults?: readonly PeerError[];
-  /**
-   * The leader's program, or the last one to exit while no application leads. Null if the leader's application does not
-   * report its state. Versions before 0.8.0 omit the field.
-   */
-  readonly program?: LeaderProgram | null;
-  /** The recent revisions. Like `trial`, absent unless a pod of the group has set TENURE_VERIFY_ROLLOUTS. */
-  readonly revisions?: readonly RevisionStatus[];
-  readonly trial?: TrialStatus | null;
-}
-
-export interface LeaderProgram extends ProgramRun {
-  /** The number of runs in all pods that have failed in the last ten minutes. */
-  readonly recentFailures: number;
 }
 
 /**
@@ -216,8 +198,6 @@ export interface PastTenure {
   readonly end: "released" | "superseded" | "current";
   /** This pod held the lock, and its lease expired or its client stopped just before that, whatever `end` is. */
   readonly lapsed?: true;
-  /** The program that ran under this token, if `tenure-run` has reported one. */
-  readonly program?: Pick<ProgramReport, "state" | "exit">;
   /** Null if this pod did not observe the tenure or learn the cause. Absent before 0.8.0. */
   readonly cause?: ChangeCause | null;
   /** Time since this node first and last saw the tenure as current. Null if it has not since joining the group. */
@@ -274,45 +254,14 @@ export interface Application {
   /** Sets this pod's priority until the sidecar exits. Null restores the configured priority. */
   setPriority(priority: number | null): void;
   priority(): number;
-  /** Records the program's state and sends it to the group. Throws `not_holder` unless this pod has held the token. */
-  reportProgram(report: OwnProgramReport): void;
-  reportRelay(report: RelayReport): void;
-  /** Records the workload whose program wants the default lock in this pod, and sends its name to the group. */
-  reportWorkload(name: string): void;
   /** Returns the status without recording application activity, for display and monitoring. */
   status(now?: Now): LeaderResponse;
   /** Returns the current holder, without recording application activity. */
   holder(): HolderResponse;
 }
 
-/** The response of `/jobs`. All times are in milliseconds since the Unix epoch. */
-export interface JobListResponse {
-  readonly group: string;
-  readonly self: string;
-  /** This pod's wall clock. */
-  readonly now: number;
-  /** The most recently started job comes first. */
-  readonly jobs: readonly JobListing[];
-}
-
-/** The last run of a job. */
-export interface JobListing {
-  readonly name: string;
-  readonly pod: string;
-  readonly startedAt: number;
-  readonly dueAt: number | null;
-  readonly keepUntil: number | null;
-  /** Null for the keep time of a lock, which is not a run. */
-  readonly outcome: ListedOutcome | null;
-  readonly durationMs: number | null;
-}
-
-export const LISTED_OUTCOMES = ["running", ...RUN_OUTCOMES] as const;
-export type ListedOutcome = (typeof LISTED_OUTCOMES)[number];
-
 /** Read-only views of the group for operators. */
 export interface Overview {
   cluster(): ClusterResponse;
   history(): HistoryResponse;
-  jobs(): JobListResponse;
 }

@@ -7,9 +7,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
 import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
-import type { ChangeCause, ListedOutcome } from "./application.ts";
-import type { ProgramExit, ProgramState, RelayReport } from "../features/programs/api.ts";
-import type { Verdict } from "../features/rollouts/api.ts";
+import type { ChangeCause } from "./application.ts";
 
 export { ROLES, type Role };
 
@@ -17,7 +15,12 @@ export const ELECTION_OUTCOMES = ["won", "lost", "refused"] as const;
 /** `refused` means that the PreVote did not reach a quorum, so the term was not incremented. */
 export type ElectionOutcome = (typeof ELECTION_OUTCOMES)[number];
 
-export type NodeEvent =
+/** Each feature adds a property with the union of its events. */
+export interface FeatureEvents {}
+
+export type NodeEvent = ElectionEvent | JobEvent | FeatureEvents[keyof FeatureEvents];
+
+export type ElectionEvent =
   | { readonly kind: "started"; readonly member: string; readonly incarnation: string; readonly version: string }
   /** A setting that has been removed from this version was provided. `instead` describes its replacement. */
   | { readonly kind: "settingIgnored"; readonly setting: string; readonly instead: string }
@@ -48,32 +51,6 @@ export type NodeEvent =
       readonly handover: boolean;
       readonly cause?: ChangeCause | null;
     }
-  /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
-  | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
-  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
-  /** A client in this pod requests a share of `of` partitions, and waits because the set is in use with `inUse`. */
-  | {
-      readonly kind: "partitionCountDiffers";
-      readonly set: string;
-      readonly client: string;
-      readonly of: number;
-      readonly inUse: number;
-    }
-  /** An operator in the pod `requestedBy` has revoked a hold in this pod. */
-  | { readonly kind: "lockRevoked"; readonly name: string; readonly token: FencingToken; readonly requestedBy: string }
-  /** A request of this pod to start a scheduled job has been decided. */
-  | {
-      readonly kind: "jobRequested";
-      readonly name: string;
-      readonly dueAt: number | null;
-      readonly outcome: JobRequestOutcome;
-      /** Why the job was not started. */
-      readonly reason?: string;
-      readonly routine?: boolean;
-    }
-  | JobEvent
-  /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
-  | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] }
   | { readonly kind: "transferStarted"; readonly target: string; readonly term: Term }
   | {
       readonly kind: "successorChosen";
@@ -107,22 +84,6 @@ export type NodeEvent =
   | { readonly kind: "leadershipRefused"; readonly client: string }
   /** The first time that an application which polls only occasionally has found another pod leading. */
   | { readonly kind: "occasionalPolling"; readonly leader: string }
-  /** The state of the leader's program in this pod has changed. `failed` is true at most once per token. */
-  | ({
-      readonly kind: "programChanged";
-      readonly token: FencingToken;
-      readonly state: ProgramState;
-      readonly failed: boolean;
-    } & Partial<ProgramExit>)
-  /** This pod has reached a verdict. `pod` is a pod of that revision. */
-  | {
-      readonly kind: "revisionJudged";
-      readonly revision: string;
-      readonly verdict: Verdict;
-      readonly reason: string | null;
-      readonly pod: string;
-    }
-  | { readonly kind: "revisionUnknown" }
   | { readonly kind: "eligibilityChanged"; readonly eligible: boolean }
   | { readonly kind: "priorityChanged"; readonly priority: number }
   | { readonly kind: "configurationChanged"; readonly voters: readonly string[]; readonly learners: readonly string[] }
@@ -153,13 +114,6 @@ export interface Observer {
   observe(event: NodeEvent): void;
 }
 
-export const JOB_REQUEST_OUTCOMES = ["started", "duplicate", "busy", "failed"] as const;
-export type JobRequestOutcome = (typeof JOB_REQUEST_OUTCOMES)[number];
-
-/** `wanted`: the lock is free and has waiters. `kept`: the lock is unavailable until its keep time has elapsed. */
-export const LOCK_STATES = ["held", "kept", "wanted"] as const;
-export type LockState = (typeof LOCK_STATES)[number];
-
 /** Gauge values, sampled on each scrape so that they cost nothing in between. */
 export interface NodeSample {
   readonly isLeader: boolean;
@@ -186,24 +140,8 @@ export interface NodeSample {
   /** Whether the application requests leadership, and this pod may become the leader. */
   readonly wantsLeadership: boolean;
   readonly draining: boolean;
-  /** The state of the program that last ran as the leader in this pod, or null if there is none to report. */
-  readonly program: ProgramState | null;
-  /** The verdict on this pod's revision, or null unless the pod verifies its rollouts. */
-  readonly verdict: Verdict | null;
-  /** Null if no relay has reported to this sidecar. */
-  readonly relay: RelayReport | null;
   /** Time since the application's last request, or 0 while it has a long poll pending. */
   readonly applicationIdleMs: number;
-  /** The number of named locks that clients in this pod hold. */
-  readonly locksHeld: number;
-  /** The age of the oldest hold and of the longest current wait among those clients, or 0 if there is none. */
-  readonly oldestHoldMs: number;
-  readonly longestWaitMs: number;
-  /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */
-  readonly locks: Readonly<Record<LockState, number>> | null;
-  readonly jobRecords: number;
-  /** The number of jobs by the outcome of their last run. */
-  readonly jobs: Readonly<Record<ListedOutcome, number>>;
 }
 
 /** The settings that limit how long a holder may stay silent. */

@@ -1,33 +1,7 @@
-/** The peer messages of job records (docs/internals/jobs.md). Their field names are part of the peer protocol. */
-import type { Term } from "../base/types.ts";
-import type { JobOperation, JobResult } from "../job-records/operation.ts";
+/** The messages that carry a large snapshot (J8). Their field names are part of the peer protocol. */
 import type { JobRecord } from "../job-records/table.ts";
 import type { InstallSnapshot } from "../raft/message.ts";
 import type { Snapshot } from "./storage.ts";
-
-/** A batch of operations from a member to the Raft leader. One batch is in flight at a time. */
-export interface JobRequest {
-  readonly kind: "jobRequest";
-  /** The term and the newest round that the member has seen, which identify the leadership that it addresses. */
-  readonly term: Term;
-  readonly round: number;
-  readonly bootId: number;
-  readonly seq: number;
-  /** Revision 5. The member's wall clock, in milliseconds since the Unix epoch (J6). */
-  readonly wallMs?: number;
-  readonly operations: readonly JobOperation[];
-}
-
-/** Sent once everything that the results depend on is committed. */
-export interface JobReply {
-  readonly kind: "jobReply";
-  readonly bootId: number;
-  readonly seq: number;
-  /** One for each operation. */
-  readonly results: readonly JobResult[];
-  /** Whether the group has a member that ignores job records. */
-  readonly isMixed: boolean;
-}
 
 export type SnapshotMessage = InstallSnapshot | { readonly kind: "joinAccepted"; readonly snapshot: Snapshot };
 
@@ -49,14 +23,6 @@ export interface SnapshotPartAck {
   readonly transfer: number;
   /** The number of records received. */
   readonly offset: number;
-}
-
-export type JobMessage = JobRequest | JobReply | SnapshotPart | SnapshotPartAck;
-
-const KINDS: ReadonlySet<string> = new Set(["jobRequest", "jobReply", "snapshotPart", "snapshotPartAck"]);
-
-export function isJobMessage(message: { readonly kind: string }): message is JobMessage {
-  return KINDS.has(message.kind);
 }
 
 /** Returns the message with a snapshot that has exactly these job records. */

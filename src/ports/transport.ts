@@ -7,14 +7,10 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { MemberId } from "../base/types.ts";
-import type { LockMessage } from "../features/locks/protocol/message.ts";
 import type { Member } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import type { PeerAddress } from "./discovery.ts";
-import type { JobMessage, JobReply, JobRequest, SnapshotPart, SnapshotPartAck } from "./snapshot-parts.ts";
-import type { OperatorMessage } from "../features/operator/api.ts";
-import type { ProgramRunsMessage } from "../features/programs/api.ts";
-import type { VerdictsMessage } from "../features/rollouts/api.ts";
+import type { SnapshotPart, SnapshotPartAck } from "./snapshot-parts.ts";
 import type { Snapshot } from "./storage.ts";
 
 /**
@@ -31,14 +27,13 @@ export type MembershipMessage =
   /** A notice from any member that a committed configuration of the group has removed this incarnation. */
   | { readonly kind: "removed"; readonly groupId: string; readonly member: MemberId };
 
-export type PeerMessage =
-  | VerdictsMessage
-  | Message
-  | LockMessage
-  | JobMessage
-  | OperatorMessage
-  | ProgramRunsMessage
-  | MembershipMessage;
+export type ElectionMessage = Message | MembershipMessage | SnapshotPart | SnapshotPartAck;
+
+/** Each feature adds a property with the union of its messages. */
+export interface FeatureMessages {}
+export type FeatureMessage = FeatureMessages[keyof FeatureMessages];
+
+export type PeerMessage = ElectionMessage | FeatureMessage;
 
 /** The identity that this node presents in handshakes. */
 export interface LocalPeer {
@@ -52,24 +47,13 @@ export interface LocalPeer {
 
 /** The first protocol revision that supports a group of two voters. */
 export const MIN_REVISION_TWO_VOTERS = 2;
-/** The first protocol revisions that support named locks and shares, respectively. */
-export const MIN_REVISION_LOCKS = 2;
-export const MIN_REVISION_SHARES = 3;
 /** The first protocol revision that supports recovery tickets. */
 export const MIN_REVISION_TICKETS = 4;
 /** The first protocol revision that supports job records. */
 export const MIN_REVISION_JOBS = 4;
 export const MIN_REVISION_JOB_OUTCOMES = 5;
-/** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
-export const MIN_REVISION_FAIRNESS = 5;
-/** The first protocol revision that supports requests for a permit of a semaphore. */
-export const MIN_REVISION_PERMITS = 5;
-/** The first protocol revision whose leaders renew holds before they know them by name (N12). */
-export const MIN_REVISION_LARGE_TABLES = 5;
 /** An older member would pass a stretched TTL on to its clients, which derive their stop time from it (L9). */
 export const MIN_REVISION_STRETCH = 5;
-/** The first protocol revision whose leaders forget a job only if its last run is the one that the request names. */
-export const MIN_REVISION_NAMED_FORGET = 6;
 /** The first protocol revision whose members make a pledge in response to a snapshot (R2). */
 export const MIN_REVISION_SNAPSHOT_PLEDGE = 7;
 /**
@@ -136,13 +120,10 @@ export interface Transport {
   /** Sends to whichever incarnation is connected under that name. Returns false if the message was dropped. */
   sendTo(name: string, message: MembershipMessage | SnapshotPart | SnapshotPartAck): boolean;
   /**
-   * Sends only if the connected peer is that exact incarnation. Returns false if the message was dropped. A named-lock
-   * message is also dropped if the peer does not support it or has a long send queue.
+   * Sends only if the connected peer is that exact incarnation. Returns false if the message was dropped. A feature's
+   * message is also dropped if the peer does not support it, and may be if the peer has a long send queue.
    */
-  send(
-    to: Member,
-    message: Message | LockMessage | JobRequest | JobReply | OperatorMessage | ProgramRunsMessage | VerdictsMessage,
-  ): boolean;
+  send(to: Member, message: Message | FeatureMessage): boolean;
   /** The incarnation connected under that name, or null. */
   connectedId(name: string): MemberId | null;
   /** The IP address of the named pod, which may be this one, or null if it is unknown. */

@@ -45,15 +45,8 @@ import {
 } from "./ticket-list.ts";
 import type { TicketPlan } from "./ticket-state.ts";
 import { defaultLockCover, ownTicket, pledgeEnd, recoveryAt } from "./tickets.ts";
-import {
-  fallbackTime,
-  runLeaderTasks,
-  pendingSuccessor,
-  preferredLearner,
-  rankMembers,
-  resign,
-  transferTarget,
-} from "./transfer.ts";
+import { fallbackTime, pendingSuccessor, preferredLearner, rankMembers, resign, transferTarget } from "./transfer.ts";
+import { runLeaderTasks } from "./leader-tasks.ts";
 import { type CoreView, type LockView, lockViewOf, viewOf } from "./view.ts";
 import { onPreVoteRequest, onVoteRequest } from "./voting.ts";
 

@@ -21,12 +21,12 @@ import { ClaimState } from "../lease/claim-state.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { appendClaim, onLeaderCommit } from "./claim.ts";
 import { commitTo } from "./commit.ts";
-import { leaseEnd } from "./leadership.ts";
 import type { AppendReply } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
+import { renewLease } from "./renewal.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
 import { trackLag } from "./responsiveness.ts";
-import { observeDurableIndex, observeRenewal } from "./stalls.ts";
+import { observeDurableIndex } from "./stalls.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { onPledgeReply } from "./ticket-list.ts";
@@ -142,27 +142,6 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   advanceCommit(state, leadership, now, out);
   const hasMoreToSend = progress.match < state.log.lastIndex && progress.match >= progress.sent;
   if ((hasMoreToSend || needsWaiver) && state.leadership !== null) sendAppend(state, progress, now, out);
-}
-
-function renewLease(
-  state: CoreState,
-  leadership: Leadership,
-  from: Member,
-  round: number,
-  now: Now,
-  out: Outbox,
-): void {
-  const [before, start] = [leaseEnd(state), leadership.lease.start(state.voterIds)];
-  const acked = leadership.lease.ackedAt(from.id);
-  leadership.lease.acknowledge(from.id, round);
-  // A stall that has cost the second voter its seat must still stretch the lease, or the next one would do the same.
-  const isPartner = state.voterIds.length === 1 && leadership.progress.get(from.id)?.locksOnly === false;
-  if (isPartner && acked !== null && now.holderMs - acked < state.timing.leaseDurationMs)
-    observeRenewal(state, acked, now);
-  const after = leaseEnd(state);
-  if (after === before) return;
-  out.event({ kind: "renewed" });
-  if (start !== null && leadership.lease.start(state.voterIds) !== start) observeRenewal(state, start, now);
 }
 
 /**

@@ -203,3 +203,18 @@ export type Message =
   | AppendReply
   | InstallSnapshot
   | Handover;
+
+const KINDS: Readonly<Record<Message["kind"], true>> = {
+  preVoteRequest: true,
+  preVoteReply: true,
+  voteRequest: true,
+  voteReply: true,
+  appendRequest: true,
+  appendReply: true,
+  installSnapshot: true,
+  handover: true,
+};
+
+export function isRaftMessage(message: { readonly kind: string }): message is Message {
+  return Object.hasOwn(KINDS, message.kind);
+}

@@ -1,19 +1,18 @@
 /**
- * Resignation and the choice of a successor (L7), and the tasks that a leader runs at the end of every step.
+ * Resignation and the choice of a successor (L7).
  *
  * A resigning leader stops holding the lock immediately, but remains the Raft leader until it can hand over (see
  * handover.ts). If no successor is available, it steps down and an election follows. How long the application may drain
  * beforehand is decided in src/node.
  */
-import { holderMs, type Member, monotonicMs, type Now } from "../base/types.ts";
+import { type Member, monotonicMs, type Now } from "../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
-import { appendClaim, appendRelease, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
+import { appendRelease } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
 import type { Outbox } from "./outbox.ts";
 import { openRound, trackedMembers } from "./replication.ts";
 import { isKeepingUp, isPrompt, isSilent, lagMsOf } from "./responsiveness.ts";
-import { stretchWhenDue } from "./stalls.ts";
 import type { CoreState, Leadership, Progress, Resignation } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 import { Ranking } from "./succession.ts";
@@ -41,7 +40,7 @@ export function fallbackTime({ timing }: CoreState, { startedAt }: Resignation):
 }
 
 /** Hands over once this leader's tenure and all previous ones have ended (L7). Steps down if no successor appears. */
-function handOverWhenDue(
+export function handOverWhenDue(
   state: CoreState,
   leadership: Leadership,
   resignation: Resignation,
@@ -165,26 +164,11 @@ function mayHaveFailed(state: CoreState, progress: Progress, now: Now): boolean 
   return !isPrompt(progress, state.timing, now) && others.some((other) => isPrompt(other, state.timing, now));
 }
 
-/**
- * Performs the leader's time-driven work. Runs after every input, not only after ticks, because a timer can fire late.
- */
-export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
-  const { leadership } = state;
-  if (leadership === null) return;
-  stretchWhenDue(state, leadership, now, out);
-  leadership.lease.discardRoundsBefore(holderMs(now.holderMs - state.leaderLeaseMs));
-  if (appendClaim(state, leadership, now, out)) openRound(state, leadership, now, out);
-  holdIfAllowed(state, now, out);
-  recordIssuedDeadline(state, leadership, now);
-  // An ineligible leader resigns as soon as any successor has the whole log, or will once the log stops growing.
+/** An ineligible leader resigns as soon as any successor has the whole log, or will once the log stops growing. */
+export function resignIfIneligible(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
   if (!state.eligible && !leadership.claimState.held) {
     const isReady = (progress: Progress): boolean => isKeepingUp(lagMsOf(state, progress, now), state.timing);
     const cause = state.leaving ? "signal" : "ineligible";
     if (rankSuccessors(state, null, now).some(isReady)) resign(state, { to: null, stopped: false, cause }, now, out);
   }
-  const { resignation } = leadership;
-  if (resignation !== null) handOverWhenDue(state, leadership, resignation, now, out);
-  // An unnecessary round would extend the promises, and with them the next leader's wait.
-  const isStillLeader = state.leadership === leadership;
-  if (isStillLeader && now.monotonicMs >= leadership.nextRoundAt) openRound(state, leadership, now, out);
 }

@@ -16,10 +16,9 @@ import {
   MAX_REMOVED,
   MAX_TOKEN_BASE,
 } from "../base/limits.ts";
-import { isMemberId } from "../base/types.ts";
-import type { FencingToken, LogIndex, MemberId, Term } from "../base/types.ts";
+import { isMemberId, type FencingToken, type LogIndex, type MemberId, type Term } from "../base/types.ts";
 import type { TenureHistory } from "../lease/register.ts";
-import { isLockName } from "../features/locks/protocol/name.ts";
+import { isLockName } from "../base/lock-name.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import type { Configuration, CoreSnapshot, Entry, Member } from "../raft/entry.ts";
 import { type JobChange, type JobRecord, RUN_STATES } from "../job-records/table.ts";

@@ -7,6 +7,9 @@
 import { isUtf8 } from "node:buffer";
 import * as v from "valibot";
 import { TenureError } from "../base/errors.ts";
+import { type ElectionMessage, type FeatureMessage, type PeerMessage, REVISION } from "../ports/transport.ts";
+import type { Schema } from "../schemas/state.ts";
+import { downgradeMessage } from "./downgrade.ts";
 import { frameOf } from "./frame.ts";
 import { MESSAGE_SCHEMAS } from "./schemas.ts";
 import {
@@ -25,17 +28,69 @@ import {
   welcomeSchema,
   type WireFrame,
 } from "./wire.ts";
-import { fromWire, toWire } from "./wire-names.ts";
+import { type MessageNames, WireNames } from "./wire-names.ts";
 
-/** A Map rather than an object, because the key is untrusted and could be a name such as "constructor". */
-const DIALLER_SCHEMAS: ReadonlyMap<string, v.GenericSchema<unknown, DiallerFrame>> = new Map<
-  string,
-  v.GenericSchema<unknown, DiallerFrame>
->([...Object.entries(MESSAGE_SCHEMAS), ["ping", pingSchema], ["refusal", refusalSchema]]);
+/** The peer messages of one feature. Its methods receive only messages of the kinds in `schemas`. */
+export interface MessageFormat {
+  readonly schemas: Readonly<Record<string, Schema<FeatureMessage>>>;
+  readonly wireNames?: MessageNames;
+  /** Removes what a peer of this protocol revision does not support. Null if it does not support the kind. */
+  downgrade(revision: number, message: FeatureMessage): FeatureMessage | null;
+  /** Whether a congested connection may drop the message. */
+  yieldsToBackpressure?(message: FeatureMessage): boolean;
+}
 
-/** Serializes a value into a length-prefixed frame. Throws `frame_too_large` above MAX_FRAME_BYTES. */
-export function encode(value: WireFrame): Buffer {
-  return frameOf(JSON.stringify(toWire(value)));
+/** The codec for everything that a dialler sends after the handshake. */
+export class MessageCodec {
+  /** A Map rather than an object, because the key is untrusted and could be a name such as "constructor". */
+  readonly #schemas = new Map<string, Schema<DiallerFrame>>(
+    Object.entries({ ...MESSAGE_SCHEMAS, ping: pingSchema, refusal: refusalSchema }),
+  );
+  readonly #formats = new Map<string, MessageFormat>();
+  readonly #names: WireNames;
+
+  constructor(formats: readonly MessageFormat[]) {
+    this.#names = new WireNames(formats.map(({ wireNames = {} }) => wireNames));
+    for (const format of formats) {
+      for (const [kind, schema] of Object.entries(format.schemas)) {
+        this.#schemas.set(kind, schema);
+        this.#formats.set(kind, format);
+      }
+    }
+  }
+
+  /** Throws like `encode`. */
+  encode(frame: WireFrame): Buffer {
+    return frameOf(JSON.stringify(this.#names.toWire(frame)));
+  }
+
+  /** Throws `frame_malformed`. */
+  decode(body: Buffer): DiallerFrame {
+    const value = this.#names.fromWire(parse(body));
+    const kind = kindOf(value);
+    const schema = this.#schemas.get(kind);
+    return schema === undefined ? unknownFrame(kind) : validate(schema, kind, value);
+  }
+
+  /** Returns null if a peer of this protocol revision does not support the kind. */
+  downgrade(revision: number, message: PeerMessage): PeerMessage | null {
+    if (revision >= REVISION) return message;
+    if (isElectionMessage(message)) return downgradeMessage(revision, message);
+    return this.#formats.get(message.kind)?.downgrade(revision, message) ?? null;
+  }
+
+  yieldsToBackpressure(message: PeerMessage): boolean {
+    return !isElectionMessage(message) && this.#formats.get(message.kind)?.yieldsToBackpressure?.(message) === true;
+  }
+}
+
+function isElectionMessage(message: PeerMessage): message is ElectionMessage {
+  return Object.hasOwn(MESSAGE_SCHEMAS, message.kind);
+}
+
+/** Serializes a frame of the transport itself, with its length prefix. Throws `frame_too_large` above MAX_FRAME_BYTES. */
+export function encode(frame: Exclude<WireFrame, PeerMessage>): Buffer {
+  return frameOf(JSON.stringify(frame));
 }
 
 /** Decodes the dialler's first frame. Throws `peer_protocol` for a different protocol, or `frame_malformed`. */
@@ -52,14 +107,6 @@ export function decodeHello(body: Buffer): Hello {
 export function ungroupedLegacyPeerOf({ code, cause }: TenureError): string | null {
   const { success, output } = v.safeParse(ungroupedLegacyHelloSchema, cause);
   return code === "peer_protocol" && success ? output.from.name : null;
-}
-
-/** Decodes a frame that the dialler sends after the handshake. Throws `frame_malformed`. */
-export function decodeDiallerFrame(body: Buffer): DiallerFrame {
-  const value = fromWire(parse(body));
-  const kind = kindOf(value);
-  const schema = DIALLER_SCHEMAS.get(kind);
-  return schema === undefined ? unknownFrame(kind) : validate(schema, kind, value);
 }
 
 /**

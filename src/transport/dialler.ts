@@ -12,8 +12,7 @@ import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import { explain } from "./explain.ts";
 import type { PeerIdentity, LocalIdentity } from "./handshake.ts";
-import { OutboundConnection } from "./outbound-connection.ts";
-import type { OutboundPeer, PeerTls } from "./outbound-connection.ts";
+import { OutboundConnection, type OutboundPeer, type PeerTls } from "./outbound-connection.ts";
 
 export interface DiallerEvents {
   connected(peer: OutboundPeer, address: PeerAddress): void;

@@ -16,10 +16,17 @@ import {
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
 import { isExpired, validateCertificate } from "./certificate.ts";
-import { decodeDiallerFrame, decodeHello, encode } from "./codec.ts";
+import { decodeHello, encode, type MessageCodec } from "./codec.ts";
 import { Connection } from "./connection.ts";
-import { agreedGroupId, isSelf, validateHandshake, createRefusal, revisionOf, createWelcome } from "./handshake.ts";
-import type { LocalIdentity } from "./handshake.ts";
+import {
+  agreedGroupId,
+  isSelf,
+  validateHandshake,
+  createRefusal,
+  revisionOf,
+  createWelcome,
+  type LocalIdentity,
+} from "./handshake.ts";
 import type { DiallerFrame, Hello, Refusal } from "./wire.ts";
 
 export interface InboundEvents {
@@ -46,6 +53,7 @@ export interface InboundOptions {
   readonly tls: InboundTls | null;
   /** Returns this node's current identity. */
   readonly local: () => LocalIdentity;
+  readonly codec: MessageCodec;
   readonly events: InboundEvents;
 }
 
@@ -65,7 +73,7 @@ export class InboundConnection {
   constructor(options: InboundOptions) {
     this.#options = options;
     this.#connection = new Connection<Hello | DiallerFrame>(options.socket, MAX_HANDSHAKE_FRAME_BYTES, {
-      decode: (body) => (this.#member === null ? decodeHello(body) : decodeDiallerFrame(body)),
+      decode: (body) => (this.#member === null ? decodeHello(body) : options.codec.decode(body)),
       frame: (frame) => this.#onFrame(frame),
       violation: (error) => this.#refuse(error),
       closed: (error) => options.events.closed(error instanceof TenureError ? error : null, this.#name),

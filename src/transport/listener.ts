@@ -13,13 +13,13 @@ import { addressOf, pickEvictionVictim } from "../net/eviction.ts";
 import { listen } from "../net/listen.ts";
 import type { PeerMessage } from "../ports/transport.ts";
 import type { Member } from "../raft/entry.ts";
+import type { MessageCodec } from "./codec.ts";
 import { chainErrorOf } from "./certificate.ts";
 import { explain } from "./explain.ts";
 import { HandshakeGate } from "./handshake-gate.ts";
 import type { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
 import type { InboundPeer, LocalIdentity } from "./handshake.ts";
-import { InboundConnection } from "./inbound-connection.ts";
-import type { InboundTls } from "./inbound-connection.ts";
+import { InboundConnection, type InboundTls } from "./inbound-connection.ts";
 import type { PeerTls } from "./outbound-connection.ts";
 import type { TlsFiles, TlsMaterial } from "./tls-files.ts";
 
@@ -37,6 +37,7 @@ export interface ListenerOptions {
   /** Null for plain TCP. */
   readonly tls: PeerTls | null;
   readonly local: () => LocalIdentity;
+  readonly codec: MessageCodec;
   readonly events: ListenerEvents;
 }
 
@@ -165,6 +166,7 @@ export class Listener {
       socket,
       tls: tls === null || tlsSocket === null ? null : inboundTlsOf(tlsSocket, tls.service),
       local,
+      codec: this.#options.codec,
       events: {
         admit: (member, groupId) => this.#admit(pending, connection, { member, groupId, host: pending.address }),
         probed: (member, groupId) => {

@@ -31,8 +31,9 @@ import {
   releaseOf,
   createRefusal,
   revisionOf,
+  type PeerIdentity,
+  type LocalIdentity,
 } from "./handshake.ts";
-import type { PeerIdentity, LocalIdentity } from "./handshake.ts";
 import { Pings } from "./pings.ts";
 import type { TlsFiles } from "./tls-files.ts";
 import type { AcceptorFrame, Refusal, Welcome } from "./wire.ts";

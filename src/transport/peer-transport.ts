@@ -9,7 +9,6 @@ import { TenureError } from "../base/errors.ts";
 import { hostPort, parseHostPort } from "../base/host-port.ts";
 import { LOCK_BACKPRESSURE_BYTES, PEER_PING_INTERVAL_MS } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
-import { yieldsToBackpressure } from "../features/locks/protocol/message.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type {
   ProbeResult,
@@ -22,11 +21,11 @@ import type {
 import type { Member } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import { AddressBook } from "./address-book.ts";
-import { encode, ungroupedLegacyPeerOf } from "./codec.ts";
+import { MessageCodec, type MessageFormat, ungroupedLegacyPeerOf } from "./codec.ts";
 import { Dialler } from "./dialler.ts";
 import { explain } from "./explain.ts";
 import { HandshakeRateLimiter } from "./handshake-rate-limiter.ts";
-import { type InboundPeer, type PeerIdentity, type LocalIdentity, downgradeMessage } from "./handshake.ts";
+import type { InboundPeer, LocalIdentity, PeerIdentity } from "./handshake.ts";
 import { Listener } from "./listener.ts";
 import type { PeerTls } from "./outbound-connection.ts";
 import { reachableHost } from "./own-address.ts";
@@ -44,6 +43,8 @@ export interface PeerTransportOptions {
   readonly tlsDir: string | null;
   /** Returns a number in [0, 1), for backoff jitter. */
   readonly random: () => number;
+  /** Returns the messages of the features, which do not exist until the node does. Called by `start`. */
+  readonly formats: () => readonly MessageFormat[];
 }
 
 /** `start` throws `tls_unusable` or `listen_failed`. */
@@ -56,6 +57,7 @@ export class PeerTransport implements Transport {
   readonly #diallerRuns = new Set<Promise<void>>();
   /** Shared by inbound and outbound handshakes, because they use the same event loop. */
   readonly #rateLimiter = new HandshakeRateLimiter();
+  #codec = new MessageCodec([]);
   #members: readonly Member[] = [];
   #local: LocalPeer | null = null;
   #handlers: TransportHandlers | null = null;
@@ -94,6 +96,7 @@ export class PeerTransport implements Transport {
     assert(this.#local === null, "the transport must be started only once");
     this.#local = local;
     this.#handlers = handlers;
+    this.#codec = new MessageCodec(this.#options.formats());
     const { tlsDir, port } = this.#options;
     const host = this.#options.host === "localhost" ? "127.0.0.1" : this.#options.host;
     const files = tlsDir === null ? null : await openTls(tlsDir);
@@ -101,6 +104,7 @@ export class PeerTransport implements Transport {
     const listener = new Listener({
       tls: this.#peerTls(),
       local: () => this.#localIdentity(),
+      codec: this.#codec,
       events: {
         message: (...args) => this.#activeHandlers()?.message(...args),
         failed: (source, cause) => {
@@ -264,10 +268,10 @@ export class PeerTransport implements Transport {
       const dialler = this.#diallers.get(name);
       const revision = dialler?.peer?.revision ?? null;
       if (dialler === undefined || revision === null) return false;
-      const downgraded = downgradeMessage(revision, message);
-      if (downgraded === null || (yieldsToBackpressure(message) && dialler.queuedBytes > LOCK_BACKPRESSURE_BYTES))
-        return false;
-      return dialler.send(encode(downgraded));
+      const downgraded = this.#codec.downgrade(revision, message);
+      const isCongested = dialler.queuedBytes > LOCK_BACKPRESSURE_BYTES;
+      if (downgraded === null || (isCongested && this.#codec.yieldsToBackpressure(message))) return false;
+      return dialler.send(this.#codec.encode(downgraded));
     } catch (error) {
       if (!(error instanceof TenureError)) throw error;
       this.#reportError(error, name);

@@ -6,8 +6,7 @@ import { systemCodeOf, TenureError } from "../base/errors.ts";
 import { MAX_CONCURRENT_PROBES, PROBE_TIMEOUT_MS } from "../base/limits.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { ProbeResult } from "../ports/transport.ts";
-import { OutboundConnection } from "./outbound-connection.ts";
-import type { OutboundOptions, OutboundPeer } from "./outbound-connection.ts";
+import { OutboundConnection, type OutboundOptions, type OutboundPeer } from "./outbound-connection.ts";
 
 const UNCLEAR = { kind: "unclear" } as const;
 /** These errors prove that the address has a peer of this protocol, but one that this node cannot form a group with. */

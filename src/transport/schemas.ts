@@ -1,33 +1,28 @@
 /**
- * The schema of each peer message. Beyond field types, the schemas enforce the structural rules of Raft: the entries of
+ * The schemas of the election's messages. Beyond field types, the schemas enforce the structural rules of Raft: the entries of
  * an append are contiguous, and their terms never decrease. State shared with the disk format is in src/schemas.
  */
 import * as v from "valibot";
 import {
   MAX_APPEND_ENTRIES,
   MAX_GROUP_LEASE_DURATION_MS,
-  MAX_HISTORY,
   MAX_LEASE_DURATION_MS,
   MAX_MEMBERS,
-  MAX_REVISION_PODS,
-  MAX_REVISIONS,
+  MAX_POD_REVISION_LENGTH,
+  MAX_SNAPSHOT_PART_RECORDS,
 } from "../base/limits.ts";
 import { namedLockTtlMs } from "../lease/timing.ts";
-import type { PeerMessage } from "../ports/transport.ts";
+import type { ElectionMessage } from "../ports/transport.ts";
 import { type AppendReply, type AppendRequest, HANDOVER_CAUSES, type InstallSnapshot } from "../raft/message.ts";
-import { exitFields, programState, workloadName } from "../features/programs/messages.ts";
 import type { Schema } from "../schemas/state.ts";
 import * as state from "../schemas/state.ts";
-import { podRevision, verdictList } from "../features/rollouts/messages.ts";
-import { jobReply, jobRequest, snapshotPartAck, snapshotPartOf } from "../features/jobs/messages.ts";
-import { lockReportSchema, lockTableChunkSchema, lockUpdateSchema } from "../features/locks/messages.ts";
-import { operatorRequest, operatorResponse } from "../features/operator/messages.ts";
 import { durationUpTo, originTimestamp } from "./time-schemas.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
 const { liveTerm, memberId, memberSchema, snapshot, term, ticket } = state;
 
-const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
+export const podRevision = v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_POD_REVISION_LENGTH));
+export const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
 const flag = v.boolean();
 
 const durationMs = durationUpTo(MAX_LEASE_DURATION_MS);
@@ -115,27 +110,12 @@ const installSnapshot: Schema<InstallSnapshot> = v.pipe(
 
 const joinAccepted = v.object({ kind: v.literal("joinAccepted"), snapshot });
 
-const rolloutView = v.object({
-  presence: list(
-    v.object({ revision: podRevision, pods: list(state.nameSchema, 1, MAX_REVISION_PODS) }),
-    0,
-    MAX_REVISIONS,
-  ),
-  trial: v.nullable(v.object({ revision: podRevision, pod: state.nameSchema })),
-});
+/** Makes it a compile error to add a kind of message without a schema. */
+export type SchemasOf<M extends { readonly kind: string }> = {
+  readonly [Kind in M["kind"]]: Schema<Extract<M, { readonly kind: Kind }>>;
+};
 
-const programRun = v.object({
-  pod: state.nameSchema,
-  token: state.token,
-  state: programState,
-  exit: v.nullable(v.object(exitFields)),
-  forMs: count,
-});
-
-/** The mapped type makes it a compile error to add a message kind without a schema. */
-export const MESSAGE_SCHEMAS: {
-  readonly [Kind in PeerMessage["kind"]]: Schema<Extract<PeerMessage, { readonly kind: Kind }>>;
-} = {
+export const MESSAGE_SCHEMAS: SchemasOf<ElectionMessage> = {
   preVoteRequest: v.object({
     kind: v.literal("preVoteRequest"),
     term: liveTerm,
@@ -159,21 +139,14 @@ export const MESSAGE_SCHEMAS: {
     isManual: v.exactOptional(v.literal(true)),
     cause,
   }),
-  lockReport: lockReportSchema,
-  lockUpdate: lockUpdateSchema,
-  lockTable: lockTableChunkSchema,
-  jobRequest,
-  jobReply,
-  snapshotPart: snapshotPartOf(v.union([installSnapshot, joinAccepted])),
-  snapshotPartAck,
-  operatorRequest,
-  operatorResponse,
-  programRuns: v.object({
-    kind: v.literal("programRuns"),
-    runs: list(programRun, 0, MAX_HISTORY),
-    workload: v.exactOptional(workloadName),
+  snapshotPart: v.object({
+    kind: v.literal("snapshotPart"),
+    transfer: integer,
+    offset: count,
+    jobs: list(state.jobRecord, 1, MAX_SNAPSHOT_PART_RECORDS),
+    message: v.exactOptional(v.union([installSnapshot, joinAccepted])),
   }),
-  verdicts: v.object({ kind: v.literal("verdicts"), records: verdictList, view: v.exactOptional(rolloutView) }),
+  snapshotPartAck: v.object({ kind: v.literal("snapshotPartAck"), transfer: integer, offset: count }),
   joinRequest: v.object({ kind: v.literal("joinRequest"), withoutTickets: v.exactOptional(v.literal(true)) }),
   joinElsewhere: v.object({ kind: v.literal("joinElsewhere"), leader: memberSchema }),
   joinAccepted,

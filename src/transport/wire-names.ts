@@ -1,52 +1,23 @@
 /**
  * The message kinds and fields whose names on the wire differ from those in the code. Wire names are frozen, so the
- * codec translates them, and no other file uses them. Everything that is not listed has the same name in both.
+ * codec translates them. Everything that neither this file nor a feature lists has the same name in both.
  */
 import type { PeerMessage } from "../ports/transport.ts";
 
 /** By the name in the code: the wire name, and the names within the field's value or within each of its items. */
 type Names = Readonly<Record<string, string | readonly [wireName: string, nested: Names]>>;
 
-const TIMESTAMP: Names = { bootId: "life" };
-const ASSIGNEE: Names = { size: "of" };
+export type MessageNames = Partial<Record<PeerMessage["kind"], readonly [wireKind: string, fields: Names]>>;
+
+export const TIMESTAMP: Names = { bootId: "life" };
 const PLEDGE_REQUEST: Names = { pledge: ["pledge", { origin: ["origin", TIMESTAMP] }] };
 
-const MESSAGES: Partial<Record<PeerMessage["kind"], readonly [wireKind: string, fields: Names]>> = {
+const MESSAGES: MessageNames = {
   appendRequest: ["appendRequest", PLEDGE_REQUEST],
   installSnapshot: ["installSnapshot", PLEDGE_REQUEST],
   snapshotPart: ["snapshotPart", { message: ["message", PLEDGE_REQUEST] }],
   appendReply: ["appendReply", { wantsLock: "asking", hasClientId: "named", origin: ["word", TIMESTAMP] }],
   handover: ["handover", { origin: ["word", TIMESTAMP] }],
-  lockReport: [
-    "lockAsk",
-    {
-      ackedSeq: "heard",
-      origin: ["word", TIMESTAMP],
-      rows: ["rows", { isSubscribed: "looks", assignee: ["seat", ASSIGNEE] }],
-      shares: ["shares", ASSIGNEE],
-    },
-  ],
-  lockUpdate: [
-    "lockTell",
-    {
-      seq: "number",
-      baseSeq: "since",
-      ackedReportAt: "heard",
-      origin: ["word", TIMESTAMP],
-      ttlMs: "goodForMs",
-      graceMs: "closedMs",
-      rows: ["rows", { assignee: ["seat", ASSIGNEE] }],
-      shares: ["shares", ASSIGNEE],
-    },
-  ],
-  lockTable: [
-    "lockTable",
-    {
-      graceMs: "closedMs",
-      peers: ["peers", TIMESTAMP],
-      rows: ["rows", { holder: ["holder", { assignee: ["seat", ASSIGNEE] }] }],
-    },
-  ],
 };
 
 /** The translation of a kind or a field in one direction. A name that maps to null is dropped. */
@@ -55,17 +26,26 @@ interface Translation {
   readonly fields: ReadonlyMap<string, Translation | null> | null;
 }
 
-const TO_WIRE = translationsOf(MESSAGES, true);
-const FROM_WIRE = translationsOf(MESSAGES, false);
+export class WireNames {
+  readonly #toWire: ReadonlyMap<string, Translation | null>;
+  readonly #fromWire: ReadonlyMap<string, Translation | null>;
 
-/** Returns the value to serialize. The order of its fields is unchanged. */
-export function toWire(frame: { readonly kind: string }): unknown {
-  return translateFrame(frame, TO_WIRE);
-}
+  /** @param others the names in the messages of the features */
+  constructor(others: readonly MessageNames[]) {
+    const names = Object.fromEntries([MESSAGES, ...others].flatMap((each) => Object.entries(each)));
+    this.#toWire = translationsOf(names, true);
+    this.#fromWire = translationsOf(names, false);
+  }
 
-/** Translates a parsed frame, which has not been validated yet. */
-export function fromWire(value: unknown): unknown {
-  return translateFrame(value, FROM_WIRE);
+  /** Returns the value to serialize. The order of its fields is unchanged. */
+  toWire(frame: { readonly kind: string }): unknown {
+    return translateFrame(frame, this.#toWire);
+  }
+
+  /** Translates a parsed frame, which has not been validated yet. */
+  fromWire(value: unknown): unknown {
+    return translateFrame(value, this.#fromWire);
+  }
 }
 
 function translationsOf(names: Names, isToWire: boolean): ReadonlyMap<string, Translation | null> {

@@ -3,8 +3,7 @@ import { globSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { unreachable } from "../../src/base/assert.ts";
-import type { FaultKind, Capability } from "./kinds.ts";
-import { CAPABILITIES, rowOf } from "./kinds.ts";
+import { type FaultKind, type Capability, CAPABILITIES, rowOf } from "./kinds.ts";
 import { tryRun } from "./shell.ts";
 import { throttleRoot } from "./throttle.ts";
 

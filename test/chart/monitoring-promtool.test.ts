@@ -6,10 +6,9 @@ import { describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../src/base/limits.ts";
-import { createMetrics } from "../../src/ops/metrics.ts";
 import { RUN_OUTCOMES } from "../../src/job-records/table.ts";
-import { LISTED_OUTCOMES } from "../../src/ports/application.ts";
-import { ELECTION_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/ports/observer.ts";
+import { LISTED_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/features/jobs/api.ts";
+import { ELECTION_OUTCOMES } from "../../src/ports/observer.ts";
 import {
   alertsOf,
   fillIn,
@@ -23,6 +22,7 @@ import {
 } from "./support/monitoring.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
+import { createAllMetrics } from "../support/all-metrics.ts";
 
 const skipReason = missingPromtool();
 const GUIDE = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
@@ -75,7 +75,7 @@ describe("promtool test rules", () => {
 describe("promtool check metrics", () => {
   it("reports no problems in /metrics", async (context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const metrics = createMetrics({
+    const metrics = createAllMetrics({
       sample: nodeSample,
       ready: () => true,
       version: "1.2.3",
@@ -112,7 +112,7 @@ describe("promtool check config", () => {
 describe("the number of series", () => {
   it("is bounded for any number of peers", async () => {
     const peers = Array.from({ length: 2 * MAX_METRIC_PEERS }, (_, n) => ({ name: `app-${n}`, connected: true }));
-    const metrics = createMetrics({
+    const metrics = createAllMetrics({
       sample: () => nodeSample({ peers }),
       ready: () => true,
       version: "1.2.3",

@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { createMetrics } from "../../src/ops/metrics.ts";
 import { type Alert, alertsOf, queriesOf, readDashboard, readRules, ROOT, seriesIn } from "./support/monitoring.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
+import { createAllMetrics } from "../support/all-metrics.ts";
 
 const RUNBOOKS = join(ROOT, "docs", "runbooks");
 const RULE_TESTS = join(ROOT, "test", "chart", "rules");
@@ -21,7 +21,7 @@ const dashboard = readDashboard();
 const text = (...path: readonly string[]): string => readFileSync(join(ROOT, ...path), "utf8");
 
 function knownMetrics(): { readonly series: ReadonlySet<string>; readonly labels: ReadonlySet<string> } {
-  const metrics = createMetrics({ sample: nodeSample, ready: () => true, version: "1", alerting: watchOptions() });
+  const metrics = createAllMetrics({ sample: nodeSample, ready: () => true, version: "1", alerting: watchOptions() });
   const rows = metrics.describe();
   const series = rows.flatMap(({ name, type }) =>
     type === "histogram" ? ["bucket", "sum", "count"].map((end) => `${name}_${end}`) : [name],

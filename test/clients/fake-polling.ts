@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { isLockName } from "../../src/features/locks/protocol/name.ts";
+import { isLockName } from "../../src/base/lock-name.ts";
 import type { LeaderResponse } from "../../src/ports/application.ts";
 import { FakeLeaderRoutes } from "./fake-leader.ts";
 import {

@@ -2,7 +2,8 @@
  * Validates the messages of a client against docs/reference/session-protocol.md. It is independent of the sidecar's
  * parser, and stricter: it also rejects what a sidecar would tolerate but a correct client never sends.
  */
-import { isLockName, isSetName } from "../../src/features/locks/protocol/name.ts";
+import { isLockName } from "../../src/base/lock-name.ts";
+import { isSetName } from "../../src/features/locks/protocol/name.ts";
 
 const MAX_MESSAGE_BYTES = 256 * 1_024;
 const MAX_KEEP_MS = 31 * 24 * 3_600_000;

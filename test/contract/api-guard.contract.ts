@@ -9,8 +9,6 @@ import { readJson } from "../../src/api/body.ts";
 import { startLockApi } from "../../src/api/server.ts";
 import { HTTP_CLOSE_GRACE_MS, MAX_BODY_BYTES } from "../../src/base/limits.ts";
 import { createFakeApplication } from "../support/fake-application.ts";
-import { createFakeLocks } from "../support/fake-locks.ts";
-import { createFakeOperator } from "../support/fake-operator.ts";
 import { sendRequest as askAt, eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
@@ -326,9 +324,7 @@ describe("listening", () => {
   const start = (port: number, socketPath: string | null) => {
     const application = createFakeApplication();
     const where = { host: "127.0.0.1", port, socketPath };
-    const locks = createFakeLocks();
-    const operator = createFakeOperator(application, locks);
-    return startLockApi({ application, overview: application, operator, locks, ...where, onFault: () => {} });
+    return startLockApi({ application, overview: application, features: [], ...where, onFault: () => {} });
   };
 
   it("reports the port that is unavailable", async () => {

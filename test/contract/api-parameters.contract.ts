@@ -196,12 +196,7 @@ it.each(OPERATIONS)("$method $path rejects a cross-origin request", async ({ met
 
 it.each([{}, { "content-length": "0" }])("GET /leader responds synchronously with the headers %j", (headers) => {
   const application = createFakeApplication();
-  const route = createLeaderRoute(
-    application,
-    createClientTracker(application),
-    createWaiters(application, 1),
-    () => {},
-  );
+  const route = createLeaderRoute(application, createClientTracker(application), createWaiters(1), () => {});
   const req = Object.assign(new IncomingMessage(new Socket()), { method: "GET", url: "/leader", headers });
   const res = new ServerResponse(req);
   route(req, res);

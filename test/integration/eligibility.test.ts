@@ -1,10 +1,10 @@
 /** Eligibility and shutdown belong to the pod: named locks follow them in and between groups. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeLocks } from "../../src/features/locks/service.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 describe("a pod that is shutting down", () => {
   it("keeps draining and exits although its application reports that it is eligible", async () => {
@@ -28,7 +28,7 @@ describe("a pod that is made ineligible", () => {
   it("reports draining to a client that holds partitions, and ineligible to one that holds none", async () => {
     const world = await NodeWorld.formed(1);
     const application = new NodeApplication(world.node(0));
-    const locks = new NodeLocks(world.node(0));
+    const locks = featuresOf(world.node(0)).locks;
     const poll = (client: string) => locks.requestShare(shareRequestFor(2, client)).response;
     await world.until("the client holds both partitions", () => poll("holder").locks.length === 2);
     void application.setEligible(false);
@@ -39,7 +39,7 @@ describe("a pod that is made ineligible", () => {
   it("never renews a drained hold when it becomes eligible again, because the release may be in flight", async () => {
     const world = await NodeWorld.formed(1, { drainTimeoutMs: 5 * D });
     const application = new NodeApplication(world.node(0));
-    const locks = new NodeLocks(world.node(0));
+    const locks = featuresOf(world.node(0)).locks;
     const lock = () => locks.requestLock({ name: "report", client: "a", wants: "lock" }).response;
     const share = () => locks.requestShare(shareRequestFor(2, "b")).response;
     await world.until("both clients are holders", () => [lock().isLeader, share().locks.length === 2].every(Boolean));

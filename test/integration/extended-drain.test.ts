@@ -7,12 +7,12 @@ import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { type FencingToken, fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeOperator } from "../../src/features/operator/service.ts";
 import type { ExtensionResponse } from "../../src/ports/application.ts";
 import type { NodeWorld } from "../simulation/node-world.ts";
 import { D, U } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
+import { operatorOf } from "../simulation/features.ts";
 
 const TIMEOUT_MS = 8 * D;
 /** Shorter than the drain, so a client that only extends would time out if that ended its hold. */
@@ -60,7 +60,7 @@ async function ofDefaultLock(): Promise<Holder> {
 
 function namedLockIn(pods: LockPods, pod: number): Pick<Holder, "world" | "pod" | "evict" | "extend" | "hasSuccessor"> {
   const { world } = pods;
-  const operators = world.ordinals().map((each) => new NodeOperator(world.node(each)));
+  const operators = world.ordinals().map((each) => operatorOf(world.node(each)));
   const rival = (pod + 1) % 3;
   return {
     world,

@@ -277,7 +277,7 @@ describe("a pod whose application has failed as the leader", () => {
   ])("includes one whose program exits with status %i only if that is an error", async (status, leaders) => {
     const exit = (candidate: Candidate): void => {
       const token = present(candidate.api.status().token, "the pod leads");
-      candidate.api.reportProgram({ token, state: "exited", exit: { status, cause: "self" } });
+      candidate.programs.reportProgram({ token, state: "exited", exit: { status, cause: "self" } });
       candidate.stop();
     };
     expect(await leadersAfter(exit, [9, 5, 0])).toEqual(leaders);

@@ -4,9 +4,10 @@ import { forgetJob } from "../../src/features/jobs/forget.ts";
 import { countJobs, listJobs } from "../../src/features/jobs/listing.ts";
 import type { SessionEvent } from "../../src/features/locks/session/api.ts";
 import { REVISION } from "../../src/ports/transport.ts";
-import { downgradeMessage } from "../../src/transport/handshake.ts";
 import { D } from "../support/timing.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
+import { downgradeMessage } from "../support/codec.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -312,8 +313,8 @@ it("a job runs under a longer period that has already begun", async () => {
 
 describe("forgetting a job", () => {
   function request({ world }: JobPods, pod: number, name: string): Promise<unknown> {
-    const { pod: state, options } = world.node(pod);
-    return forgetJob(state.jobs, options.clock, name).catch((error: unknown) => error);
+    const node = world.node(pod);
+    return forgetJob(featuresOf(node).jobs.operations, node.options.clock, name).catch((error: unknown) => error);
   }
 
   async function forget(pods: JobPods, pod: number, name: string): Promise<unknown> {
@@ -340,7 +341,7 @@ describe("forgetting a job", () => {
     const job = { dueAt: pods.now() };
     await pods.run(leader, job);
     pods.pretendRevision(next, revision);
-    const { jobs } = world.node(sender).pod;
+    const jobs = featuresOf(world.node(sender)).jobs.operations;
     const { transport } = world.node(sender).options;
     const send = transport.send.bind(transport);
     vi.spyOn(transport, "send").mockImplementation((to, message) => {

@@ -3,9 +3,9 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { COMPACT_AFTER_ENTRIES } from "../../src/base/limits.ts";
 import type { LockResponse } from "../../src/features/locks/api.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -115,7 +115,7 @@ describe("keep times", () => {
   it("of 23 hours never skip a daily job, even on slow clocks", async () => {
     // Infrequent heartbeats make the days affordable.
     const timing = { leaseDurationMs: 10 * MINUTE_MS, heartbeatIntervalMs: 2 * MINUTE_MS, clockDrift: 0.1 };
-    const pods = new JobPods(new NodeWorld());
+    const pods = new JobPods(new FeatureWorld());
     const { world } = pods;
     for (const pod of [0, 1]) {
       world.machine(pod).clock.setRate(0.901, world.clock.nowMs);

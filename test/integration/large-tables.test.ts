@@ -1,7 +1,7 @@
 /** Tables whose reports to a new leader take longer than a TTL (N12), and the limit of a mixed group. */
 import { expect, it } from "vitest";
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../src/base/limits.ts";
-import { MIN_REVISION_LARGE_TABLES } from "../../src/ports/transport.ts";
+import { MIN_REVISION_LARGE_TABLES } from "../../src/features/locks/protocol/message.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";

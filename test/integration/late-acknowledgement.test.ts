@@ -1,14 +1,14 @@
 import { expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { NodeLocks } from "../../src/features/locks/service.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
+import { featuresOf } from "../simulation/features.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 it("a delayed grant does not revive a hold whose release was acknowledged late (N7)", async () => {
-  const world = await NodeWorld.formed(3, DEFAULTS);
+  const world = await FeatureWorld.formed(3, DEFAULTS);
   await world.run(15_000);
   if (world.leader() !== 0) await world.moveTo(0);
-  const locks = new NodeLocks(world.node(1));
+  const locks = featuresOf(world.node(1)).locks;
   const request = (client: string) => locks.requestLock({ name: "report", client, wants: "lock" }).response;
   await world.until("the first client acquires the lock", () => request("first").isLeader);
   const token = present(request("first").token, "a holder has a token");
@@ -21,7 +21,7 @@ it("a delayed grant does not revive a hold whose release was acknowledged late (
   vi.spyOn(transport, "send").mockImplementation((to, message) =>
     message.kind === "lockReport" && world.clock.nowMs < releasedAtMs + 9_400 ? true : send(to, message),
   );
-  const receiver = world.node(1).pod.locks;
+  const receiver = featuresOf(world.node(1)).locks.local;
   const receive = receiver.onMessage.bind(receiver);
   const delayed: Parameters<typeof receive>[] = [];
   let late: Parameters<typeof receive> | undefined;

@@ -41,7 +41,7 @@ describe("a frozen leader", () => {
     };
     await world.until("another pod works", isReplaced, 60_000);
     expect(world.clock.nowMs - frozenAtMs).toSatisfy((ms: number) => ms >= timeoutMs && ms < timeoutMs + 500);
-    const timeouts = world.events.map(({ event }) => event).filter(({ kind }) => kind === "clientTimedOut");
+    const timeouts = world.events.map(({ event }) => event).filter((event) => event.kind === "clientTimedOut");
     const setting = isContinuous ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
     expect(timeouts.map((event) => logLineFor(event, undefined).text)).toEqual([expect.stringContaining(setting)]);
   });

@@ -5,6 +5,7 @@ import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const BATCH = 50;
 const [ACQUIRE, SHARE] = [{ op: "acquire" }, { op: "share", of: 2 }] as const;
@@ -13,7 +14,7 @@ const ENTRIES_PER_ITEM = 8;
 
 function footprints(pods: LockPods): readonly number[] {
   return pods.world.ordinals().map((pod) => {
-    const { member, leader } = pods.world.node(pod).pod.locks.footprint;
+    const { member, leader } = featuresOf(pods.world.node(pod)).locks.local.footprint;
     return member + leader;
   });
 }

@@ -3,10 +3,10 @@
  * so the pod must still recognize its token when the partition heals (N7).
  */
 import { expect, it } from "vitest";
-import { NodeLocks } from "../../src/features/locks/service.ts";
 import { present } from "../../src/base/assert.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
+import { featuresOf } from "../simulation/features.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 const PARTITION_MS = 15_000;
 
@@ -14,14 +14,14 @@ it.each([
   { name: "a handover to a pod with a longer lease", leaseMs: 10_000, handoversAtMs: [500] },
   { name: "repeated handovers", leaseMs: 2_000, handoversAtMs: [3_000, 6_500, 10_000, 13_500] },
 ])("the next holder in that pod gets a higher token after $name", async ({ leaseMs, handoversAtMs }) => {
-  const world = new NodeWorld();
+  const world = new FeatureWorld();
   for (const [pod, options] of [DEFAULTS, DEFAULTS, withLease(leaseMs)].entries()) await world.add(pod, options);
   const isFormed = (): boolean => world.holders().length === 1 && world.configuration().voters.length === 3;
   await world.until("the group has formed", isFormed, 120_000);
   await world.run(3_000);
   if (world.leader() !== 0) await world.moveTo(0);
   await world.run(30_000, 100);
-  const locks = new NodeLocks(world.node(1));
+  const locks = featuresOf(world.node(1)).locks;
   const request = (client: string) => locks.requestLock({ name: "report", client, wants: "lock" }).response;
   await world.until("the first client acquires the lock", () => request("first").isLeader);
   const token = present(request("first").token, "a holder has a token");

@@ -6,10 +6,11 @@ import { fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeLocks } from "../../src/features/locks/service.ts";
 import type { LockResponse } from "../../src/features/locks/api.ts";
-import { MIN_REVISION_LOCKS } from "../../src/ports/transport.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { MIN_REVISION_LOCKS } from "../../src/features/locks/protocol/message.ts";
 import { Prng } from "../simulation/prng.ts";
 import { D } from "../support/timing.ts";
+import { featuresOf } from "../simulation/features.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 const STEP_MS = 10;
 /** How long a lock stays unavailable after its holder's pod is lost. */
@@ -17,8 +18,8 @@ const TTL = 2.5 * D;
 const NAME = "report";
 
 async function start(size: number, applicationTimeoutMs = 0) {
-  const world = await NodeWorld.formed(size, { applicationTimeoutMs });
-  const pods = world.ordinals().map((at) => new NodeLocks(world.node(at)));
+  const world = await FeatureWorld.formed(size, { applicationTimeoutMs });
+  const pods = world.ordinals().map((at) => featuresOf(world.node(at)).locks);
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const request = (at: number, client: string, name = NAME): LockResponse =>
     pod(at).requestLock({ name, client, wants: "lock" }).response;
@@ -118,7 +119,7 @@ describe("a named lock", () => {
     await world.kill(0);
     await world.start(0);
     expect(index - initial, "changes outnumber milliseconds").toBeGreaterThan(world.clock.nowMs - startedAtMs);
-    const restarted = new NodeLocks(world.node(0));
+    const restarted = featuresOf(world.node(0)).locks;
     expect(restarted.requestLock({ name: NAME, client: "a", wants: "lock" }).response.index).toBeGreaterThan(index);
   });
 

@@ -8,14 +8,15 @@ import { NodeApplication } from "../../src/node/services/application.ts";
 import { END_MARGIN_MS, MAX_OPERATIONS, NodeOperator } from "../../src/features/operator/service.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { LOCKS_PER_PAGE } from "../../src/features/operator/api.ts";
-import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
+import { operatorOf, featuresOf } from "../simulation/features.ts";
 
 async function start(size = 3) {
   const pods = await LockPods.start(size, { applicationTimeoutMs: 100 * D });
   const { world } = pods;
-  const operators = world.ordinals().map((pod) => new NodeOperator(world.node(pod)));
+  const operators = world.ordinals().map((pod) => operatorOf(world.node(pod)));
   const [leader = 0, first = 0, second = 0] = pods.byRole;
   /** Advances time until the operation has finished. `meanwhile` runs at every step. */
   const finish = async <T>(operation: Promise<T>, meanwhile = (): unknown => null): Promise<T> => {
@@ -105,7 +106,12 @@ describe("revoke", () => {
     const token = present(pods.request(first, "report", "holder").token, "the lock is held");
     pods.locks(first).resign("report", "holder", token, 0);
     await pods.acquire(first, "report", "holder");
-    const delayed = runCommand(world.node(first), { kind: "revoke", name: "report", token }, world.self(second));
+    const delayed = runCommand(
+      world.node(first),
+      featuresOf(world.node(first)).locks.local,
+      { kind: "revoke", name: "report", token },
+      world.self(second),
+    );
     expect(await delayed).toEqual({ kind: "ended" });
     await expect(finish(at(second).revoke("report", token))).rejects.toMatchObject({ code: "not_holder" });
     expect(pods.request(first, "report", "holder").isLeader).toBe(true);
@@ -150,15 +156,17 @@ describe("transfer", () => {
     expect(world.clock.nowMs).toBeGreaterThanOrEqual(actsUntil);
     await world.until("the target holds the lock", () => world.holders().includes(first));
     const delayed = { kind: "transfer", token: present(token, "the lock was held"), to: null } as const;
-    expect(await runCommand(world.node(first), delayed, world.self(second))).toEqual({ kind: "ended" });
+    expect(
+      await runCommand(world.node(first), featuresOf(world.node(first)).locks.local, delayed, world.self(second)),
+    ).toEqual({ kind: "ended" });
     expect(world.holders()).toEqual([first]);
   });
 
   it("waits for a drain timeout that is longer than the margin", async () => {
     const drainTimeoutMs = 2 * END_MARGIN_MS;
-    const world = await NodeWorld.formed(3, { drainTimeoutMs });
+    const world = await FeatureWorld.formed(3, { drainTimeoutMs });
     const [leader, follower] = [world.leader(), world.follower()];
-    const operators = world.ordinals().map((pod) => new NodeOperator(world.node(pod)));
+    const operators = world.ordinals().map((pod) => operatorOf(world.node(pod)));
     new NodeApplication(world.node(leader)).leader();
     const outcome = operators[follower]?.transfer(null).catch((error: unknown) => error);
     await world.run(drainTimeoutMs + 2 * D);
@@ -193,7 +201,7 @@ describe("diagnostics", () => {
     await world.run(D);
     pods.request(second, "report", "next");
     await world.run(D / 4);
-    const [holder, waiter] = [overviewOf(world, first).sample(), overviewOf(world, second).sample()];
+    const [holder, waiter] = [pods.locks(first).sample(), pods.locks(second).sample()];
     expect([holder.longestWaitMs, waiter.oldestHoldMs]).toEqual([0, 0]);
     expect(holder.oldestHoldMs).toBeGreaterThan(D);
     expect(waiter.longestWaitMs).toBeCloseTo(D / 4, -2);
@@ -205,7 +213,7 @@ describe("diagnostics", () => {
 
 it.each([true, false])("only a throwaway group's first leader skips its grace period (%s)", async (isThrowaway) => {
   const options: PodOptions & Pick<NodeOptions, "isThrowaway"> = { isThrowaway };
-  const pods = new LockPods(await NodeWorld.formed(1, options));
+  const pods = new LockPods(await FeatureWorld.formed(1, options));
   expect((await pods.acquire(0, "report", "a")) < D / 2).toBe(isThrowaway);
   await pods.world.kill(0);
   await pods.world.start(0);

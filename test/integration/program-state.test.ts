@@ -7,27 +7,29 @@ import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import type { ProgramExit, ProgramState } from "../../src/features/programs/api.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, FeatureWorld } from "../simulation/node-world.ts";
 import { Candidate } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const CRASH: ProgramExit = { status: 1, cause: "self" };
 const SETTLE_MS = 5_000;
 
 async function startGroup() {
-  const world = await NodeWorld.formed(3, DEFAULTS);
+  const world = await FeatureWorld.formed(3, DEFAULTS);
   const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
   await world.run(SETTLE_MS);
   const candidate = (pod: number): Candidate => present(candidates[pod], "the pod has an application");
   const overview = (pod: number) => new NodeOverview(world.node(pod), new NodeApplication(world.node(pod)));
   const report = (state: ProgramState, exit: ProgramExit | null = null): void => {
-    const { api } = candidate(world.leader());
-    api.reportProgram({ token: present(api.status().token, "the leader has a token"), state, exit });
+    const { api, programs } = candidate(world.leader());
+    programs.reportProgram({ token: present(api.status().token, "the leader has a token"), state, exit });
   };
   return {
     world,
     candidate,
     overview,
+    sample: (pod: number) => featuresOf(world.node(pod)).programs.sample(overview(pod).sample().token),
     report,
     status: (pod: number) => renderStatus(overview(pod).cluster(), overview(pod).history(), undefined),
     problems: (pod: number) => diagnose(overview(pod).cluster()).map(({ text }) => text),
@@ -46,10 +48,10 @@ async function startGroup() {
 describe("the workloads of a group's programs", () => {
   it("are a problem in every pod if two differ, but not if one is unknown", async () => {
     const { world, candidate, problems } = await startGroup();
-    for (const pod of [0, 1]) candidate(pod).api.reportWorkload("billing");
+    for (const pod of [0, 1]) candidate(pod).programs.reportWorkload("billing");
     await world.run(1_000);
     for (const pod of world.ordinals()) expect(problems(pod)).toEqual([]);
-    candidate(2).api.reportWorkload("wiki");
+    candidate(2).programs.reportWorkload("wiki");
     await world.run(1_000);
     for (const pod of world.ordinals()) {
       expect(problems(pod)).toEqual([expect.stringContaining(`wiki in ${nameOf(2)}`)]);
@@ -73,10 +75,10 @@ describe("the state of the leader's program", () => {
   });
 
   it("shows a crash loop in every pod, including one that joins later", async () => {
-    const { world, overview, status, problems, endLeader, failures } = await startGroup();
+    const { world, sample, status, problems, endLeader, failures } = await startGroup();
     const crashed = [await endLeader(CRASH), await endLeader(CRASH), await endLeader(CRASH)];
     expect(new Set(crashed).size).toBe(3);
-    expect(crashed.map((pod) => overview(pod).sample().program)).toEqual(["exited", "exited", "exited"]);
+    expect(crashed.map((pod) => sample(pod).program)).toEqual(["exited", "exited", "exited"]);
     expect(failures()).toBe(3);
     await world.add(3, DEFAULTS);
     await world.until("the new pod has joined", () => world.isMember(3));
@@ -108,15 +110,15 @@ describe("the state of the leader's program", () => {
   });
 
   it("is not an outage after a one-off task, unless the task completes again in the same pod", async () => {
-    const { world, overview, problems, endLeader, failures } = await startGroup();
+    const { world, sample, problems, endLeader, failures } = await startGroup();
     const done: ProgramExit = { status: 0, cause: "self" };
     for (const _ of world.ordinals()) await endLeader(done);
     await world.run(15_000);
     const leader = world.leader();
-    expect([overview(leader).sample().program, problems(leader), failures()]).toEqual([null, [], 0]);
+    expect([sample(leader).program, problems(leader), failures()]).toEqual([null, [], 0]);
     const token = present(world.status(leader).token, "the leader has a token");
-    new NodeApplication(world.node(leader)).reportProgram({ token, state: "exited", exit: done });
-    expect(overview(leader).sample().program).toBe("exited");
+    featuresOf(world.node(leader)).programs.reportProgram({ token, state: "exited", exit: done });
+    expect(sample(leader).program).toBe("exited");
   });
 
   it("counts a release without a report of the exit as a crash, until that report arrives", async () => {
@@ -126,39 +128,39 @@ describe("the state of the leader's program", () => {
     const former = await endLeader(null);
     expect(failures()).toBe(1);
     expect(status(world.leader())).toMatch(new RegExp(`${token} +${nameOf(former)} +crashed`, "u"));
-    candidate(former).api.reportProgram({ token, state: "ready", exit: null });
-    expect(world.node(former).pod.programs.own?.state).toBe("exited");
-    candidate(former).api.reportProgram({ token, state: "exited", exit: CRASH });
+    candidate(former).programs.reportProgram({ token, state: "ready", exit: null });
+    expect(featuresOf(world.node(former)).programs.runs.own?.state).toBe("exited");
+    candidate(former).programs.reportProgram({ token, state: "exited", exit: CRASH });
     await world.run(100);
     expect(failures()).toBe(1);
     expect(status(world.leader())).toContain("crashed (status 1)");
   });
 
   it("is unknown while an application leads that does not report it", async () => {
-    const { world, candidate, overview, endLeader } = await startGroup();
+    const { world, candidate, overview, sample, endLeader } = await startGroup();
     const former = await endLeader(CRASH);
     expect(world.ordinals().map((pod) => overview(pod).cluster().program)).toEqual([null, null, null]);
     const library = new Candidate(world, former);
     await world.run(SETTLE_MS);
     void candidate(world.leader()).api.transfer(nameOf(former));
     await world.until("the library leads", () => library.api.status().isLeader);
-    expect(overview(former).sample().program).toBeNull();
+    expect(sample(former).program).toBeNull();
   });
 
   it("is accepted only from the pod that has held the token", async () => {
     const { world, candidate } = await startGroup();
     const token = present(world.status(world.leader()).token, "the leader has a token");
     const ready = { token, state: "ready", exit: null } as const;
-    expect(() => candidate(world.follower()).api.reportProgram(ready)).toThrow("has not been the leader");
+    expect(() => candidate(world.follower()).programs.reportProgram(ready)).toThrow("has not been the leader");
     const unknown = { ...ready, token: fencingToken(token + 1_000) };
-    expect(() => candidate(world.leader()).api.reportProgram(unknown)).toThrow("has not been the leader");
+    expect(() => candidate(world.leader()).programs.reportProgram(unknown)).toThrow("has not been the leader");
   });
 });
 
 it("a relay that has stopped reporting holds no connections", async () => {
-  const { world, candidate, overview } = await startGroup();
-  candidate(0).api.reportRelay({ held: 4, rejected: 9 });
-  expect([overview(0).sample().relay, overview(1).sample().relay]).toEqual([{ held: 4, rejected: 9 }, null]);
+  const { world, candidate, sample } = await startGroup();
+  candidate(0).programs.reportRelay({ held: 4, rejected: 9 });
+  expect([sample(0).relay, sample(1).relay]).toEqual([{ held: 4, rejected: 9 }, null]);
   await world.run(11_000);
-  expect(overview(0).sample().relay).toEqual({ held: 0, rejected: 9 });
+  expect(sample(0).relay).toEqual({ held: 0, rejected: 9 });
 });

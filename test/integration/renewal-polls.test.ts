@@ -20,7 +20,7 @@ async function start() {
   const world = await NodeWorld.formed(3, { ...DEFAULTS, applicationTimeoutMs: 20_000, drainTimeoutMs: 10_000 });
   const pod = world.leader();
   const application = new NodeApplication(world.node(pod));
-  const waiters = createWaiters(application, 1);
+  const waiters = createWaiters(1);
   const disconnect = application.trackConnection(CLIENT);
   await world.run(3_000);
 

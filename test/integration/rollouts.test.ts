@@ -7,6 +7,7 @@ import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { CurrentHosts } from "../simulation/rollouts/hosts.ts";
 import type { RolloutPod, Template } from "../simulation/rollouts/pod.ts";
 import { withLease } from "./support/lock-clients.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const V1: Template = { revision: "v1", behavior: "works" };
 const V2: Template = { revision: "v2", behavior: "works" };
@@ -301,7 +302,7 @@ describe("a trial", () => {
     await cluster.run(120_000);
     expect([cluster.drains("trial"), [...cluster.everReady]]).toEqual([4, ["v1"]]);
     expect(diagnose(cluster.overviewIn(cluster.leader))[0]?.text).toContain("v2 of app was interrupted 4 times");
-    expect(cluster.world.node(cluster.podOf("v2").slot).pod.revisions.reportedVerdict).toBe("failed");
+    expect(featuresOf(cluster.world.node(cluster.podOf("v2").slot)).rollouts.revisions.reportedVerdict).toBe("failed");
   });
 
   const stallSidecar = ({ world }: RolloutCluster, { slot }: RolloutPod): void => {
@@ -368,7 +369,11 @@ describe("a trial", () => {
     const api = present(pod.api, "the sidecar must run");
     const close = api.trackConnection("client");
     const token = present(api.leader("client").token, "the pod must lead");
-    api.reportProgram({ token, state: "exited", exit: { status: 0, cause: "self" } });
+    featuresOf(cluster.world.node(pod.slot)).programs.reportProgram({
+      token,
+      state: "exited",
+      exit: { status: 0, cause: "self" },
+    });
     void api.resign(null, token);
     close();
     pod.behavior = "works";
@@ -387,7 +392,7 @@ describe("a trial", () => {
     await cluster.world.until("the join", () => pod.api?.ready() === true);
     cluster.world.isolate(pod.slot);
     await cluster.run(10_000);
-    expect([cluster.world.node(pod.slot).pod.revisions.view, pod.passesProbe]).toEqual([null, false]);
+    expect([featuresOf(cluster.world.node(pod.slot)).rollouts.revisions.view, pod.passesProbe]).toEqual([null, false]);
   });
 
   it("protects pods without the setting", async () => {

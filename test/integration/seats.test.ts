@@ -4,7 +4,6 @@ import { present } from "../../src/base/assert.ts";
 import { SEAT_RETENTION_MS } from "../../src/base/limits.ts";
 import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeOperator } from "../../src/features/operator/service.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { ticketOwners } from "../simulation/liveness.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
@@ -12,6 +11,7 @@ import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { D, H } from "../support/timing.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
 import { LockPods } from "./support/lock-pods.ts";
+import { operatorOf } from "../simulation/features.ts";
 
 const JOB = { locksOnly: true };
 
@@ -147,7 +147,7 @@ describe("a learner", () => {
     await world.run(D);
     await join(world, 5);
     await world.run(D);
-    const operators = world.ordinals().map((pod) => new NodeOperator(world.node(pod)));
+    const operators = world.ordinals().map((pod) => operatorOf(world.node(pod)));
     const api = route === "an operator command" ? operators[5] : new NodeApplication(world.node(world.leader()));
     let isDone = false;
     void api?.transfer("app-5").then(() => (isDone = true));

@@ -2,13 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { MAX_PERMITS } from "../../src/base/limits.ts";
 import { lockRows } from "../../src/cli/locks.ts";
-import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeOperator } from "../../src/features/operator/service.ts";
-import { NodeOverview } from "../../src/node/services/overview.ts";
-import { MIN_REVISION_PERMITS } from "../../src/ports/transport.ts";
+import { MIN_REVISION_PERMITS } from "../../src/features/locks/protocol/message.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
+import { featuresOf, operatorOf } from "../simulation/features.ts";
 
 const permit = (id: number, permits = 2) => ({ op: "acquire", id, name: "exports", permits }) as const;
 
@@ -126,8 +124,8 @@ describe("a request for a permit", () => {
     for (const client of [a, b, c]) client.send({ op: "release", id: 1 }, { op: "release", id: 2 });
     await world.run(10 * D);
     for (const pod of pods.byRole)
-      expect(world.node(pod).pod.locks.footprint).toMatchObject({ requests: 0, member: 0 });
-    expect(world.node(world.leader()).pod.locks.footprint.leader).toBe(3);
+      expect(featuresOf(world.node(pod)).locks.local.footprint).toMatchObject({ requests: 0, member: 0 });
+    expect(featuresOf(world.node(world.leader())).locks.local.footprint.leader).toBe(3);
   });
 
   it("is resumed by the name of its slot after a reconnect", async () => {
@@ -165,10 +163,7 @@ describe("a request for a permit", () => {
 });
 
 describe("the waiters of a semaphore", () => {
-  const lockCounts = ({ world }: LockPods) => {
-    const node = world.node(world.leader());
-    return new NodeOverview(node, new NodeApplication(node)).sample().locks;
-  };
+  const lockCounts = (pods: LockPods) => pods.locks(pods.world.leader()).sample().locks;
 
   it("are listed by the leader once per pod, and counted once each in the group's list", async () => {
     const { pods, world, b, c } = await startFull();
@@ -184,7 +179,7 @@ describe("the waiters of a semaphore", () => {
       ["exports/ (2)", `app-${leader} 2`, expect.stringMatching(`^app-${first} \\(.+\\), app-${second} \\(.+\\)$`)],
     ]);
     expect(lockCounts(pods)).toEqual({ held: 2, kept: 0, wanted: 0 });
-    const [operator] = pods.byRole.map((pod) => new NodeOperator(world.node(pod)));
+    const [operator] = pods.byRole.map((pod) => operatorOf(world.node(pod)));
     const listing = operator?.locks("exports");
     await world.run(D);
     const counts = (await listing)?.locks.map(({ name, waiters }) => [name, waiters] as const) ?? [];
@@ -212,7 +207,7 @@ it("5,000 callers queue for 64 permits and are served in order, while other lock
   const ids = Array.from({ length: 5_000 }, (_, at) => at + 1);
   client.send(...ids.map((id) => permit(id, MAX_PERMITS)));
   expect(await pods.acquire(follower, "report", "other")).toBeLessThan(D / 2);
-  expect(pods.world.node(follower).pod.locks.footprint.requests).toBe(ids.length + 1);
+  expect(featuresOf(pods.world.node(follower)).locks.local.footprint.requests).toBe(ids.length + 1);
   for (let released = 0; released < ids.length; released += MAX_PERMITS) {
     const batch = ids.slice(released, released + MAX_PERMITS);
     await client.until("granted", batch.at(-1));

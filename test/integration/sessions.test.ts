@@ -7,6 +7,7 @@ import { jobRecord } from "../../src/schemas/state.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const NAME = "orders/7";
 /** A few round trips. */
@@ -204,7 +205,7 @@ describe.each([
   it("moves at its last deadline, although the client keeps renewing", async () => {
     const { a, b, world, first, connect, now } = await contended();
     if (reason === "abandoned") a.send({ op: "abandon", id: 1 });
-    else if (reason === "revoked") world.node(first).pod.locks.revoke(NAME);
+    else if (reason === "revoked") featuresOf(world.node(first)).locks.local.revoke(NAME);
     else {
       a.close();
       connect("a").send(acquire(2, "another"));

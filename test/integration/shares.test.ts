@@ -4,16 +4,17 @@ import { present } from "../../src/base/assert.ts";
 import { REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
 import { NodeLocks } from "../../src/features/locks/service.ts";
 import type { ShareResponse } from "../../src/features/locks/api.ts";
-import { MIN_REVISION_LOCKS } from "../../src/ports/transport.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { MIN_REVISION_LOCKS } from "../../src/features/locks/protocol/message.ts";
 import { D } from "../support/timing.ts";
 import { shareRequestFor } from "./support/lock-pods.ts";
+import { featuresOf } from "../simulation/features.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 const TTL = 2.5 * D;
 
 async function start(podCount: number) {
-  const world = await NodeWorld.formed(podCount, { applicationTimeoutMs: 0 });
-  const pods = world.ordinals().map((at) => new NodeLocks(world.node(at)));
+  const world = await FeatureWorld.formed(podCount, { applicationTimeoutMs: 0 });
+  const pods = world.ordinals().map((at) => featuresOf(world.node(at)).locks);
   const pod = (at: number): NodeLocks => present(pods[at], "the pod must be running");
   const poll = (at: number, size = 64, client = "a", more = true): ShareResponse =>
     pod(at).requestShare(shareRequestFor(size, client, more)).response;

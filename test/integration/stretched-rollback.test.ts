@@ -9,6 +9,7 @@ import type { Pod } from "../simulation/upgrade/pod.ts";
 import { CURRENT, type Release, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
 import type { UpgradeWorld } from "../simulation/upgrade/world.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const releaseOf = (version: string): Release =>
   present(
@@ -188,7 +189,7 @@ it("no grant is stretched while 0.5.0 could resume a member from its disk", () =
     const group = new StalledGroup(2, V05);
     group.cutOffHolder();
     group.run(5_000);
-    expect(nodeOf(group.holder).pod.locks.holdOf("billing")).toBeNull();
+    expect(featuresOf(nodeOf(group.holder)).locks.local.holdOf("billing")).toBeNull();
   }));
 
 it.each([
@@ -199,7 +200,7 @@ it.each([
 ])("a group with job records passes to $next.version after a grace period of $graceMs ms", ({ next, graceMs }) =>
   outsideMicrotasks(() => {
     const group = new StalledGroup(2);
-    nodeOf(group.leader).pod.jobs.submit(() => ({ kind: "keep", name: "report", keepMs: 600_000 }));
+    featuresOf(nodeOf(group.leader)).jobs.operations.submit(() => ({ kind: "keep", name: "report", keepMs: 600_000 }));
     group.run(1_000);
     group.cutOffHolder();
     group.run(5_000);
@@ -215,8 +216,8 @@ describe("the last pod of a group with job records", () => {
   function guard() {
     const group = new StalledGroup(2);
     const { world, leader } = group;
-    const { pod, options } = nodeOf(leader);
-    pod.jobs.submit(() => ({ kind: "keep", name: "report", keepMs: 600_000 }));
+    const { options } = nodeOf(leader);
+    featuresOf(nodeOf(leader)).jobs.operations.submit(() => ({ kind: "keep", name: "report", keepMs: 600_000 }));
     group.run(1_000);
     group.cutOffHolder();
     group.run(5_000);

@@ -2,11 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
-import { NodeLocks } from "../../src/features/locks/service.ts";
 import type { GroupRecord } from "../../src/ports/group-lease.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
+import { featuresOf } from "../simulation/features.ts";
 
 const HEADROOM = 400;
 const SMALL = { ...DEFAULTS, limits: { tokenHeadroom: HEADROOM } };
@@ -21,7 +21,7 @@ async function leaderToken(world: NodeWorld): Promise<number> {
 /** Acquires and releases one named lock on the leader for that long. Returns its tokens. */
 async function cycle(world: NodeWorld, durationMs: number): Promise<readonly number[]> {
   const node = world.node(world.leader());
-  const locks = new NodeLocks(node);
+  const locks = featuresOf(node).locks;
   const tokens: number[] = [];
   for (const endMs = world.clock.nowMs + durationMs; world.clock.nowMs < endMs; await world.run(10)) {
     const { isLeader, token } = locks.requestLock({ name: "report", client: "worker", wants: "lock" }).response;

@@ -2,10 +2,10 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { messageOf } from "../../src/base/errors.ts";
-import { NodeOperator } from "../../src/features/operator/service.ts";
 import { nameOf, NodeWorld } from "../simulation/node-world.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
+import { operatorOf } from "../simulation/features.ts";
 
 const SLOW_SYNC_MS = 1_500;
 
@@ -13,7 +13,7 @@ describe.each(["the leader's pod", "another pod"])("a transfer that is requested
   async function start(targetRole: "learners" | "voters", syncMs: number) {
     const world = await NodeWorld.formed(4, { ...DEFAULTS, drainTimeoutMs: 10_000 });
     const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
-    const operators = world.ordinals().map((pod) => new NodeOperator(world.node(pod)));
+    const operators = world.ordinals().map((pod) => operatorOf(world.node(pod)));
     await world.run(3_000);
     // A learner whose demand is reported before that of the voters has a seat for a while.
     await world.until("an odd number of voters", () => world.configuration().voters.length === 3, 90_000);

@@ -2,13 +2,13 @@
 import type { MemberId } from "../../src/base/types.ts";
 import {
   MIN_REVISION_TWO_VOTERS,
-  MIN_REVISION_SHARES,
   type ProbeResult,
   type LocalPeer,
   type PeerMessage,
   type Transport,
   type TransportHandlers,
 } from "../../src/ports/transport.ts";
+import { MIN_REVISION_SHARES } from "../../src/features/locks/protocol/message.ts";
 import type { Member } from "../../src/raft/entry.ts";
 import type { Body, Network } from "./network.ts";
 

@@ -4,8 +4,9 @@
  */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type ClientTracker, createClientTracker, type LockQuery, type LongPollQuery } from "../../src/api/request.ts";
-import { handleLockRequest, handleShareRequest } from "../../src/api/long-poll.ts";
+import { type ClientTracker, createClientTracker, type LongPollQuery } from "../../src/api/request.ts";
+import type { LockQuery } from "../../src/features/locks/parameters.ts";
+import { handleLockRequest, handleShareRequest } from "../../src/features/locks/long-poll.ts";
 import { createWaiters, type Waiters } from "../../src/api/waiters.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { MAX_WAITERS } from "../../src/base/limits.ts";
@@ -42,7 +43,7 @@ function serverOf(sidecar: NodeProcess): Server {
   const resets = new Set<() => void>();
   const server = {
     callers: createClientTracker(sidecar.locks),
-    waiters: createWaiters(sidecar.application, MAX_WAITERS),
+    waiters: createWaiters(MAX_WAITERS),
     resets,
   };
   servers.set(sidecar, server);

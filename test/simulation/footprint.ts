@@ -83,5 +83,5 @@ function totalEntries({ machines }: World): number {
 }
 
 function entriesOf({ sidecar }: Machine): Readonly<Record<"requests" | "member" | "leader", number>> {
-  return sidecar?.node.pod.locks.footprint ?? { requests: 0, member: 0, leader: 0 };
+  return sidecar?.features?.locks.local.footprint ?? { requests: 0, member: 0, leader: 0 };
 }

@@ -3,13 +3,8 @@
  * waits or works, and repeats its waiting requests with the same run ID after its sidecar has restarted.
  */
 import { type FencingToken, holderMs } from "../../src/base/types.ts";
-import type {
-  ClientMessage,
-  JobRun,
-  ReleaseMessage,
-  Session,
-  SessionEvent,
-} from "../../src/features/locks/session/api.ts";
+import type { ClientMessage, ReleaseMessage, Session, SessionEvent } from "../../src/features/locks/session/api.ts";
+import type { JobRun } from "../../src/features/jobs/api.ts";
 import type { Environment } from "./environment.ts";
 import type { Machine } from "./machine.ts";
 import type { NodeProcess } from "./node-process.ts";

@@ -8,12 +8,13 @@
 import { TenureError } from "../../src/base/errors.ts";
 import { forgetJob } from "../../src/features/jobs/forget.ts";
 import { unixMs } from "../../src/ports/wall-clock.ts";
-import { REPORTED_OUTCOMES } from "../../src/features/locks/session/api.ts";
+import { REPORTED_OUTCOMES } from "../../src/features/jobs/api.ts";
 import { type JobCall, JobClient } from "./job-client.ts";
 import { describeNodes, longestLeaseMs } from "./liveness.ts";
 import { isServed, recoveryMs, responseMs } from "./lock-service.ts";
 import { check } from "./violation.ts";
 import type { World } from "./world.ts";
+import { featuresOf } from "./features.ts";
 
 /** "due" names its occurrences, "overlap" does too but has a lock for each, and "keep" relies on its keep time. */
 const JOBS = ["due", "overlap", "keep"] as const;
@@ -123,7 +124,7 @@ export class JobSchedule {
     const { sidecar, paused } = env.prng.pick(machines);
     if (sidecar === null || paused) return;
     this.#forgets += 1;
-    forgetJob(sidecar.node.pod.jobs, sidecar.clock, "due").catch((error: unknown) => {
+    forgetJob(featuresOf(sidecar.node).jobs.operations, sidecar.clock, "due").catch((error: unknown) => {
       if (!(error instanceof TenureError)) env.fail(error);
     });
   }

@@ -4,7 +4,7 @@
  */
 import { MAX_JOB_OCCURRENCES } from "../../src/base/limits.ts";
 import type { Member, MemberId } from "../../src/base/types.ts";
-import type { CapacityLimits } from "../../src/node/options.ts";
+import type { AllLimits } from "./features.ts";
 import { rowCountOf } from "../../src/features/locks/protocol/message.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
@@ -18,7 +18,7 @@ const SEND_WINDOW_UPDATES = 4;
 
 export class LimitMonitor {
   readonly #position: number;
-  readonly #limits: CapacityLimits & { readonly maxJobOccurrences: number };
+  readonly #limits: AllLimits & { readonly maxJobOccurrences: number };
   readonly #env: Environment;
   /** The newest round that this process has sent. */
   #round = 0;
@@ -29,7 +29,7 @@ export class LimitMonitor {
   /** The holds that timers have released during one event. */
   #releases = { event: 0, count: 0 };
 
-  constructor(position: number, limits: CapacityLimits, env: Environment) {
+  constructor(position: number, limits: AllLimits, env: Environment) {
     this.#position = position;
     this.#limits = { ...limits, maxJobOccurrences: MAX_JOB_OCCURRENCES };
     this.#env = env;

@@ -3,7 +3,7 @@
  * limit is drawn independently, and otherwise keeps its production value.
  */
 import { LOCK_TOKEN_RESERVE, MAX_APPEND_CHARACTERS, MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
-import type { CapacityLimits } from "../../src/node/options.ts";
+import type { AllLimits } from "./features.ts";
 import type { Prng } from "./prng.ts";
 
 /** The limits that the simulated transport enforces in place of src/transport. */
@@ -31,7 +31,7 @@ export const LIMIT_RANGES = {
   maxReleasesPerTurn: [2, 8],
   lockBackpressureBytes: [1_000, 8_000],
   maxPeerQueueBytes: [2_000, 32_000],
-} as const satisfies Partial<Record<keyof CapacityLimits | keyof TransportLimits, readonly [number, number]>>;
+} as const satisfies Partial<Record<keyof AllLimits | keyof TransportLimits, readonly [number, number]>>;
 
 export type LimitName = keyof typeof LIMIT_RANGES;
 export type LoweredLimits = Readonly<Partial<Record<LimitName, number>>>;

@@ -6,7 +6,7 @@
  * During the fault phase it may also crash or hang while it holds the lock. Afterwards it is well behaved: its work is
  * short, and it disconnects when it gives up waiting.
  */
-import type { LockQuery } from "../../src/api/request.ts";
+import type { LockQuery } from "../../src/features/locks/parameters.ts";
 import { assert } from "../../src/base/assert.ts";
 import type { LockResponse } from "../../src/features/locks/api.ts";
 import type { Response } from "./api-connection.ts";

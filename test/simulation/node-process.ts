@@ -6,10 +6,10 @@ import { AssertionError } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { type Member, memberId } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeLocks } from "../../src/features/locks/service.ts";
-import { NodeOperator } from "../../src/features/operator/service.ts";
+import type { NodeLocks } from "../../src/features/locks/service.ts";
+import type { NodeOperator } from "../../src/features/operator/service.ts";
 import { TenureNode } from "../../src/node/node.ts";
-import { type CapacityLimits, capacityLimits } from "../../src/node/options.ts";
+import { capacityLimits } from "../../src/node/options.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
 import { type PeerMessage, REVISION } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/raft/core.ts";
@@ -26,6 +26,9 @@ import type { Environment } from "./environment.ts";
 import { SimulatedTransport } from "./ports/transport-port.ts";
 import { formatEffects, formatInput } from "./format.ts";
 import { isChecked, Violation } from "./violation.ts";
+import { type AllLimits, attachFeatures, type Features, featuresOf, type SidecarOptions } from "./features.ts";
+import { podLockLimits } from "../../src/features/locks/pod/limits.ts";
+import { MAX_JOB_OPERATIONS } from "../../src/base/limits.ts";
 
 const NEW_CORE_EVENTS: ReadonlySet<NodeEvent["kind"]> = new Set(["founded", "joined", "rejoined"]);
 
@@ -53,11 +56,10 @@ export class NodeProcess {
   readonly transport: SimulatedTransport;
   readonly groupLease: SimulatedGroupLease;
   readonly node: TenureNode;
-  readonly limits: CapacityLimits;
+  readonly limits: AllLimits;
   readonly application: NodeApplication;
-  readonly locks: NodeLocks;
-  /** Null in seeds without operator commands. */
-  readonly operator: NodeOperator | null;
+  /** Null in a pod that runs only the election. */
+  readonly features: Features | null;
   readonly #env: Environment;
   readonly #monitor: LimitMonitor;
   /** Whether a graceful shutdown has begun. */
@@ -83,7 +85,7 @@ export class NodeProcess {
     this.clock = new SimulatedClock(this, env);
     this.storage = new SimulatedStorage(this, machine.disk, env);
     this.transport = new SimulatedTransport(this, env);
-    this.node = new TenureNode({
+    const options: SidecarOptions = {
       group: "simulated",
       name,
       podUid: machine.uid,
@@ -115,13 +117,27 @@ export class NodeProcess {
         maxTombstoneMs: maxTombstoneMs(swarm),
       },
       ...settings.overrides,
-    });
-    this.limits = capacityLimits(this.node.options);
+    };
+    this.node = new TenureNode(options);
+    this.limits = {
+      maxJobOperations: MAX_JOB_OPERATIONS,
+      ...podLockLimits(options.limits ?? {}),
+      ...capacityLimits(options),
+    };
     this.#monitor = new LimitMonitor(machine.position, this.limits, env);
     this.application = new NodeApplication(this.node);
-    this.locks = new NodeLocks(this.node);
-    this.operator = swarm.operatorEveryMs > 0 ? new NodeOperator(this.node) : null;
+    const hasOperator = swarm.operatorEveryMs > 0;
+    this.features = settings.isElectionOnly === true ? null : attachFeatures(this.node, options, hasOperator);
     this.application.onChange(() => machine.poll());
+  }
+
+  get locks(): NodeLocks {
+    return featuresOf(this.node).locks;
+  }
+
+  /** Null in seeds without operator commands. */
+  get operator(): NodeOperator | null {
+    return this.features?.operator ?? null;
   }
 
   get groupId(): string {

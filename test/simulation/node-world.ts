@@ -37,7 +37,9 @@ export interface PodOptions extends NonNullable<NodeSettings["overrides"]> {
 /** Default options of every pod. */
 const DEFAULT_OPTIONS = { groupLeaseDurationMs: null, drainTimeoutMs: 0, applicationTimeoutMs: 0 };
 
+/** Its pods run only the election. */
 export class NodeWorld {
+  protected readonly isElectionOnly: boolean = true;
   readonly events: { readonly name: string; readonly event: NodeEvent }[] = [];
   readonly directory: SimulatedDns;
   readonly groupLease: MemoryGroupLease;
@@ -100,7 +102,7 @@ export class NodeWorld {
 
   /** Starts pods 0 to size − 1 and waits until they form one group with a holder. */
   static async formed(size: number, options: PodOptions = {}): Promise<NodeWorld> {
-    const world = new NodeWorld();
+    const world = new this();
     for (let ordinal = 0; ordinal < size; ordinal += 1) await world.add(ordinal, options);
     await world.until("all pods follow one holder", () => {
       const follows = (ordinal: number): boolean => {
@@ -123,7 +125,12 @@ export class NodeWorld {
     const machine = this.machine(ordinal);
     assert(!machine.present, "the pod must not have been added before");
     const { timing = TIMING, ...overrides } = options;
-    machine.settings = { timing, priority: 0, overrides: { ...DEFAULT_OPTIONS, ...overrides } };
+    machine.settings = {
+      timing,
+      priority: 0,
+      isElectionOnly: this.isElectionOnly,
+      overrides: { ...DEFAULT_OPTIONS, ...overrides },
+    };
     machine.present = true;
     machine.apiTiming = IMMEDIATE;
     machine.syncMs = () => this.syncMs(ordinal);
@@ -306,6 +313,11 @@ export class NodeWorld {
   #sidecarOf(ordinal: number): NodeProcess {
     return present(this.machine(ordinal).sidecar, `${nameOf(ordinal)} must be running`);
   }
+}
+
+/** Its pods also run named locks, jobs, programs and rollouts. */
+export class FeatureWorld extends NodeWorld {
+  protected override readonly isElectionOnly = false;
 }
 
 export function nameOf(ordinal: number): string {

@@ -7,6 +7,7 @@ import type { Environment } from "./environment.ts";
 import { longestLeaseMs, waitUntil } from "./liveness.ts";
 import { check } from "./violation.ts";
 import type { World } from "./world.ts";
+import { featuresOf } from "./features.ts";
 
 /** Allowance for connections that are retried after the fault phase. */
 const SETTLE_MS = 20_000;
@@ -22,7 +23,7 @@ export function scheduleProgramReports(env: Environment, owners = new Map<number
     scheduleProgramReports(env, owners);
     for (const { sidecar, paused, name } of machines) {
       if (sidecar === null || paused) continue;
-      const run = sidecar.node.pod.programs.latest;
+      const run = featuresOf(sidecar.node).programs.runs.latest;
       check(
         run === null || owners.get(run.token) === run.pod,
         "announcement",
@@ -33,7 +34,7 @@ export function scheduleProgramReports(env: Environment, owners = new Map<number
       const state = prng.pick(PROGRAM_STATES);
       const exit = state === "exited" ? { status: prng.below(2), cause: prng.pick(EXIT_CAUSES) } : null;
       owners.set(token, name);
-      sidecar.application.reportProgram({ token, state, exit });
+      featuresOf(sidecar.node).programs.reportProgram({ token, state, exit });
     }
   });
 }
@@ -49,9 +50,9 @@ export function checkProgramReports(world: World): void {
     const token = leader?.application.status().token ?? null;
     // A group of locks-only pods has no leader, and therefore no program.
     if (leader === undefined || token === null) return true;
-    leader.application.reportProgram({ token, state: "ready", exit: null });
-    const state = leader.node.pod.programs.runOf(token)?.state;
-    return sidecars().every(({ node }) => node.pod.programs.runOf(token)?.state === state);
+    featuresOf(leader.node).programs.reportProgram({ token, state: "ready", exit: null });
+    const state = featuresOf(leader.node).programs.runs.runOf(token)?.state;
+    return sidecars().every(({ node }) => featuresOf(node).programs.runs.runOf(token)?.state === state);
   };
   const untilMs = scheduler.nowMs + 10 * longestLeaseMs(world) + SETTLE_MS;
   const missing = "the state of the leader's program in every pod";

@@ -4,9 +4,8 @@
  * Each seed disables many faults (swarm testing), because a run with all of them hides the bugs that need a long stable
  * period before one badly timed fault. Every clock stays within the drift bound, so safety must always hold.
  */
-import type { NodeOptions } from "../../src/node/options.ts";
-import type { LeaseTiming } from "../../src/lease/timing.ts";
-import { usableLeaseMs } from "../../src/lease/timing.ts";
+import type { SidecarOptions } from "./features.ts";
+import { type LeaseTiming, usableLeaseMs } from "../../src/lease/timing.ts";
 import { LIMIT_COUNTERS, type LimitCounter, type LoweredLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
 import { NO_WORKLOAD, type Workload } from "./workload.ts";
@@ -200,10 +199,12 @@ export interface PodTemplate {
 export interface NodeSettings {
   readonly timing: LeaseTiming;
   readonly priority: number;
+  /** The pod runs without any feature. */
+  readonly isElectionOnly?: boolean;
   /** Overrides of the options that all nodes share. */
   readonly overrides?: Partial<
     Pick<
-      NodeOptions,
+      SidecarOptions,
       | "groupLeaseDurationMs"
       | "fastRecovery"
       | "locksOnly"

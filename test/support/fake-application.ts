@@ -13,8 +13,11 @@ import type {
   PastTenure,
   Reason,
 } from "../../src/ports/application.ts";
+import type { ProgramReports } from "../../src/features/programs/api.ts";
+import type { JobListResponse } from "../../src/features/jobs/api.ts";
 
-export interface FakeApplication extends Application, Overview {
+export interface FakeApplication extends Application, Overview, ProgramReports {
+  jobs(): JobListResponse;
   /** Becomes the holder for `remainingMs`, by default one minute, and increments the index. */
   hold(token: number, remainingMs?: number): void;
   /** Becomes a follower of `holder` and increments the index. */

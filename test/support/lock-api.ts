@@ -7,8 +7,9 @@ import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/se
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { createFakeApplication, type FakeApplication } from "./fake-application.ts";
 import { createFakeLocks, type FakeLocks } from "./fake-locks.ts";
-import { createFakeOperator } from "./fake-operator.ts";
 import { sendRequest, type TestResponse, type TestRequest } from "./http.ts";
+import type { LockRouteLimits } from "../../src/features/locks/routes.ts";
+import { fakeRoutes } from "./fake-routes.ts";
 
 export interface ApiFixture {
   readonly application: FakeApplication;
@@ -26,7 +27,7 @@ afterEach(async () => {
 });
 
 export async function startApiFixture(
-  limits: Partial<LockApiLimits> = {},
+  limits: Partial<LockApiLimits & LockRouteLimits> = {},
   socketPath: string | null = null,
 ): Promise<ApiFixture> {
   const [application, locks] = [createFakeApplication(), createFakeLocks()];
@@ -34,8 +35,7 @@ export async function startApiFixture(
   const api = await startLockApi({
     application,
     overview: application,
-    operator: createFakeOperator(application, locks),
-    locks,
+    features: fakeRoutes(application, locks, limits),
     host: "127.0.0.1",
     port: 0,
     socketPath,

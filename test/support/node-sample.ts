@@ -1,7 +1,7 @@
 /** A metrics sample of a node; by default, the holder in a group with three voters. */
-import type { NodeSample } from "../../src/ports/observer.ts";
+import type { FullSample } from "./all-metrics.ts";
 
-export function nodeSample(change: Partial<NodeSample> = {}): NodeSample {
+export function nodeSample(change: Partial<FullSample> = {}): FullSample {
   return {
     isLeader: true,
     token: 251_301_442_093_057,

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { LocalPeer, TransportHandlers } from "../../src/ports/transport.ts";
 import { PeerTransport, type PeerTransportOptions } from "../../src/transport/peer-transport.ts";
-import { issue, makeCa, writeTlsDir } from "./ca.ts";
-import type { IssueOptions, TestCa } from "./ca.ts";
+import { issue, makeCa, writeTlsDir, type IssueOptions, type TestCa } from "./ca.ts";
 import { localPeer, peerAt, Recorder } from "./transport-recorder.ts";
+import { FORMATS } from "./codec.ts";
 
 export const SERVICE = "app-peers.default.svc.cluster.local";
 
@@ -31,6 +31,7 @@ export class TransportFixture {
       host: "127.0.0.1",
       port: 0,
       service: SERVICE,
+      formats: () => FORMATS,
       tlsDir: this.#tlsDir,
       random: () => 0.5,
       ...changes,

@@ -3,8 +3,7 @@
  * ends a failing test.
  */
 import type { ErrorCode } from "../../src/base/errors.ts";
-import type { MemberId } from "../../src/base/types.ts";
-import { memberId } from "../../src/base/types.ts";
+import { type MemberId, memberId } from "../../src/base/types.ts";
 import type { LocalPeer, PeerMessage, TransportHandlers } from "../../src/ports/transport.ts";
 import type { Member } from "../../src/raft/entry.ts";
 import { Timeout } from "./timeout.ts";

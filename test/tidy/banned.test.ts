@@ -1,7 +1,6 @@
 /** Rejects text that must not be in a public repository: machine-specific paths, registry hosts and secrets. */
 import { describe, expect, it } from "vitest";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const concat = (...parts: readonly string[]): string => parts.join("");
 

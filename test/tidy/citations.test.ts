@@ -1,8 +1,7 @@
 /** Checks that the files, identifiers, constants, rules and decision records cited in comments exist. */
 import { describe, expect, it } from "vitest";
 import { mask } from "./support/mask.ts";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const CITATIONS = {
   /** A file name or a path suffix. */

@@ -7,8 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { countByReason, isAllowedInCi, reasonOf } from "../../scripts/test/skips.ts";
-import { closingLine, evaluateRun, failureLines } from "../../scripts/test/main.ts";
-import type { Outcome } from "../../scripts/test/main.ts";
+import { closingLine, evaluateRun, failureLines, type Outcome } from "../../scripts/test/main.ts";
 import type { SkippedTest, TestSummary } from "../../scripts/test/reporter.ts";
 import { ROOT } from "./support/tree.ts";
 

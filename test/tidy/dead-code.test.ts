@@ -2,8 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { reachableFrom } from "./support/imports.ts";
 import { mask } from "./support/mask.ts";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const SOURCE = /^src\/.*(?<!\.d)\.ts$/u;
 const MAIN = "src/main.ts";

@@ -4,8 +4,7 @@
  * A page may word the end-of-line comments of a Python excerpt for its own context, but the code must be identical.
  */
 import { describe, expect, it } from "vitest";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const EXCERPT = /^<!-- excerpt: (?<path>\S+)(?: (?<mark>\w+))? -->\n(?:```\w+\n(?<shown>[^]*?\n)?```$)?/gmu;
 

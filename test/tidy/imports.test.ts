@@ -4,8 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { importsOf, resolveFrom } from "./support/imports.ts";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 /** The modules of each layer, from the bottom up. Modules in the same layer must not import each other. */
 const LAYERS: readonly (readonly string[])[] = [

@@ -1,7 +1,6 @@
 /** Checks package.json and its lock file: only approved runtime dependencies, and a reproducible, portable install. */
 import { describe, expect, it } from "vitest";
-import type { Finding, Tree } from "./support/tree.ts";
-import { readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, readTree, treeOf } from "./support/tree.ts";
 
 /** The approved runtime dependencies. Adding one requires a decision record in docs/adr. */
 const RUNTIME = [

@@ -1,7 +1,6 @@
 /** Checks that the settings, metrics and error codes mentioned in the documentation and examples exist. */
 import { describe, expect, it } from "vitest";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGES = /\.md$|^examples\//u;
 /** Variables that applications read: the URL of the lock API, and the variables of tenure-run. */

@@ -1,8 +1,7 @@
 /** Lines have at most 120 columns, including the comments that the formatter does not wrap. */
 import { describe, expect, it } from "vitest";
 import { FILL, mask } from "./support/mask.ts";
-import type { Finding, Tree } from "./support/tree.ts";
-import { CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const MAX_COLUMNS = 120;
 /** A one-line row of a data table, such as an error code with its description. Its strings may exceed the limit. */

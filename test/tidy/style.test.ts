@@ -1,7 +1,6 @@
 /** The style rules that oxlint cannot express: each source file has a header, and each suppression has a reason. */
 import { describe, expect, it } from "vitest";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 /** Declaration files describe third-party packages, so they need no header. */
 const SOURCE = /^src\/.*(?<!\.d)\.ts$/u;

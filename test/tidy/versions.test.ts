@@ -3,8 +3,7 @@
  * archive and dependency that the documentation and examples mention.
  */
 import { describe, expect, it } from "vitest";
-import type { Finding, Tree } from "./support/tree.ts";
-import { at, filesOf, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 /** The files that declare the version. Each must have at least one match, whose capture group is the version. */
 const DECLARATIONS: readonly (readonly [path: RegExp, version: RegExp])[] = [

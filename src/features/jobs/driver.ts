@@ -1,8 +1,8 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
 import type { Member, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { JobReply, JobRequest } from "../../ports/snapshot-parts.ts";
-import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS, MIN_REVISION_NAMED_FORGET } from "../../ports/transport.ts";
+import { type JobReply, type JobRequest, MIN_REVISION_NAMED_FORGET } from "./api.ts";
+import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS } from "../../ports/transport.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Effects, Input } from "../../raft/effect.ts";
 import type { JobRecord } from "../../job-records/table.ts";

@@ -8,11 +8,11 @@ import { TenureError } from "../../base/errors.ts";
 import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import { type LeaseTiming, namedLockTtlMs } from "../../lease/timing.ts";
-import type { LocalHold } from "../locks/protocol/effect.ts";
-import { isLockName } from "../locks/protocol/name.ts";
+import { isLockName } from "../../base/lock-name.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { JobRequestOutcome, NodeEvent } from "../../ports/observer.ts";
-import type { JobRun, JobSkip, Obstacle, ReleaseMessage } from "../locks/session/api.ts";
+import type { DrainCause } from "../../ports/hooks.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
+import type { JobRequestOutcome, JobRun, JobSkip, Obstacle, ReportedOutcome } from "./api.ts";
 import { denialOf, isRepeated } from "../../job-records/claim.ts";
 import type { Denial, JobClaim } from "../../job-records/operation.ts";
 import { isInProgress } from "../../job-records/outcome.ts";
@@ -25,20 +25,30 @@ import {
   tableIsFull,
   tooLateWithoutRecord,
 } from "./job-skip.ts";
-import { needsRetention } from "../locks/pod/keep-time.ts";
+import { needsRetention } from "./retention.ts";
 import type { JobOperations, JobOutcome } from "./operations.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
-import type { CapacityLimits } from "../../node/options.ts";
-import type { PendingRequests } from "../locks/pod/requests.ts";
 
 /** How long a request waits for a change of the job's record that another pod has probably just sent to the leader. */
 const IN_FLIGHT_MS = 250;
+
+interface JobHold {
+  readonly token: FencingToken;
+  readonly isDraining: boolean;
+}
+
+/** The pod's named locks, under which its jobs run. */
+interface JobLocks {
+  readonly drainCause: DrainCause | null;
+  holdOf(name: string): JobHold | null;
+  release(hold: JobHold, keepMs: number): void;
+}
 
 export interface JobClaimsOptions {
   readonly podName: string;
   readonly clock: Clock;
   readonly timing: LeaseTiming;
-  readonly limits: Pick<CapacityLimits, "maxLockRequests">;
+  readonly limits: { readonly maxLockRequests: number };
   readonly jobs: JobOperations;
   readonly observe: (event: NodeEvent) => void;
 }
@@ -49,7 +59,7 @@ export class JobClaims {
   readonly clock: Clock;
   readonly jobs: JobOperations;
   readonly observe: (event: NodeEvent) => void;
-  readonly requests: Pick<PendingRequests, "release" | "drainCause" | "holdOf">;
+  readonly requests: JobLocks;
   readonly #timing: LeaseTiming;
   readonly #maxParked: number;
   /** By lock name, oldest first. */
@@ -167,7 +177,7 @@ export class PendingJob {
   }
 
   /** Returns the reason why the job will not start, whatever the state of its lock, or null if it still may. */
-  refusal(): Obstacle | TenureError | null {
+  refusal(): Obstacle<DrainCause | "already-ran"> | TenureError | null {
     if (this.#validationError !== null) return this.#validationError;
     const { requests, clock } = this.#host;
     const { name, calledAt, keepMs } = this.#claim;
@@ -207,7 +217,7 @@ export class PendingJob {
    * Ends a request that has been denied, and returns the fields of the denial. A request that finds the lock taken
    * never reaches its claim, but counts as a duplicate if the record shows that the claim would have been denied.
    */
-  deny(obstacle: Obstacle): Obstacle & JobSkip {
+  deny<Reason extends string>(obstacle: Obstacle<Reason>): Obstacle<Reason | "already-ran"> & JobSkip {
     const found = this.#knownDuplicate() ?? this.#duplicateIn(this.#latest);
     const duplicate = found?.cause === "tooOld" ? null : found;
     const skip = duplicate ? skipOfDuplicate(duplicate, this.#claim, this.#host.podName) : skipOfObstacle(obstacle);
@@ -248,7 +258,10 @@ export class PendingJob {
    *
    * @param hold null if the hold has ended already.
    */
-  release(hold: LocalHold | null, { keepMs, outcome }: Pick<ReleaseMessage, "keepMs" | "outcome">): void {
+  release(
+    hold: JobHold | null,
+    { keepMs, outcome }: { readonly keepMs?: number; readonly outcome?: ReportedOutcome },
+  ): void {
     const { jobs, clock } = this.#host;
     const { name, run, calledAt, dueAt } = this.#claim;
     const wallMs = this.#clientWallMs();

@@ -3,7 +3,7 @@ import { TenureError } from "../../base/errors.ts";
 import { MAX_JOB_OCCURRENCES } from "../../base/limits.ts";
 import type { Denial, JobClaim } from "../../job-records/operation.ts";
 import { isRunning, type RunState } from "../../job-records/table.ts";
-import type { JobSkip, Obstacle } from "../locks/session/api.ts";
+import type { JobSkip, Obstacle } from "./api.ts";
 
 /** A denial by the job's record. `pod` started the last run. */
 export interface Duplicate extends Denial {

@@ -8,7 +8,7 @@
 import { MAX_MEMBER_SESSIONS } from "../../base/limits.ts";
 import type { LogIndex, Member, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { JobReply, JobRequest } from "../../ports/snapshot-parts.ts";
+import type { JobReply, JobRequest } from "./api.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
 import type { JobResult } from "../../job-records/operation.ts";

@@ -1,7 +1,7 @@
 /** The job records as `/jobs` and the metrics show them. */
 import { isForgotten } from "../../job-records/rules.ts";
 import type { JobRecord } from "../../job-records/table.ts";
-import type { JobListing, ListedOutcome } from "../../ports/application.ts";
+import type { JobListing, ListedOutcome } from "./api.ts";
 
 /** The most recently started job comes first. */
 export function listJobs(records: readonly JobRecord[]): readonly JobListing[] {

@@ -1,21 +1,17 @@
-/** The schemas of the messages in src/ports/snapshot-parts.ts. */
+/** The wire format of the messages in api.ts. */
 import * as v from "valibot";
-import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS, MAX_SNAPSHOT_PART_RECORDS } from "../../base/limits.ts";
-import type {
-  JobReply,
-  JobRequest,
-  SnapshotMessage,
-  SnapshotPart,
-  SnapshotPartAck,
-} from "../../ports/snapshot-parts.ts";
-import { DENIAL_CAUSES, type JobOperation, type JobResult } from "../../job-records/operation.ts";
-import { RUN_OUTCOMES, RUN_STATES } from "../../job-records/table.ts";
+import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
+import { DENIAL_CAUSES, type JobOperation, type JobResult, needsOutcomes } from "../../job-records/operation.ts";
+import { RUN_OUTCOMES, RUN_STATES, withoutDetails } from "../../job-records/table.ts";
 import { count, jobName, jobRecord, jobTime, list, liveTerm, nameSchema, type Schema } from "../../schemas/state.ts";
+import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS } from "../../ports/transport.ts";
+import type { MessageFormat } from "../../transport/codec.ts";
+import { integer } from "../../transport/schemas.ts";
+import { type JobReply, type JobRequest, MIN_REVISION_NAMED_FORGET } from "./api.ts";
 
-const integer = v.custom<number>((value) => Number.isSafeInteger(value), "must be an integer");
 const wholeMsUpTo = (maxMs: number): Schema<number> => v.pipe(count, v.maxValue(maxMs));
 
-const operation: Schema<JobOperation> = v.variant("kind", [
+const operationSchema: Schema<JobOperation> = v.variant("kind", [
   v.object({
     kind: v.literal("claim"),
     name: jobName,
@@ -47,42 +43,61 @@ const operation: Schema<JobOperation> = v.variant("kind", [
 
 const denial = v.object({ cause: v.picklist(DENIAL_CAUSES), state: v.picklist(RUN_STATES) });
 
-const result: Schema<JobResult> = v.variant("kind", [
+const resultSchema: Schema<JobResult> = v.variant("kind", [
   v.object({ kind: v.literal("recorded") }),
   v.object({ kind: v.literal("duplicate"), pod: nameSchema, denial: v.exactOptional(denial) }),
   v.object({ kind: v.literal("full") }),
 ]);
 
-export const jobRequest: Schema<JobRequest> = v.object({
+const jobRequest: Schema<JobRequest> = v.object({
   kind: v.literal("jobRequest"),
   term: liveTerm,
   round: count,
   bootId: integer,
   seq: count,
   wallMs: v.exactOptional(integer),
-  operations: list(operation, 1, MAX_JOB_OPERATIONS),
+  operations: list(operationSchema, 1, MAX_JOB_OPERATIONS),
 });
 
-export const jobReply: Schema<JobReply> = v.object({
+const jobReply: Schema<JobReply> = v.object({
   kind: v.literal("jobReply"),
   bootId: integer,
   seq: count,
-  results: list(result, 1, MAX_JOB_OPERATIONS),
+  results: list(resultSchema, 1, MAX_JOB_OPERATIONS),
   isMixed: v.boolean(),
 });
 
-export function snapshotPartOf(message: Schema<SnapshotMessage>): Schema<SnapshotPart> {
-  return v.object({
-    kind: v.literal("snapshotPart"),
-    transfer: integer,
-    offset: count,
-    jobs: list(jobRecord, 1, MAX_SNAPSHOT_PART_RECORDS),
-    message: v.exactOptional(message),
-  });
+export const JOB_MESSAGES: MessageFormat = {
+  schemas: { jobRequest, jobReply },
+  downgrade(revision, message: JobRequest | JobReply) {
+    if (revision < MIN_REVISION_JOBS) return null;
+    const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
+    return revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
+  },
+};
+
+function withoutLastRuns(message: JobRequest | JobReply): JobRequest | JobReply {
+  if (message.kind !== "jobRequest") return message;
+  const operations = message.operations.map((each) =>
+    each.kind === "forget" ? { kind: each.kind, name: each.name } : each,
+  );
+  return { ...message, operations };
 }
 
-export const snapshotPartAck: Schema<SnapshotPartAck> = v.object({
-  kind: v.literal("snapshotPartAck"),
-  transfer: integer,
-  offset: count,
-});
+/** Returns null for a batch that the peer would reject. Its sender repeats it without the new operations. */
+function withoutOutcomes(message: JobRequest | JobReply): JobRequest | JobReply | null {
+  if (message.kind === "jobReply") return { ...message, results: message.results.map(downgradeResult) };
+  const { wallMs: _, operations, ...request } = message;
+  return operations.some(needsOutcomes) ? null : { ...request, operations: operations.map(downgradeOperation) };
+}
+
+function downgradeResult(result: JobResult): JobResult {
+  return result.kind === "duplicate" ? { kind: result.kind, pod: result.pod } : result;
+}
+
+function downgradeOperation(operation: JobOperation): JobOperation {
+  if (operation.kind === "restore") return { ...operation, record: withoutDetails(operation.record) };
+  if (operation.kind !== "claim") return operation;
+  const { kind, name, run, calledAt, startedAt, keepMs, dueAt } = operation;
+  return { kind, name, run, calledAt, startedAt, keepMs, dueAt };
+}

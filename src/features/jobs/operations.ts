@@ -6,7 +6,7 @@
  */
 import type { Member, MonotonicMs, Term } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { JobReply, JobRequest } from "../../ports/snapshot-parts.ts";
+import type { JobReply, JobRequest } from "./api.ts";
 import { type JobOperation, type JobResult, needsOutcomes } from "../../job-records/operation.ts";
 import { hasRunSince, mergeRecords, unexpired } from "../../job-records/rules.ts";
 import type { JobRecord, RunOutcome } from "../../job-records/table.ts";

@@ -6,6 +6,7 @@
  */
 import type { FencingToken, Term } from "../../base/types.ts";
 import { type ExtensionResponse, type LeaderResponse, COMMON_REASONS } from "../../ports/application.ts";
+import type { LockMessage } from "./protocol/message.ts";
 
 /** Why a client does or does not hold a named lock. */
 export const LOCK_REASONS = [...COMMON_REASONS, "free", "kept", "old-version"] as const;
@@ -121,4 +122,44 @@ export interface NamedLocks {
   /** Gives a holder that is stopping more time. Throws `not_holder` unless the hold with this token is draining. */
   extend(name: string, token: FencingToken): ExtensionResponse;
   list(): LockListResponse;
+}
+
+/** `wanted`: the lock is free and has waiters. `kept`: the lock is unavailable until its keep time has elapsed. */
+export const LOCK_STATES = ["held", "kept", "wanted"] as const;
+
+export interface LockSample {
+  /** The number of named locks that clients in this pod hold. */
+  readonly locksHeld: number;
+  /** The age of the oldest hold and of the longest current wait among those clients, or 0 if there is none. */
+  readonly oldestHoldMs: number;
+  readonly longestWaitMs: number;
+  /** The number of named locks in the group, by state. Null unless this pod is the Raft leader. */
+  readonly locks: Readonly<Record<(typeof LOCK_STATES)[number], number>> | null;
+}
+
+type NamedLockEvent =
+  /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
+  | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
+  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
+  /** A client in this pod requests a share of `of` partitions, and waits because the set is in use with `inUse`. */
+  | {
+      readonly kind: "partitionCountDiffers";
+      readonly set: string;
+      readonly client: string;
+      readonly of: number;
+      readonly inUse: number;
+    }
+  /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
+  | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] };
+
+declare module "../../ports/transport.ts" {
+  interface FeatureMessages {
+    readonly locks: LockMessage;
+  }
+}
+
+declare module "../../ports/observer.ts" {
+  interface FeatureEvents {
+    readonly locks: NamedLockEvent;
+  }
 }

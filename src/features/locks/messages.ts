@@ -1,6 +1,4 @@
-/**
- * Validation schemas for the named-lock messages in src/features/locks/protocol/message.ts. Lock names are unique per message.
- */
+/** The wire format of the messages in protocol/message.ts. Lock names are unique per message. */
 import * as v from "valibot";
 import {
   MAX_CLIENT_LENGTH,
@@ -14,24 +12,34 @@ import {
   MAX_TABLE_CHUNKS,
 } from "../../base/limits.ts";
 import { namedLockTtlMs } from "../../lease/timing.ts";
-import type {
-  LockReport,
-  LockReportRow,
-  LockTableChunk,
-  LockTablePeer,
-  LockTableRow,
-  LockTableWaiter,
-  LockUpdate,
-  LockUpdateRow,
-  Assignee,
-  PermitReportRow,
-  PermitUpdateRow,
-  ShareReportRow,
-  ShareUpdateRow,
+import {
+  type LockMessage,
+  type LockReport,
+  type LockReportRow,
+  type LockTableChunk,
+  type LockTablePeer,
+  type LockTableRow,
+  type LockTableWaiter,
+  type LockUpdate,
+  type LockUpdateRow,
+  type Assignee,
+  type PermitReportRow,
+  type PermitUpdateRow,
+  type ShareReportRow,
+  type ShareUpdateRow,
+  MIN_REVISION_FAIRNESS,
+  MIN_REVISION_LOCKS,
+  MIN_REVISION_SHARES,
+  withoutRevision5,
+  withoutShares,
+  yieldsToBackpressure,
 } from "./protocol/message.ts";
-import { isLockName } from "./protocol/name.ts";
+import { isLockName } from "../../base/lock-name.ts";
 import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../../schemas/state.ts";
 import { timestamp, durationUpTo, originTimestamp } from "../../transport/time-schemas.ts";
+import type { MessageFormat } from "../../transport/codec.ts";
+import type { SchemasOf } from "../../transport/schemas.ts";
+import { type MessageNames, TIMESTAMP } from "../../transport/wire-names.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be a valid lock name");
 const flag = v.boolean();
@@ -109,7 +117,7 @@ const shareUpdateRow: Schema<ShareUpdateRow> = v.object({ set, size: v.nullable(
 
 const permitUpdateRow: Schema<PermitUpdateRow> = v.object({ id: count, holder: v.nullable(nameSchema) });
 
-export const lockUpdateSchema: Schema<LockUpdate> = v.object({
+const lockUpdateSchema: Schema<LockUpdate> = v.object({
   kind: v.literal("lockUpdate"),
   term: liveTerm,
   firstRound: count,
@@ -168,3 +176,53 @@ export const lockTableChunkSchema: Schema<LockTableChunk> = v.pipe(
     "must list every peer that its rows refer to",
   ),
 );
+
+const ASSIGNEE = { size: "of" };
+
+const WIRE_NAMES: MessageNames = {
+  lockReport: [
+    "lockAsk",
+    {
+      ackedSeq: "heard",
+      origin: ["word", TIMESTAMP],
+      rows: ["rows", { isSubscribed: "looks", assignee: ["seat", ASSIGNEE] }],
+      shares: ["shares", ASSIGNEE],
+    },
+  ],
+  lockUpdate: [
+    "lockTell",
+    {
+      seq: "number",
+      baseSeq: "since",
+      ackedReportAt: "heard",
+      origin: ["word", TIMESTAMP],
+      ttlMs: "goodForMs",
+      graceMs: "closedMs",
+      rows: ["rows", { assignee: ["seat", ASSIGNEE] }],
+      shares: ["shares", ASSIGNEE],
+    },
+  ],
+  lockTable: [
+    "lockTable",
+    {
+      graceMs: "closedMs",
+      peers: ["peers", TIMESTAMP],
+      rows: ["rows", { holder: ["holder", { assignee: ["seat", ASSIGNEE] }] }],
+    },
+  ],
+};
+
+export const LOCK_MESSAGES: MessageFormat = {
+  schemas: {
+    lockReport: lockReportSchema,
+    lockUpdate: lockUpdateSchema,
+    lockTable: lockTableChunkSchema,
+  } satisfies SchemasOf<LockMessage>,
+  wireNames: WIRE_NAMES,
+  downgrade(revision, message: LockMessage) {
+    if (revision < MIN_REVISION_LOCKS) return null;
+    const supported = revision < MIN_REVISION_FAIRNESS ? withoutRevision5(message) : message;
+    return revision < MIN_REVISION_SHARES ? withoutShares(supported) : supported;
+  },
+  yieldsToBackpressure,
+};

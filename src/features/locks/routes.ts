@@ -5,25 +5,21 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { assert } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
-import { MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
-import { isLockName, isSetName } from "./protocol/name.ts";
-import type { OnFault } from "../../net/http-port.ts";
-import type { NamedLocks } from "./api.ts";
-import { parseExtension, parseLockResignation, parseShare } from "../../api/body.ts";
-import { readParameters } from "../../api/parameters.ts";
-import {
-  createClientTracker,
-  hasDisconnected,
-  parseFlag,
-  parseLockQuery,
-  parseLongPoll,
-  pathOf,
-} from "../../api/request.ts";
-import { sendFailure, sendJson, sendMethodNotAllowed } from "../../api/reply.ts";
+import { MAX_LOCK_NAME_BYTES, MAX_LOCK_WAITERS, MAX_SESSIONS } from "../../base/limits.ts";
+import { isLockName } from "../../base/lock-name.ts";
+import { parseExtension } from "../../api/body.ts";
 import { rejectCrossOrigin } from "../../api/host.ts";
-import { handleLockRequest, handleShareRequest } from "../../api/long-poll.ts";
-import { SESSION_PATH, type SessionServer } from "./session/server.ts";
-import type { Waiters } from "../../api/waiters.ts";
+import { readParameters } from "../../api/parameters.ts";
+import { sendFailure, sendJson, sendMethodNotAllowed } from "../../api/reply.ts";
+import { createClientTracker, hasDisconnected, parseFlag, parseLongPoll, pathOf } from "../../api/request.ts";
+import type { CreateRoutes } from "../../api/routes.ts";
+import { createWaiters } from "../../api/waiters.ts";
+import type { NamedLocks } from "./api.ts";
+import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
+import { LOCK_PARAMETERS, parseLockQuery, parseLockResignation, parseShare } from "./parameters.ts";
+import { isSetName } from "./protocol/name.ts";
+import type { Sessions } from "./session/api.ts";
+import { SESSION_PATH, SessionServer } from "./session/server.ts";
 
 /** The name extends up to the last path segment, so it may contain unencoded slashes. */
 const LOCK_PATH = /^\/locks(?:\/(?<name>.*)\/(?<action>leader|resign|extend))?$/su;
@@ -37,17 +33,17 @@ const ALLOWED_METHODS: Readonly<Record<string, readonly string[]>> = {
   shares: ["PUT"],
 };
 
-/** Handles a request, or returns false if its path is not one of these routes. */
-export type LockRoutes = (req: IncomingMessage, res: ServerResponse) => boolean;
+/** Only tests override the defaults. */
+export interface LockRouteLimits {
+  readonly maxLockWaiters: number;
+  readonly maxSessions: number;
+}
 
-export function createLockRoutes(
-  locks: NamedLocks,
-  sessions: SessionServer,
-  waiters: Waiters,
-  onFault: OnFault,
-): LockRoutes {
+export function lockRoutes(locks: NamedLocks & Sessions, limits: Partial<LockRouteLimits> = {}): CreateRoutes {
+  const waiters = createWaiters(limits.maxLockWaiters ?? MAX_LOCK_WAITERS);
+  const sessions = new SessionServer(locks, limits.maxSessions ?? MAX_SESSIONS);
   const callers = createClientTracker(locks);
-  const handle = async (
+  const serve = async (
     req: IncomingMessage,
     res: ServerResponse,
     encodedName: string,
@@ -58,7 +54,7 @@ export function createLockRoutes(
     if (!methods.includes(req.method ?? "")) return sendMethodNotAllowed(res, methods.join(", "));
     if (action === "") return sendJson(res, 200, locks.list());
     if (action === "shares") {
-      const { query, body } = await readParameters(req, "/shares/{set}");
+      const { query, body } = await readParameters(req, LOCK_PARAMETERS.shares);
       const [client, poll] = [callers.clientIdOf(req, query), parseLongPoll(query)];
       const { of: size, more } = parseShare(body);
       // The client may have disconnected while its body was read, and the response would never emit "close" again.
@@ -68,7 +64,7 @@ export function createLockRoutes(
     }
     assert(action === "leader" || action === "extend" || action === "resign", "LOCK_PATH has no other action");
     const name = parseName(encodedName, isLockName);
-    const { query, body } = await readParameters(req, `/locks/{lock}/${action}`);
+    const { query, body } = await readParameters(req, LOCK_PARAMETERS[action]);
     const client = callers.clientIdOf(req, query);
     if (action === "leader") {
       const wants = req.method === "PUT" ? "lock" : "watch";
@@ -83,17 +79,24 @@ export function createLockRoutes(
     locks.resign(name, client, token, keepMs);
     sendJson(res, 200, { released: true });
   };
-  return (req, res) => {
-    const path = pathOf(req);
-    if (path === SESSION_PATH) {
-      sendFailure(sessions.rejectionOf(req), path, res, onFault);
+  return (onFault) => ({
+    upgrader: sessions,
+    close() {
+      waiters.close();
+      sessions.close();
+    },
+    handle(req, res) {
+      const path = pathOf(req);
+      if (path === SESSION_PATH) {
+        sendFailure(sessions.rejectionOf(req), path, res, onFault);
+        return true;
+      }
+      const { name = "", action = "" } = (LOCK_PATH.exec(path) ?? SHARE_PATH.exec(path))?.groups ?? {};
+      if (action === "" && path !== "/locks") return false;
+      serve(req, res, name, action).catch((error: unknown) => sendFailure(error, "/locks", res, onFault));
       return true;
-    }
-    const { name = "", action = "" } = (LOCK_PATH.exec(path) ?? SHARE_PATH.exec(path))?.groups ?? {};
-    if (action === "" && path !== "/locks") return false;
-    handle(req, res, name, action).catch((error: unknown) => sendFailure(error, "/locks", res, onFault));
-    return true;
-  };
+    },
+  });
 }
 
 /** Decodes and validates the name of a lock or set. Throws `lock_invalid`. */

@@ -1,5 +1,5 @@
 /**
- * Implements the NamedLocks port (src/features/locks/api.ts) for a node: it turns the status of a request into the
+ * Implements the NamedLocks port (api.ts) for a node: it turns the status of a request into the
  * response of an HTTP poll. It also opens sessions.
  *
  * The index of a lock or share increases whenever its status changes for a client in this pod. All indexes come from
@@ -16,15 +16,20 @@ import type {
   LockNotification,
   LockRequest,
   LockResponse,
+  LockSample,
   NamedLocks,
   ShareRequest,
   ShareResponse,
 } from "./api.ts";
 import type { Session, SessionEvent, Sessions } from "./session/api.ts";
-import type { LocalLocks } from "./pod/local-locks.ts";
+import type { Hooks } from "../../ports/hooks.ts";
+import type { JobOperations } from "../jobs/operations.ts";
+import { lockHooks } from "./hooks.ts";
+import { NodeGroupHealth } from "./pod/group-health.ts";
+import { podLockLimits, type PodLockLimits } from "./pod/limits.ts";
+import { LocalLocks } from "./pod/local-locks.ts";
 import type { Denied, Held, Waiting } from "./pod/status.ts";
 import type { TenureNode } from "../../node/node.ts";
-import { capacityLimits } from "../../node/options.ts";
 import type { SessionHost } from "./session/context.ts";
 import { LockSession } from "./session/session.ts";
 import { toExtensionResponse } from "../../node/services/extension.ts";
@@ -32,8 +37,9 @@ import { toExtensionResponse } from "../../node/services/extension.ts";
 const MICROSECONDS_PER_SECOND = 1_000_000;
 
 export class NodeLocks implements NamedLocks, Sessions {
+  readonly local: LocalLocks;
+  readonly hooks: Hooks;
   readonly #node: TenureNode;
-  readonly #locks: LocalLocks;
   readonly #sessionHost: SessionHost;
   readonly #maxIndexes: number;
   /** A bounded cache of indexes. Invariant: iteration is in ascending order of index. */
@@ -44,16 +50,26 @@ export class NodeLocks implements NamedLocks, Sessions {
   /** Sessions use no indexes, so none is cached until a poll has received one. */
   #wasPolled = false;
 
-  constructor(node: TenureNode) {
-    const { clock, timing } = node.options;
+  constructor(node: TenureNode, jobs: JobOperations, overrides: Partial<PodLockLimits>) {
+    const { clock, timing, name: podName, observer } = node.options;
+    const [limits, group] = [podLockLimits(overrides), new NodeGroupHealth(node)];
     this.#node = node;
-    this.#locks = node.pod.locks;
-    this.#maxIndexes = capacityLimits(node.options).maxLockRequests;
+    this.local = new LocalLocks({
+      ...node.options,
+      podName,
+      limits,
+      jobs,
+      group,
+      observe: (event) => observer.observe(event),
+    });
+    this.hooks = lockHooks(node, this.local, jobs);
+    node.onChange((now) => this.local.onGroupChange(now));
+    this.#maxIndexes = limits.maxLockRequests;
     this.#lastIndex = Math.max(0, Math.floor(clock.wallSeconds() * MICROSECONDS_PER_SECOND));
     this.#defaultIndex = this.#lastIndex;
-    this.#locks.onChange((topics) => this.#recordChanges(topics));
+    this.local.onChange((topics) => this.#recordChanges(topics));
     const leaseMs = Math.floor(lockTimingOf(timing).usableTtlMs);
-    this.#sessionHost = { locks: this.#locks, clock, leaseMs };
+    this.#sessionHost = { locks: this.local, clock, leaseMs };
   }
 
   openSession(client: string, send: (event: SessionEvent) => void): Session {
@@ -65,9 +81,9 @@ export class NodeLocks implements NamedLocks, Sessions {
     // The clocks are read once per request, because each reading costs a system call.
     const now = this.#node.options.clock.now();
     // A client that already works under the lock is renewing it, which is not a try.
-    const isTry = request.isTry === true && this.#locks.holdsOf(interest).every((hold) => hold.issuedDeadline === null);
-    const denial = isTry ? this.#locks.denialOf(interest.name) : null;
-    const status = denial ?? this.#locks.request(interest, now) ?? this.#locks.issueStatus(interest, now);
+    const isTry = request.isTry === true && this.local.holdsOf(interest).every((hold) => hold.issuedDeadline === null);
+    const denial = isTry ? this.local.denialOf(interest.name) : null;
+    const status = denial ?? this.local.request(interest, now) ?? this.local.issueStatus(interest, now);
     if (status.kind === "refused") throw status.error;
     const isAnswered = status.kind !== "waiting" || status.isAnswered;
     return { response: this.#lockResponse(interest, status, now), isAnswered };
@@ -77,7 +93,7 @@ export class NodeLocks implements NamedLocks, Sessions {
     const interest = shareInterestOf(request);
     const { name: self, group, clock } = this.#node.options;
     const now = clock.now();
-    const status = this.#locks.request(interest, now) ?? this.#locks.issueShareStatus(interest, now);
+    const status = this.local.request(interest, now) ?? this.local.issueShareStatus(interest, now);
     if (status.kind === "refused") throw status.error;
     const { locks, remainingMs, deadline, reason, isAnswered } = status;
     const time = { remainingMs, deadlineMonotonicNs: this.#toNs(deadline) };
@@ -86,12 +102,12 @@ export class NodeLocks implements NamedLocks, Sessions {
   }
 
   trackConnection(client: string): () => void {
-    return this.#locks.trackConnection(client);
+    return this.local.trackConnection(client);
   }
 
   trackWait(request: LockRequest | ShareRequest, notify: (notification: LockNotification) => void): () => void {
-    const unsubscribe = this.#locks.subscribe(interestOf(request), notify);
-    const endWait = request.client === null ? null : this.#locks.trackWait(request.client);
+    const unsubscribe = this.local.subscribe(interestOf(request), notify);
+    const endWait = request.client === null ? null : this.local.trackWait(request.client);
     return () => {
       unsubscribe();
       endWait?.();
@@ -99,15 +115,15 @@ export class NodeLocks implements NamedLocks, Sessions {
   }
 
   suspend(request: LockRequest | ShareRequest): void {
-    this.#locks.suspend(interestOf(request));
+    this.local.suspend(interestOf(request));
   }
 
   cancel(request: LockRequest | ShareRequest): void {
-    this.#locks.withdraw(interestOf(request));
+    this.local.withdraw(interestOf(request));
   }
 
   resign(name: string, client: string | null, token: FencingToken | null, keepMs: number): void {
-    const hold = this.#locks.holdOf(name);
+    const hold = this.local.holdOf(name);
     // A token belongs to one hold, so it identifies that hold without a client ID.
     const isByToken = client === null && token !== null;
     if (hold === null || (!isByToken && hold.client !== (client ?? ""))) {
@@ -116,19 +132,19 @@ export class NodeLocks implements NamedLocks, Sessions {
     if (token !== null && token !== hold.token) {
       throw new TenureError("not_holder", `the lock "${name}" is held with token ${hold.token}, not ${token}`);
     }
-    this.#locks.release(hold, keepMs);
+    this.local.release(hold, keepMs);
   }
 
   extend(name: string, token: FencingToken): ExtensionResponse {
     const { clock } = this.#node.options;
-    return toExtensionResponse(this.#locks.extend(name, token, clock.now()), token, clock);
+    return toExtensionResponse(this.local.extend(name, token, clock.now()), token, clock);
   }
 
   list(): LockListResponse {
     const { group, name: self, clock } = this.#node.options;
     const now = clock.now();
-    const { holds, waiting: requests } = this.#locks;
-    const table = this.#locks.table(now);
+    const { holds, waiting: requests } = this.local;
+    const table = this.local.table(now);
     const core = this.#node.replica?.core;
     const leader = core?.members.find(({ id }) => id === core.lockView(now).leader)?.name ?? null;
     return {
@@ -150,6 +166,19 @@ export class NodeLocks implements NamedLocks, Sessions {
           waiting: waiting.map((each) => ({ name: each.name, waitedMs: Math.round(each.waitedMs) })),
         })) ?? null,
     };
+  }
+
+  sample(): LockSample {
+    const now = this.#node.options.clock.now();
+    const { holds, waiters } = this.local;
+    const oldestMs = (items: readonly { readonly since: number }[]): number =>
+      items.reduce((oldest, { since }) => Math.max(oldest, now.monotonicMs - since), 0);
+    const own = { locksHeld: holds.length, oldestHoldMs: oldestMs(holds), longestWaitMs: oldestMs(waiters) };
+    const table = this.local.table(now);
+    if (table === null) return { ...own, locks: null };
+    const held = table.filter(({ holder }) => holder !== null).length;
+    const kept = table.filter(({ holder, keptMs }) => holder === null && keptMs > 0).length;
+    return { ...own, locks: { held, kept, wanted: table.length - held - kept } };
   }
 
   #lockResponse(interest: LockInterest, status: Held | Waiting | Denied, now: Now): LockResponse {

@@ -103,3 +103,23 @@ export const MIN_REVISION_OPERATOR = 4;
 export function isOperatorMessage(message: { readonly kind: string }): message is OperatorMessage {
   return message.kind === "operatorRequest" || message.kind === "operatorResponse";
 }
+
+/** An operator in the pod `requestedBy` has revoked a hold in this pod. */
+interface LockRevoked {
+  readonly kind: "lockRevoked";
+  readonly name: string;
+  readonly token: FencingToken;
+  readonly requestedBy: string;
+}
+
+declare module "../../ports/transport.ts" {
+  interface FeatureMessages {
+    readonly operator: OperatorMessage;
+  }
+}
+
+declare module "../../ports/observer.ts" {
+  interface FeatureEvents {
+    readonly operator: LockRevoked;
+  }
+}

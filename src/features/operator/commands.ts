@@ -3,25 +3,30 @@ import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
 import { LOCKS_PER_PAGE, type OperatorCommand, type OperatorResult } from "./api.ts";
 import type { TenureNode } from "../../node/node.ts";
+import type { LocalLocks } from "../locks/pod/local-locks.ts";
 import { byName, locksOfPod, locksOfTable } from "./lock-details.ts";
 import { CALL_TIMEOUT_MS } from "./peer-calls.ts";
 
 const PENDING = { kind: "pending" } as const;
 const ENDED = { kind: "ended" } as const;
 
-export async function runCommand(node: TenureNode, command: OperatorCommand, from: Member): Promise<OperatorResult> {
-  if (command.kind === "revoke") return revoke(node, command.name, command.token, from);
+export async function runCommand(
+  node: TenureNode,
+  local: LocalLocks,
+  command: OperatorCommand,
+  from: Member,
+): Promise<OperatorResult> {
+  if (command.kind === "revoke") return revoke(node, local, command.name, command.token, from);
   if (command.kind === "transfer") return transfer(node, command.token, command.to);
   const { source, prefix, after } = command;
-  const [local, now] = [node.pod.locks, node.options.clock.now()];
+  const now = node.options.clock.now();
   const isSelected = (name: string): boolean => name > after && name.startsWith(prefix);
   const locks =
     source === "pod" ? locksOfPod(local, node.options.name, isSelected, now) : locksOfTable(local, isSelected, now);
   return { kind: "page", locks: locks.toSorted(byName).slice(0, LOCKS_PER_PAGE) };
 }
 
-function revoke(node: TenureNode, name: string, token: FencingToken, from: Member): OperatorResult {
-  const { locks } = node.pod;
+function revoke(node: TenureNode, locks: LocalLocks, name: string, token: FencingToken, from: Member): OperatorResult {
   const hold = locks.holdOf(name);
   if (hold?.token !== token) return ENDED;
   if (hold.isDraining) {

@@ -1,9 +1,16 @@
-/** The schemas of the messages in src/features/operator/api.ts. */
+/** The wire format of the messages in api.ts. */
 import * as v from "valibot";
 import { MAX_CLIENT_LENGTH, MAX_LOCK_NAME_BYTES, MAX_NAME_LENGTH } from "../../base/limits.ts";
-import { isLockName } from "../locks/protocol/name.ts";
-import { type LockDetails, LOCKS_PER_PAGE, type OperatorRequest, type OperatorResponse } from "./api.ts";
+import { isLockName } from "../../base/lock-name.ts";
+import {
+  type LockDetails,
+  LOCKS_PER_PAGE,
+  MIN_REVISION_OPERATOR,
+  type OperatorRequest,
+  type OperatorResponse,
+} from "./api.ts";
 import { count, list, nameSchema, type Schema, token } from "../../schemas/state.ts";
+import type { MessageFormat } from "../../transport/codec.ts";
 
 /** A rejection quotes a pod name. */
 const MAX_MESSAGE_LENGTH = 2 * MAX_NAME_LENGTH;
@@ -23,7 +30,7 @@ const lockDetails: Schema<LockDetails> = v.object({
   longestWaitMs: v.nullable(count),
 });
 
-export const operatorRequest: Schema<OperatorRequest> = v.object({
+const operatorRequest: Schema<OperatorRequest> = v.object({
   kind: v.literal("operatorRequest"),
   id: count,
   command: v.variant("kind", [
@@ -38,7 +45,7 @@ export const operatorRequest: Schema<OperatorRequest> = v.object({
   ]),
 });
 
-export const operatorResponse: Schema<OperatorResponse> = v.object({
+const operatorResponse: Schema<OperatorResponse> = v.object({
   kind: v.literal("operatorResponse"),
   id: count,
   result: v.variant("kind", [
@@ -48,3 +55,8 @@ export const operatorResponse: Schema<OperatorResponse> = v.object({
     v.object({ kind: v.literal("rejected"), message: textUpTo(MAX_MESSAGE_LENGTH) }),
   ]),
 });
+
+export const OPERATOR_MESSAGES: MessageFormat = {
+  schemas: { operatorRequest, operatorResponse },
+  downgrade: (revision, message) => (revision < MIN_REVISION_OPERATOR ? null : message),
+};

@@ -1,7 +1,6 @@
 /**
  * Request and response between two members, for operator commands. A request is retransmitted until it gets a response
- * or times out. The receiver does not detect duplicates, because every command is idempotent
- * (src/features/operator/api.ts).
+ * or times out. The receiver does not detect duplicates, because every command is idempotent.
  */
 import { TenureError } from "../../base/errors.ts";
 import type { Member, MemberId } from "../../base/types.ts";
@@ -34,7 +33,6 @@ export class PeerCalls {
     this.#node = node;
     this.#handle = handle;
     this.#nextId = node.options.entropy.seed() * IDS_PER_SEED;
-    node.onOperatorMessage = (from, message) => this.#onMessage(from, message);
   }
 
   /** Runs the command in the member's pod, which may be this one. Rejects with `pod_unavailable`. */
@@ -61,7 +59,7 @@ export class PeerCalls {
     }
   }
 
-  #onMessage(from: Member, message: OperatorMessage): void {
+  onMessage(from: Member, message: OperatorMessage): void {
     const { id } = message;
     if (message.kind === "operatorRequest") {
       this.#handle(message.command, from).then(

@@ -10,6 +10,7 @@ import type { FencingToken, Member } from "../../base/types.ts";
 import { namedLockTtlMs } from "../../lease/timing.ts";
 import {
   type ClusterLocksResponse,
+  isOperatorMessage,
   type LockDetails,
   LOCKS_PER_PAGE,
   type Operator,
@@ -19,6 +20,10 @@ import {
 } from "./api.ts";
 import { CATCH_UP_LEASES } from "../../succession/causes.ts";
 import { forgetJob } from "../jobs/forget.ts";
+import type { JobOperations } from "../jobs/operations.ts";
+import type { LocalLocks } from "../locks/pod/local-locks.ts";
+import type { Hooks } from "../../ports/hooks.ts";
+import type { FeatureMessage } from "../../ports/transport.ts";
 import type { TenureNode } from "../../node/node.ts";
 import { runCommand } from "./commands.ts";
 import { addLock, addTableRow, byName } from "./lock-details.ts";
@@ -32,14 +37,20 @@ export const END_MARGIN_MS = 30_000;
 /** More than a pod's requests, or the table with its retained locks and recorded keep times, can fill. */
 const MAX_PAGES = (2 * MAX_CONFIGURED_LOCKS + 2 * MAX_JOB_RECORDS) / LOCKS_PER_PAGE;
 
-export class NodeOperator implements Operator {
+export class NodeOperator implements Hooks, Operator {
   readonly #node: TenureNode;
+  readonly #jobs: JobOperations;
   readonly #calls: PeerCalls;
   #operations = 0;
 
-  constructor(node: TenureNode) {
+  constructor(node: TenureNode, locks: LocalLocks, jobs: JobOperations) {
+    this.#jobs = jobs;
     this.#node = node;
-    this.#calls = new PeerCalls(node, (command, from) => runCommand(node, command, from));
+    this.#calls = new PeerCalls(node, (command, from) => runCommand(node, locks, command, from));
+  }
+
+  onMessage(from: Member, message: FeatureMessage): void {
+    if (isOperatorMessage(message)) this.#calls.onMessage(from, message);
   }
 
   locks(prefix: string): Promise<ClusterLocksResponse> {
@@ -88,7 +99,7 @@ export class NodeOperator implements Operator {
   }
 
   forgetJob(name: string): Promise<void> {
-    return this.#limit(() => forgetJob(this.#node.pod.jobs, this.#node.options.clock, name));
+    return this.#limit(() => forgetJob(this.#jobs, this.#node.options.clock, name));
   }
 
   get #members(): readonly Member[] {

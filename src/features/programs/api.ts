@@ -53,8 +53,64 @@ export interface ProgramRunsMessage {
   readonly workload?: string;
 }
 
-/** The first protocol revision that supports this message. */
-export const MIN_REVISION_PROGRAMS = 6;
+export interface LeaderProgram extends ProgramRun {
+  /** The number of runs in all pods that have failed in the last ten minutes. */
+  readonly recentFailures: number;
+}
+
+/** What `tenure-run` reports to its sidecar. */
+export interface ProgramReports {
+  /** Records the program's state and sends it to the group. Throws `not_holder` unless this pod has held the token. */
+  reportProgram(report: OwnProgramReport): void;
+  reportRelay(report: RelayReport): void;
+  /** Records the workload whose program wants the default lock in this pod, and sends its name to the group. */
+  reportWorkload(name: string): void;
+}
+
+export interface ProgramSample {
+  /** The state of the program that last ran as the leader in this pod, or null if there is none to report. */
+  readonly program: ProgramState | null;
+  /** Null if no relay has reported to this sidecar. */
+  readonly relay: RelayReport | null;
+}
+
+/** The state of the leader's program in this pod has changed. `failed` is true at most once per token. */
+interface ProgramChanged extends Partial<ProgramExit> {
+  readonly kind: "programChanged";
+  readonly token: FencingToken;
+  readonly state: ProgramState;
+  readonly failed: boolean;
+}
+
+declare module "../../ports/transport.ts" {
+  interface FeatureMessages {
+    readonly programs: ProgramRunsMessage;
+  }
+}
+
+declare module "../../ports/observer.ts" {
+  interface FeatureEvents {
+    readonly programs: ProgramChanged;
+  }
+}
+
+declare module "../../ports/application.ts" {
+  interface ClusterResponse {
+    /**
+     * The leader's program, or the last one to exit while no application leads. Null if the leader's application does
+     * not report its state. Versions before 0.8.0 omit the field.
+     */
+    readonly program?: LeaderProgram | null;
+  }
+  interface ClusterMember {
+    /** The workload of the member's program, if `tenure-run` has reported one. */
+    readonly workload?: string;
+  }
+  interface PastTenure {
+    /** The program that ran under this token, if `tenure-run` has reported one. */
+    readonly program?: Pick<ProgramReport, "state" | "exit">;
+  }
+}
 
 /** Whether the program ended in a failure, as opposed to being stopped or finishing its work. */
 export function hasFailed({ state, exit }: Omit<ProgramReport, "token">): boolean {

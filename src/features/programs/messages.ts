@@ -1,8 +1,12 @@
-/** The fields of a program's report, which arrives both from `tenure-run` and from peers. */
+/** The wire format of `programRuns`. The reports of `tenure-run` have the same fields. */
 import * as v from "valibot";
-import { MAX_NAME_LENGTH } from "../../base/limits.ts";
+import { MAX_HISTORY, MAX_NAME_LENGTH } from "../../base/limits.ts";
+import { count, list, nameSchema, token } from "../../schemas/state.ts";
+import type { MessageFormat } from "../../transport/codec.ts";
 import { EXIT_CAUSES, PROGRAM_STATES } from "./api.ts";
 
+/** The first protocol revision that supports this message. */
+export const MIN_REVISION_PROGRAMS = 6;
 const MAX_EXIT_STATUS = 255;
 
 export const programState = v.picklist(PROGRAM_STATES);
@@ -12,4 +16,23 @@ export const workloadName = v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_N
 export const exitFields = {
   status: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_EXIT_STATUS)),
   cause: v.picklist(EXIT_CAUSES),
+};
+
+const programRun = v.object({
+  pod: nameSchema,
+  token,
+  state: programState,
+  exit: v.nullable(v.object(exitFields)),
+  forMs: count,
+});
+
+export const PROGRAM_MESSAGES: MessageFormat = {
+  schemas: {
+    programRuns: v.object({
+      kind: v.literal("programRuns"),
+      runs: list(programRun, 0, MAX_HISTORY),
+      workload: v.exactOptional(workloadName),
+    }),
+  },
+  downgrade: (revision, message) => (revision < MIN_REVISION_PROGRAMS ? null : message),
 };

@@ -56,3 +56,42 @@ export interface VerdictStore {
   /** Calls must not overlap. */
   save(records: VerdictList): Promise<void>;
 }
+
+export interface RolloutSettings {
+  /** The pod stays unready until its revision has led, and been healthy, for `trialDurationMs`. */
+  readonly verifyRollouts?: boolean;
+  readonly trialDurationMs?: number;
+  /** If absent, the verdicts are kept in memory only. */
+  readonly verdictStore?: VerdictStore;
+}
+
+type RolloutEvent =
+  /** This pod has reached a verdict. `pod` is a pod of that revision. */
+  | {
+      readonly kind: "revisionJudged";
+      readonly revision: string;
+      readonly verdict: Verdict;
+      readonly reason: string | null;
+      readonly pod: string;
+    }
+  | { readonly kind: "revisionUnknown" };
+
+declare module "../../ports/transport.ts" {
+  interface FeatureMessages {
+    readonly rollouts: VerdictsMessage;
+  }
+}
+
+declare module "../../ports/observer.ts" {
+  interface FeatureEvents {
+    readonly rollouts: RolloutEvent;
+  }
+}
+
+declare module "../../ports/application.ts" {
+  interface ClusterResponse {
+    /** The recent revisions. Like `trial`, absent unless a pod of the group has set TENURE_VERIFY_ROLLOUTS. */
+    readonly revisions?: readonly RevisionStatus[];
+    readonly trial?: TrialStatus | null;
+  }
+}

@@ -1,11 +1,12 @@
-/** The verdicts on revisions, which arrive both from peers and from the disk. */
+/** The wire format of `verdicts`. The verdict file has the same list. */
 import * as v from "valibot";
-import { MAX_POD_REVISION_LENGTH, MAX_REVISIONS, MAX_VERDICT_REASON_LENGTH } from "../../base/limits.ts";
+import { MAX_REVISION_PODS, MAX_REVISIONS, MAX_VERDICT_REASON_LENGTH } from "../../base/limits.ts";
 import { type RevisionRecord, VERDICTS } from "./rules/verdicts.ts";
 import { workloadName } from "../programs/messages.ts";
 import { count, list, nameSchema, type Schema } from "../../schemas/state.ts";
-
-export const podRevision = v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_POD_REVISION_LENGTH));
+import type { MessageFormat } from "../../transport/codec.ts";
+import { podRevision } from "../../transport/schemas.ts";
+import { MIN_REVISION_VERDICTS } from "./api.ts";
 
 const record: Schema<RevisionRecord> = v.object({
   revision: podRevision,
@@ -20,3 +21,15 @@ const record: Schema<RevisionRecord> = v.object({
 });
 
 export const verdictList = list(record, 0, MAX_REVISIONS);
+
+const rolloutView = v.object({
+  presence: list(v.object({ revision: podRevision, pods: list(nameSchema, 1, MAX_REVISION_PODS) }), 0, MAX_REVISIONS),
+  trial: v.nullable(v.object({ revision: podRevision, pod: nameSchema })),
+});
+
+export const ROLLOUT_MESSAGES: MessageFormat = {
+  schemas: {
+    verdicts: v.object({ kind: v.literal("verdicts"), records: verdictList, view: v.exactOptional(rolloutView) }),
+  },
+  downgrade: (revision, message) => (revision < MIN_REVISION_VERDICTS ? null : message),
+};

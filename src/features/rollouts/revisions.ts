@@ -5,7 +5,7 @@
  * Invariant: the list stays empty, and nothing is sent or saved, until some pod of the group verifies its rollouts.
  */
 import { TenureError } from "../../base/errors.ts";
-import type { RevisionStatus, RolloutView } from "./api.ts";
+import type { RevisionStatus, RolloutSettings, RolloutView } from "./api.ts";
 import {
   findRecord,
   type Judgement,
@@ -18,14 +18,11 @@ import {
   withRevision,
 } from "./rules/verdicts.ts";
 import type { NodeOptions } from "../../node/options.ts";
-import { revisionInName, workloadInName } from "../../node/pod-name.ts";
+import { workloadInName } from "../../node/pod-name.ts";
 
 const STALLED_AFTER_TRIALS = 3;
 
-export type RevisionsOptions = Pick<
-  NodeOptions,
-  "locksOnly" | "name" | "observer" | "podRevision" | "verdictStore" | "verifyRollouts"
->;
+export type RevisionsOptions = Pick<NodeOptions, "locksOnly" | "name" | "observer"> & RolloutSettings;
 
 export class Revisions {
   /** This pod's revision. */
@@ -43,10 +40,10 @@ export class Revisions {
   #saved = "";
   #saving: Promise<void> = Promise.resolve();
 
-  constructor(options: RevisionsOptions) {
-    const { podRevision, name, verifyRollouts = false, locksOnly = false } = options;
+  constructor(revision: string | null, options: RevisionsOptions) {
+    const { verifyRollouts = false, locksOnly = false } = options;
     this.#options = options;
-    this.revision = podRevision ?? revisionInName(name);
+    this.revision = revision;
     this.isVerified = verifyRollouts && !locksOnly && this.revision !== null;
     if (this.isVerified) this.#records = this.#withOwn([]);
   }

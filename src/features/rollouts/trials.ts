@@ -21,6 +21,10 @@ import {
 import { findRecord, type RevisionRecord } from "./rules/verdicts.ts";
 import type { NodeOptions } from "../../node/options.ts";
 import type { Failure, PodState } from "../../node/pod-state.ts";
+import type { HandoverPolicy } from "../../node/default-lock/handover-triggers.ts";
+import type { ProgramRuns } from "../programs/runs.ts";
+import type { RolloutSettings } from "./api.ts";
+import type { Revisions } from "./revisions.ts";
 import type { VerdictExchange } from "./exchange.ts";
 import type { DefaultLock } from "../../node/default-lock/default-lock.ts";
 
@@ -29,9 +33,11 @@ const DEFAULT_TRIAL_DURATION_MS = 10_000;
 const PAUSE_MS = 2 * STOP_SIGNAL_WAIT_MS;
 
 export interface TrialsOptions {
-  readonly node: Pick<NodeOptions, "drainTimeoutMs" | "timing" | "trialDurationMs">;
+  readonly node: Pick<NodeOptions, "drainTimeoutMs" | "timing"> & RolloutSettings;
   readonly name: string;
   readonly pod: PodState;
+  readonly programs: ProgramRuns;
+  readonly revisions: Revisions;
   readonly core: Core;
   readonly lock: DefaultLock;
   readonly exchange: VerdictExchange;
@@ -51,7 +57,7 @@ interface Tenure {
   failure: Failure | null;
 }
 
-export class Trials {
+export class Trials implements HandoverPolicy {
   readonly #options: TrialsOptions;
   /** This pod's current tenure comes first. The others have just ended, and may still get a finding. */
   #tenures: readonly Tenure[] = [];
@@ -71,20 +77,26 @@ export class Trials {
     this.#options = options;
   }
 
-  /** The handover that is due, if any. */
   get intent(): Intent | null {
     return this.#intent;
   }
 
-  /** Whether a working leader may hand over to this pod on its own initiative. */
+  get isLastResort(): boolean {
+    return this.#options.revisions.own?.verdict === "failed";
+  }
+
+  /** Otherwise, anonymous pollers would never get their trial. */
+  get countsEveryRequest(): boolean {
+    return this.#options.revisions.isVerified;
+  }
+
   permits(target: string | null): boolean {
     const standing = this.#candidates.find(({ member }) => member.name === target)?.standing ?? 0;
-    return !this.#isOnTrial && standing >= this.#standingOf(this.#options.pod.revisions.revision);
+    return !this.#isOnTrial && standing >= this.#standingOf(this.#options.revisions.revision);
   }
 
   tick(now: Now): void {
-    const { node, name, pod, core, lock, exchange, cause } = this.#options;
-    const { revisions } = pod;
+    const { node, name, pod, revisions, core, lock, exchange, cause } = this.#options;
     this.#trialSeenAtMs ??= now.monotonicMs;
     if (revisions.records.length === 0) return;
     const { token } = lock.status(now);
@@ -109,9 +121,10 @@ export class Trials {
   }
 
   /** Counts the trial once it has interrupted the application. */
-  onDraining(nowMs: number): void {
+  onDraining({ cause }: Intent, nowMs: number): void {
+    if (cause !== "trial") return;
     this.#trialSeenAtMs = nowMs;
-    const { revisions } = this.#options.pod;
+    const { revisions } = this.#options;
     const record = findRecord(revisions.records, this.#uncounted);
     this.#uncounted = null;
     if (record !== undefined) revisions.merge([{ ...record, trials: record.trials + 1 }]);
@@ -119,13 +132,13 @@ export class Trials {
 
   /** An attempt that has failed is not repeated at once. */
   onSettled(error: TenureError | null, nowMs: number): void {
-    if (error !== null && this.#intent?.cause === "trial") this.#options.pod.revisions.report(error, "a trial");
+    if (error !== null && this.#intent?.cause === "trial") this.#options.revisions.report(error, "a trial");
     if (error !== null) this.#nextAttemptAtMs = nowMs + this.#options.node.timing.leaseDurationMs;
     this.#intent = null;
   }
 
   #judge(token: FencingToken | null, now: Now): void {
-    const { node, pod, cause } = this.#options;
+    const { node, pod, revisions, cause } = this.#options;
     const nowMs = now.monotonicMs;
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);
@@ -138,14 +151,15 @@ export class Trials {
       if (finding !== null) this.#record(finding, tenure);
     }
     this.#tenures = this.#tenures.filter(({ trial }) => trial.token === token || !trial.isOver(nowMs));
-    const [current, verdict] = [this.#tenures[0], pod.revisions.own?.verdict];
+    const [current, verdict] = [this.#tenures[0], revisions.own?.verdict];
     const isUndecided = verdict === "untried" || (verdict === "failed" && current?.isRetry === true);
     this.#isOnTrial = isUndecided && current?.trial.token === token && current.trial.isOpen;
   }
 
   /** A revoked proof stays revoked, or each new trial would advance a release that keeps stalling. */
   #retractFailure(now: Now): void {
-    const { revisions, failure } = this.#options.pod;
+    const { revisions, pod } = this.#options;
+    const { failure } = pod;
     const { own, wasProven } = revisions;
     if (own?.verdict === "failed" && !wasProven && own.token === failure?.token && this.#hasReturned(failure, now))
       revisions.judge(own, { verdict: "untried", reason: null, token: own.token });
@@ -153,8 +167,8 @@ export class Trials {
 
   #conductIn(tenure: Tenure, now: Now): Conduct {
     const { token } = tenure.trial;
-    const { pod, lock } = this.#options;
-    const { activity, programs } = pod;
+    const { pod, programs, lock } = this.#options;
+    const { activity } = pod;
     const nowMs = now.monotonicMs;
     const status = lock.status(now);
     const run = programs.runOf(token);
@@ -191,7 +205,7 @@ export class Trials {
   }
 
   #record(finding: Finding, { trial: { token }, isRetry }: Tenure): void {
-    const { revisions } = this.#options.pod;
+    const { revisions } = this.#options;
     const own = findRecord(revisions.records, revisions.revision);
     // A pod without the setting reaches no verdict, but reports that it fails after a failed release.
     if (own === undefined || (!revisions.isVerified && own.verdict !== "proven")) return;
@@ -213,8 +227,8 @@ export class Trials {
   }
 
   #offerStandings(): void {
-    const { pod, offer } = this.#options;
-    const { standings, own } = pod.revisions;
+    const { revisions, offer } = this.#options;
+    const { standings, own } = revisions;
     const prefersOwnRevision = own?.verdict === "proven";
     const text = JSON.stringify([prefersOwnRevision, ...standings]);
     if (text !== this.#offered && offer({ kind: "setStandings", standings, prefersOwnRevision })) this.#offered = text;
@@ -222,8 +236,8 @@ export class Trials {
 
   /** The best successor comes first. */
   #candidatesOf({ peers, configuration }: CoreView, now: Now): readonly Candidate[] {
-    const { core, pod } = this.#options;
-    const { standings } = pod.revisions;
+    const { core, revisions } = this.#options;
+    const { standings } = revisions;
     if (standings.size === 0) return [];
     const ready = peers.filter((peer) => peer.eligible && peer.wantsLock && !peer.isSilent);
     const ranked = core.ranking(now).flatMap(({ id }) => ready.filter(({ member }) => member.id === id));
@@ -234,14 +248,13 @@ export class Trials {
   }
 
   #nextIntent(token: FencingToken, nowMs: number): Intent | null {
-    const { node, pod } = this.#options;
-    const { revisions } = pod;
+    const { node, programs, revisions } = this.#options;
     const { drainTimeoutMs } = node;
     if (nowMs < this.#nextAttemptAtMs) return null;
     if (revisions.own?.verdict === "failed") {
       const target = replacementOf(this.#candidates, this.#standingOf(revisions.revision))?.member.name;
       // A program that is not ready has no work to finish, and may hang.
-      const isWorking = (pod.programs.runOf(token)?.state ?? "ready") === "ready";
+      const isWorking = (programs.runOf(token)?.state ?? "ready") === "ready";
       if (target === undefined) return null;
       return { cause: "trial_failed", target, drainTimeoutMs: isWorking ? drainTimeoutMs : 0 };
     }
@@ -257,13 +270,14 @@ export class Trials {
 
   /** If the proven revisions send a client ID, a pod's anonymous requests are only a health check. */
   #replacesClients(record: RevisionRecord): boolean {
-    const { revisions, activity } = this.#options.pod;
+    const { revisions } = this.#options;
+    const { activity } = this.#options.pod;
     const self = { revision: revisions.revision, hasClientId: activity.sessions.hasSeenClient };
     const proven = revisions.running(record, "proven");
     return [self, ...this.#candidates].some((pod) => pod.hasClientId && findRecord(proven, pod.revision) !== undefined);
   }
 
   #standingOf(revision: string | null): number {
-    return this.#options.pod.revisions.standings.get(revision ?? "") ?? 0;
+    return this.#options.revisions.standings.get(revision ?? "") ?? 0;
   }
 }

@@ -1,7 +1,9 @@
 /**
- * The handovers that the sidecar starts by itself: from an idle application to an active one, those of trials.ts, and
- * the takeovers of src/succession/takeover.ts. Each member reports its state to the Raft leader, which compares them.
+ * The handovers that the sidecar starts by itself: from an idle application to an active one, the takeovers of
+ * src/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which compares
+ * them.
  */
+import type { TenureError } from "../../base/errors.ts";
 import type { MonotonicMs, Now } from "../../base/types.ts";
 import type { Core } from "../../raft/core.ts";
 import type { Input } from "../../raft/effect.ts";
@@ -12,10 +14,9 @@ import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import type { DefaultLock } from "./default-lock.ts";
 import type { HandoverDriver } from "./handover-driver.ts";
-import type { Trials } from "../../features/rollouts/trials.ts";
 
 /** Below every configurable priority. An election, and a leader before 0.8.0, rank pods by priority alone. */
-const FAILED_PRIORITY = -1;
+const LAST_RESORT_PRIORITY = -1;
 
 type Settings =
   | "applicationTimeoutMs"
@@ -29,17 +30,34 @@ interface Demand {
   readonly hasClientId: boolean;
 }
 
+/** A feature's influence on who leads. It cannot affect mutual exclusion. */
+export interface HandoverPolicy {
+  /** The handover that is due, if any. It takes precedence over the others. */
+  readonly intent: Intent | null;
+  /** Whether this pod should rank below all others. */
+  readonly isLastResort: boolean;
+  /** Whether anonymous requests count as demand even without an application timeout. */
+  readonly countsEveryRequest: boolean;
+  tick(now: Now): void;
+  /** Whether a working leader may hand over to this pod on its own initiative. */
+  permits(target: string | null): boolean;
+  /** Called while the application is being drained for an intent of any origin. */
+  onDraining(intent: Intent, nowMs: number): void;
+  onSettled(error: TenureError | null, nowMs: number): void;
+}
+
 export interface HandoverTriggersOptions {
   readonly node: Pick<NodeOptions, "clock" | "timing" | Settings>;
   readonly pod: PodState;
   readonly core: Core;
   readonly lock: DefaultLock;
   readonly handovers: HandoverDriver;
-  readonly trials: Trials;
   readonly offer: (input: Input) => boolean;
 }
 
 export class HandoverTriggers {
+  /** A feature may set this when the pod enters the group. */
+  policy: HandoverPolicy | null = null;
   readonly #options: HandoverTriggersOptions;
   #demand: Demand = { wantsLock: false, hasClientId: false };
   #preference: Preference & { readonly failedAt: MonotonicMs | null };
@@ -58,24 +76,25 @@ export class HandoverTriggers {
 
   /** @param apiResponseAt When the API server last responded to this pod, or null if it never has. */
   tick(now: Now, apiResponseAt: MonotonicMs | null): void {
-    const { node, lock, handovers, trials } = this.#options;
+    const { node, lock, handovers } = this.#options;
+    const { policy } = this;
     this.#report(now, apiResponseAt);
-    trials.tick(now);
+    policy?.tick(now);
     this.#sampleTakeovers(now);
     const submitted = this.#submitted;
     if (submitted !== null) {
-      if (submitted.cause === "trial" && lock.draining) trials.onDraining(now.monotonicMs);
-      const wanted = submitted.cause === "idle" ? this.#idleIntent(now) : (trials.intent ?? this.#takeover);
+      if (lock.draining) policy?.onDraining(submitted, now.monotonicMs);
+      const wanted = submitted.cause === "idle" ? this.#idleIntent(now) : (policy?.intent ?? this.#takeover);
       if (wanted?.target !== submitted.target) handovers.withdraw(submitted);
       return;
     }
-    const intent = trials.intent ?? this.#idleIntent(now) ?? this.#takeover;
+    const intent = policy?.intent ?? this.#idleIntent(now) ?? this.#takeover;
     if (intent === null || !lock.status(now).isLeader) return;
     this.#submitted = intent;
     handovers.submit(intent, (error) => {
       this.#submitted = null;
       this.#takeover = null;
-      trials.onSettled(error, node.clock.monotonic());
+      policy?.onSettled(error, node.clock.monotonic());
       if (intent.cause !== "idle") this.#takeovers?.policy.onAttempt(intent.target);
       // An intent that failed has interrupted nothing, so another successor can be tried at once.
       else if (error === null) this.#lastIdleAttemptAtMs = node.clock.monotonic();
@@ -84,11 +103,11 @@ export class HandoverTriggers {
 
   #report(now: Now, apiResponseAt: MonotonicMs | null): void {
     const { node, pod, offer } = this.#options;
-    const { failure, priorityOverride, revisions } = pod;
+    const { failure, priorityOverride } = pod;
     const demand = this.#sampleDemand(now);
     const hasApiAccess = now.monotonicMs - (apiResponseAt ?? -Infinity) < API_LOSS_TIMEOUT_MS;
     const preference = {
-      priority: revisions.own?.verdict === "failed" ? FAILED_PRIORITY : (priorityOverride ?? node.priority),
+      priority: this.policy?.isLastResort === true ? LAST_RESORT_PRIORITY : (priorityOverride ?? node.priority),
       hasApiAccess: node.handoverOnApiLoss === true ? hasApiAccess : null,
       failedAt: failure?.at ?? null,
     };
@@ -100,7 +119,7 @@ export class HandoverTriggers {
 
   #sampleDemand(now: Now): Demand {
     const { pod, core } = this.#options;
-    const { activity, revisions } = pod;
+    const { activity } = pod;
     const { monotonicMs } = now;
     const { role, current } = core.lockView(now);
     activity.observeLeader(role !== "leader" && core.view(now).isLeaderIdle ? (current?.token ?? null) : null);
@@ -111,8 +130,7 @@ export class HandoverTriggers {
         ? activity.isRequesting(monotonicMs) && !activity.isPollingWithoutTimeout
         : activity.wantsLock(monotonicMs) || activity.isStarved(monotonicMs);
     return {
-      // Without an application timeout, anonymous requests never count as demand, and would never get their trial.
-      wantsLock: wantsLock || (revisions.isVerified && activity.isPollingWithoutTimeout),
+      wantsLock: wantsLock || (this.policy?.countsEveryRequest === true && activity.isPollingWithoutTimeout),
       hasClientId: wantsLock && activity.sessions.hasSeenClient,
     };
   }
@@ -122,7 +140,7 @@ export class HandoverTriggers {
    * has seen only anonymous requests, which may be a health check, yields to a client with an ID.
    */
   #idleIntent(now: Now): Intent | null {
-    const { node, pod, core, lock, trials } = this.#options;
+    const { node, pod, core, lock } = this.#options;
     const { activity } = pod;
     const sinceAttemptMs = now.monotonicMs - this.#lastIdleAttemptAtMs;
     const isIdle = activity.isIdle(now.monotonicMs);
@@ -133,13 +151,13 @@ export class HandoverTriggers {
     // The activity of a client with an ID is known immediately, whereas anonymous activity takes a timeout to judge.
     const acceptsAnonymous = isIdle && (activity.sessions.hasSeenClient || sinceAttemptMs >= node.applicationTimeoutMs);
     const target = activeSuccessor(core, acceptsAnonymous ? "any" : "identified", now);
-    if (!isIdle && !trials.permits(target)) return null;
+    if (!isIdle && this.policy?.permits(target) === false) return null;
     // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
     return target === null ? null : { cause: "idle", target, drainTimeoutMs: isIdle ? 0 : node.drainTimeoutMs };
   }
 
   #sampleTakeovers(now: Now): void {
-    const { node, pod, core, trials } = this.#options;
+    const { node, pod, core } = this.#options;
     const { priorityTakeoverDelayMs: delayMs = null, handoverOnApiLoss = false, drainTimeoutMs, timing } = node;
     if ((delayMs === null && !handoverOnApiLoss) || now.monotonicMs < this.#nextSampleAtMs) return;
     // A sample visits every member, and each member replies only once per heartbeat.
@@ -152,7 +170,7 @@ export class HandoverTriggers {
       this.#takeovers = { since: view.leaderSeenAt, policy };
     }
     const due = this.#takeovers.policy.update(core, view, this.#preference, now);
-    if (due !== null && trials.permits(due.peer.member.name))
+    if (due !== null && this.policy?.permits(due.peer.member.name) !== false)
       this.#takeover = { cause: due.cause, target: due.peer.member.name, drainTimeoutMs };
   }
 }

@@ -7,7 +7,6 @@
  * - The index starts at the milliseconds since 2025-01-01, so it keeps rising across restarts unless the wall clock is
  *   set back.
  */
-import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type Now, term } from "../../base/types.ts";
 import { leastElapsedMs, usableLeaseMs } from "../../lease/timing.ts";
 import type {
@@ -17,8 +16,6 @@ import type {
   LeaderResponse,
   PollTerms,
 } from "../../ports/application.ts";
-import { hasFailed, type OwnProgramReport, type RelayReport } from "../../features/programs/api.ts";
-import { MIN_REVISION_EVERY_TRIAL, MIN_REVISION_VERDICTS } from "../../features/rollouts/api.ts";
 import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
@@ -153,15 +150,7 @@ export class NodeApplication implements Application {
 
   /** Why the pod must not be ready although it has joined the group, or null. */
   objection(): string | null {
-    const { replica, pod, peers, options } = this.#node;
-    const now = options.clock.now();
-    const leaderId = replica?.core.lockView(now).leader;
-    const leader = replica?.core.members.find(({ id }) => id === leaderId);
-    const isOlder = (revision: number): boolean => leader !== undefined && !peers.supportsRevision(revision, leader);
-    const hasLeader = replica !== null && (leaderId === this.#node.self?.id || !replica.lock.isLeaderless(now));
-    const isLost = this.recovering() || this.#node.awaitsIncompatiblePeers;
-    const awaitsOlderLeader = isOlder(MIN_REVISION_EVERY_TRIAL) && pod.activity.wantsLock(now.monotonicMs);
-    return pod.revisions.objection(hasLeader ? !isOlder(MIN_REVISION_VERDICTS) : !isLost, awaitsOlderLeader);
+    return this.#node.features.map((feature) => feature.objection?.() ?? null).find((each) => each !== null) ?? null;
   }
 
   /** Whether the application may start although the pod is not ready, because its group is lost. */
@@ -234,37 +223,6 @@ export class NodeApplication implements Application {
   priority(): number {
     const { pod, options } = this.#node;
     return pod.priorityOverride ?? options.priority;
-  }
-
-  reportProgram({ startTimeoutMs, ...report }: OwnProgramReport): void {
-    const { replica, pod, options } = this.#node;
-    const { token } = report;
-    // The history can lag behind a tenure that has just begun.
-    const isOwn =
-      this.#currentStatus().token === token ||
-      pod.programs.own?.token === token ||
-      replica?.history(options.clock.now()).some((tenure) => tenure.token === token && tenure.name === options.name);
-    if (isOwn !== true) throw new TenureError("not_holder", `this pod has not been the leader with token ${token}`);
-    pod.programs.startTimeoutMs = startTimeoutMs ?? null;
-    pod.programs.report(report);
-    if (hasFailed(report)) pod.recordFailure(token);
-    // A repeated report is sent too, which replaces a message that was dropped.
-    this.#node.announceProgram(pod.programs.runOf(token));
-  }
-
-  reportWorkload(workload: string): void {
-    const { replica, pod, peers, options, self } = this.#node;
-    // `tenure-run` repeats its report, which also reaches the members that join later.
-    if (replica === null || self === null) return;
-    const { members } = replica.core;
-    pod.workloads.record(self.id, workload, members);
-    for (const member of members) {
-      if (peers.isConnected(member)) options.transport.send(member, { kind: "programRuns", runs: [], workload });
-    }
-  }
-
-  reportRelay(report: RelayReport): void {
-    this.#node.pod.relay = { ...report, atMs: this.#node.options.clock.monotonic() };
   }
 
   #currentStatus(now?: Now): LeaderStatus {

@@ -1,39 +1,26 @@
 /**
- * Implements the `Overview` port, which serves `/cluster`, `/history` and `/jobs`, and samples the node for metrics.
+ * Implements the `Overview` port, which serves `/cluster` and `/history`, and samples the node for metrics.
  *
  * Invariant: these reads neither count as application activity nor issue a deadline.
  */
-import { type FencingToken, type Now, term } from "../../base/types.ts";
+import { type Now, term } from "../../base/types.ts";
 import { maxStretchOf } from "../../lease/stretch.ts";
 import { usableLeaseMs } from "../../lease/timing.ts";
-import type { JobRecord } from "../../job-records/table.ts";
 import type {
   Application,
-  ClusterMember,
   ChangeCause,
   ClusterResponse,
   GroupLeaseState,
   HistoryResponse,
-  JobListResponse,
-  LeaderProgram,
   Overview,
-  PastTenure,
   PeerError,
 } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
-import { hasFailed } from "../../features/programs/api.ts";
 import { allMembers } from "../../raft/entry.ts";
-import type { CoreView } from "../../raft/view.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
-import { countJobs, listJobs } from "../../features/jobs/listing.ts";
-import { unixMs } from "../../ports/wall-clock.ts";
 import { outsideGroup } from "../leader-wait.ts";
-import type { LocalLocks } from "../../features/locks/pod/local-locks.ts";
 import type { TenureNode } from "../node.ts";
 import type { PodState } from "../pod-state.ts";
-
-/** `tenure-run` reports every two seconds. A relay that has stopped reporting has exited, and holds nothing. */
-const RELAY_REPORT_TTL_MS = 10_000;
 
 export class NodeOverview implements Overview {
   readonly #node: TenureNode;
@@ -60,30 +47,34 @@ export class NodeOverview implements Overview {
   }
 
   cluster(): ClusterResponse {
-    const { name, group, clock, timing, version } = this.#node.options;
+    const now = this.#node.options.clock.now();
+    return this.#node.features.reduce((all, feature) => feature.extendCluster?.(all, now) ?? all, this.#cluster(now));
+  }
+
+  #cluster(now: Now): ClusterResponse {
+    const { name, group, timing, version } = this.#node.options;
     const { replica, groupId, tokenBase, peers, self, pod } = this.#node;
     const status = this.#application.status();
     const { leaseDurationMs } = timing;
-    const now = clock.now();
     const durations = {
       leaseDurationMs,
       currentLeaseDurationMs: Math.round(replica?.core.lockView(now).leaderLeaseMs ?? leaseDurationMs),
       maxLeaseDurationMs: leaseDurationMs * maxStretchOf(timing),
     };
     const names = { group, groupId, self: name, namespace: this.#node.options.namespace };
-    const rollout = rolloutOf(pod);
     const wait = this.#node.leaderWait.describe(now);
-    const base = { ...names, tokenBase, ...durations, wait, standing: status, faults: this.#faults(), ...rollout };
+    const base = { ...names, tokenBase, ...durations, wait, standing: status, faults: this.#faults() };
     const groupLease = this.#groupLease(now);
     if (replica === null || self === null) {
       const noGroup = { leader: null, holder: null, holderForMs: null, commitIndex: 0, lastIndex: 0, members: [] };
       const trouble = wait === null ? null : outsideGroup(wait.reason);
-      return { ...base, ...noGroup, groupLease, program: null, term: term(0), trouble };
+      return { ...base, ...noGroup, groupLease, term: term(0), trouble };
     }
     const view = replica.core.view(now);
     const priority = this.#application.priority();
-    const members = pod.workloads.addTo(membersOf(view, { self, version, priority, peers }, pod, now));
+    const members = membersOf(view, { self, version, priority, peers }, pod, now);
     const hasLeader = view.leader !== null && replica.lock.status(now).reason !== "no-quorum";
+    const mayBeIdle = pod.locksOnly || this.#node.features.some((feature) => feature.isInUse?.(now) === true);
     return {
       ...base,
       term: view.term,
@@ -96,10 +87,9 @@ export class NodeOverview implements Overview {
       trouble:
         describeQuorumProblem(members, hasLeader) ??
         groupLease.trouble ??
-        (usesNamedLocks(pod, now) ? null : describeIdleApplication(pod.activity, status.isLeader, now)) ??
+        (mayBeIdle ? null : describeIdleApplication(pod.activity, status.isLeader, now)) ??
         this.#externalProblem(),
       members,
-      program: leaderProgramOf(pod, view, members, leaseDurationMs),
     };
   }
 
@@ -117,27 +107,16 @@ export class NodeOverview implements Overview {
   }
 
   history(): HistoryResponse {
-    const { options, replica, pod } = this.#node;
-    const tenures = (replica?.history(options.clock.now()) ?? []).map((tenure): PastTenure => {
-      const run = pod.programs.runOf(tenure.token);
-      return run === null ? tenure : { ...tenure, program: { state: run.state, exit: run.exit } };
-    });
+    const { options, replica, features } = this.#node;
+    const tenures = (replica?.history(options.clock.now()) ?? []).map((tenure) =>
+      features.reduce((all, feature) => feature.extendTenure?.(all) ?? all, tenure),
+    );
     return { group: options.group, tenures };
   }
 
   /** Why the most recent tenure that this pod has observed began. */
   cause(): ChangeCause | null {
     return this.#node.replica?.cause ?? null;
-  }
-
-  jobs(): JobListResponse {
-    const { options } = this.#node;
-    const jobs = listJobs(this.#jobRecords);
-    return { group: options.group, self: options.name, now: unixMs(options.clock), jobs };
-  }
-
-  get #jobRecords(): readonly JobRecord[] {
-    return this.#node.replica?.core.jobs.records ?? [];
   }
 
   /** The current values for a metrics scrape. */
@@ -169,9 +148,6 @@ export class NodeOverview implements Overview {
       ...sampleCandidacy(pod, now),
       draining: replica?.lock.draining ?? false,
       applicationIdleMs: pod.activity.idleMs(now.monotonicMs),
-      ...sampleProgram(pod, status.token, now),
-      ...sampleJobs(this.#jobRecords),
-      ...sampleNamedLocks(pod.locks, now),
     };
   }
 
@@ -188,74 +164,7 @@ export class NodeOverview implements Overview {
   }
 }
 
-/** An application that has only ever used named locks has no reason to send requests while it needs none. */
-function usesNamedLocks({ activity, locks, locksOnly }: PodState, now: Now): boolean {
-  if (locksOnly || (locks.hasBeenUsed && !activity.hasSeenRequest)) return true;
-  return locks.isInUse(now);
-}
-
-function rolloutOf({ revisions: { statuses, view } }: PodState): Pick<ClusterResponse, "revisions" | "trial"> {
-  return statuses.length === 0 ? {} : { revisions: statuses, trial: view?.trial ?? null };
-}
-
-function sampleCandidacy(
-  pod: PodState,
-  now: Now,
-): Pick<NodeSample, "eligible" | "locksOnly" | "verdict" | "wantsLeadership"> {
-  const verdict = pod.revisions.reportedVerdict;
+function sampleCandidacy(pod: PodState, now: Now): Pick<NodeSample, "eligible" | "locksOnly" | "wantsLeadership"> {
   const { eligible, locksOnly, mayHold, activity } = pod;
-  return {
-    eligible,
-    locksOnly,
-    verdict,
-    wantsLeadership: mayHold && !locksOnly && activity.wantsLock(now.monotonicMs),
-  };
-}
-
-function leaderProgramOf(
-  { programs }: PodState,
-  { current }: CoreView,
-  members: readonly ClusterMember[],
-  leaseDurationMs: number,
-): LeaderProgram | null {
-  const [{ latest }, recentFailures] = [programs, programs.recentFailures(members)];
-  if (latest === null) return null;
-  const token = current?.token ?? null;
-  // While every container waits for its restart, a sidecar holds the lock without an application.
-  const isIdle =
-    token === null || members.some(({ role, wantsLeadership }) => role === "leader" && wantsLeadership === false);
-  // An application that has exited counts as requesting the lock for one more lease, which must not hide a crash loop.
-  const isLooping = hasFailed(latest) && recentFailures > 1 && latest.forMs < 2 * leaseDurationMs;
-  const isCurrent = latest.token === token || (latest.state === "exited" && isIdle) || isLooping;
-  return isCurrent ? { ...latest, recentFailures } : null;
-}
-
-/** @param token the token with which this pod leads */
-function sampleProgram(pod: PodState, token: FencingToken | null, now: Now): Pick<NodeSample, "program" | "relay"> {
-  const { own, isOwnTaskDone } = pod.programs;
-  const isCurrent = own?.token === token;
-  const hasOtherApplication = token !== null && !isCurrent && pod.activity.wantsLock(now.monotonicMs);
-  const program = own === null || isOwnTaskDone || hasOtherApplication ? null : isCurrent ? own.state : "exited";
-  if (pod.relay === null) return { program, relay: null };
-  const { held, rejected, atMs } = pod.relay;
-  return { program, relay: { held: now.monotonicMs - atMs < RELAY_REPORT_TTL_MS ? held : 0, rejected } };
-}
-
-function sampleJobs(records: readonly JobRecord[]): Pick<NodeSample, "jobs" | "jobRecords"> {
-  return { jobs: countJobs(records), jobRecords: records.length };
-}
-
-function sampleNamedLocks(
-  locks: LocalLocks,
-  now: Now,
-): Pick<NodeSample, "locks" | "locksHeld" | "oldestHoldMs" | "longestWaitMs"> {
-  const { holds, waiters } = locks;
-  const oldestMs = (items: readonly { readonly since: number }[]): number =>
-    items.reduce((oldest, { since }) => Math.max(oldest, now.monotonicMs - since), 0);
-  const local = { locksHeld: holds.length, oldestHoldMs: oldestMs(holds), longestWaitMs: oldestMs(waiters) };
-  const table = locks.table(now);
-  if (table === null) return { ...local, locks: null };
-  const held = table.filter(({ holder }) => holder !== null).length;
-  const kept = table.filter(({ holder, keptMs }) => holder === null && keptMs > 0).length;
-  return { ...local, locks: { held, kept, wanted: table.length - held - kept } };
+  return { eligible, locksOnly, wantsLeadership: mayHold && !locksOnly && activity.wantsLock(now.monotonicMs) };
 }

@@ -12,7 +12,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import type { JobListResponse } from "../../../src/ports/application.ts";
+import type { JobListResponse } from "../../../src/features/jobs/api.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 import type { Leader, Sidecar } from "../../support/sidecar.ts";
 import { Timeout, waitFor } from "../../support/timeout.ts";

@@ -9,13 +9,13 @@ import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { ungroupedLegacyPeerOf } from "../../../src/transport/codec.ts";
 import { type PeerMessage, REVISION } from "../../../src/ports/transport.ts";
-import { createHandshake, downgradeMessage, revisionOf, createWelcome } from "../../../src/transport/handshake.ts";
+import { createHandshake, revisionOf, createWelcome } from "../../../src/transport/handshake.ts";
 import type { Hello, WireFrame } from "../../../src/transport/wire.ts";
-import { toWire } from "../../../src/transport/wire-names.ts";
 import { DECODERS, type GoldenFrame, goldenFrames, messageOf, readFrames } from "../../support/golden-frames.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
 import type { Released } from "../../support/released.ts";
 import { peerAt } from "../../support/transport-recorder.ts";
+import { downgradeMessage, toWire } from "../../support/codec.ts";
 
 const framesOf = (version: Released) => readFrames(JSON.stringify(recorded("frames", version)));
 const frames = framesOf("0.1.0-dfe0d0e");

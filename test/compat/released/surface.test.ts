@@ -7,22 +7,22 @@ import { recordedSurface } from "../../../scripts/release/history.ts";
 import { brokenFacts, type Surface, surfaceOf } from "../../../scripts/release/surface.ts";
 import { legacyMetrics } from "../../../src/compat/metrics.ts";
 import { EVENTS } from "../../../src/compat/deprecations.ts";
-import { createMetrics } from "../../../src/ops/metrics.ts";
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 import { readTree } from "../../tidy/support/tree.ts";
 import { CORRECTIONS } from "./support/corrections.ts";
 import { isAccepted } from "./support/accepted.ts";
 import { VERSIONS } from "./support/versions.ts";
+import { createAllMetrics } from "../../support/all-metrics.ts";
 
 /** The documented interface, plus the metrics and log events that are kept for backward compatibility. */
 function currentSurface(): Surface {
-  const metrics = createMetrics({
+  const metrics = createAllMetrics({
     sample: nodeSample,
     ready: () => true,
     version: "",
     alerting: watchOptions(),
-    extra: legacyMetrics(null),
+    extra: [legacyMetrics(null)],
   });
   return new Map([
     ...surfaceOf(readTree()),

@@ -12,7 +12,6 @@ import type { PeerMessage } from "../../../src/ports/transport.ts";
 import { Core } from "../../../src/raft/core.ts";
 import type { Input } from "../../../src/raft/effect.ts";
 import type { Message } from "../../../src/raft/message.ts";
-import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { baseOf, claim, config, configurationOf, hardStateOf, noop, nowOf } from "../../support/entries.ts";
 import {
@@ -29,6 +28,7 @@ import {
 import { FOREVER } from "../../support/timing.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { require, type Target } from "../engine/target.ts";
+import { MESSAGE_SCHEMAS } from "../../support/codec.ts";
 
 /** The messages of the assertions that only a member that violates Raft can trigger. */
 const GROUP_ASSERTIONS = [

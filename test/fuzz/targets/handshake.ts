@@ -6,12 +6,13 @@
  */
 import { MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
 import { memberId } from "../../../src/base/types.ts";
-import { decodeHandshakeResponse, decodeHello, encode } from "../../../src/transport/codec.ts";
+import { decodeHandshakeResponse, decodeHello } from "../../../src/transport/codec.ts";
 import * as handshake from "../../../src/transport/handshake.ts";
 import type { Hello, Refusal, Welcome } from "../../../src/transport/wire.ts";
 import { mutateJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
+import { encode } from "../../support/codec.ts";
 
 const HEADER_BYTES = 4;
 const CODES = ["peer_protocol", "frame_malformed"] as const;

@@ -8,10 +8,10 @@ import { createConnection } from "node:net";
 import { type LockApi, startLockApi } from "../../../src/api/server.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { createFakeLocks } from "../../support/fake-locks.ts";
-import { createFakeOperator } from "../../support/fake-operator.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { mutateBody, END } from "../engine/http.ts";
 import { require, type Target } from "../engine/target.ts";
+import { fakeRoutes } from "../../support/fake-routes.ts";
 
 const PARALLEL = 16;
 /** A slower exchange, such as a long poll, is aborted, as a real client may also do. */
@@ -51,8 +51,7 @@ async function openSlot(): Promise<Slot> {
   const api = await startLockApi({
     application,
     overview: application,
-    operator: createFakeOperator(application, locks),
-    locks,
+    features: fakeRoutes(application, locks),
     host: "127.0.0.1",
     port: 0,
     socketPath: null,

@@ -3,12 +3,12 @@
  *
  * Invariant: the result is `frame_malformed` or a schema-valid message that round-trips. Unknown fields are dropped.
  */
-import { decodeAcceptorFrame, decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
+import { decodeAcceptorFrame } from "../../../src/transport/codec.ts";
 import type { WireFrame } from "../../../src/transport/wire.ts";
-import { fromWire } from "../../../src/transport/wire-names.ts";
 import { mutateJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
+import { decodeDiallerFrame, encode, fromWire } from "../../support/codec.ts";
 
 const HEADER_BYTES = 4;
 

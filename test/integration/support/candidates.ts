@@ -3,17 +3,22 @@ import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
 import type { NodeWorld } from "../../simulation/node-world.ts";
+import { featuresOf } from "../../simulation/features.ts";
+import type { NodePrograms } from "../../../src/features/programs/service.ts";
+import type { TenureNode } from "../../../src/node/node.ts";
 
 const CLIENT = "worker";
 const POLL_MS = 50;
 
 export class Candidate {
   readonly api: NodeApplication;
+  readonly #node: TenureNode;
   #disconnect: (() => void) | null;
   #token: FencingToken | null = null;
 
   constructor(world: NodeWorld, pod: number) {
     const node = world.node(pod);
+    this.#node = node;
     this.api = new NodeApplication(node);
     this.#disconnect = this.api.trackConnection(CLIENT);
     const poll = (): void => {
@@ -24,6 +29,10 @@ export class Candidate {
       this.#token = token;
     };
     poll();
+  }
+
+  get programs(): NodePrograms {
+    return featuresOf(this.#node).programs;
   }
 
   /** Exits gracefully, as on SIGTERM. */

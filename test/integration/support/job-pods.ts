@@ -5,7 +5,7 @@ import { unixMs } from "../../../src/ports/wall-clock.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { JobRecord } from "../../../src/job-records/table.ts";
 import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
-import { NodeWorld, type PodOptions } from "../../simulation/node-world.ts";
+import { NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 
 /** The time for which the client libraries wait for a result. */
@@ -23,7 +23,7 @@ export class JobPods {
 
   /** Resolves once the group's grace period has ended. */
   static async start(size: number, options: PodOptions = {}): Promise<JobPods> {
-    const pods = new JobPods(await NodeWorld.formed(size, options));
+    const pods = new JobPods(await FeatureWorld.formed(size, options));
     await pods.world.run(4 * D);
     return pods;
   }

@@ -3,6 +3,7 @@ import { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { LockResponse } from "../../../src/features/locks/api.ts";
 import type { NodeWorld, PodOptions } from "../../simulation/node-world.ts";
 import { shareRequestFor } from "./lock-pods.ts";
+import { featuresOf } from "../../simulation/features.ts";
 
 export function withLease(leaseDurationMs: number): PodOptions {
   return { timing: { leaseDurationMs, clockDrift: 0.1, heartbeatIntervalMs: leaseDurationMs / 5 } };
@@ -12,7 +13,7 @@ export function withLease(leaseDurationMs: number): PodOptions {
 export const DEFAULTS = withLease(2_000);
 
 function locksOf(world: NodeWorld, pod: number): NodeLocks {
-  return new NodeLocks(world.node(pod));
+  return featuresOf(world.node(pod)).locks;
 }
 
 /** Returns a function that polls for one named lock. */

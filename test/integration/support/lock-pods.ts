@@ -1,12 +1,12 @@
 /** A simulated group whose pods are driven through the application's side of named locks. */
 import { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
-import type { NodeOptions } from "../../../src/node/options.ts";
+import { type SidecarOptions, featuresOf } from "../../simulation/features.ts";
 import type { LockRequest, LockResponse, ShareRequest } from "../../../src/features/locks/api.ts";
-import { NodeWorld } from "../../simulation/node-world.ts";
+import { NodeWorld, FeatureWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 
-type Options = Partial<Pick<NodeOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "limits">>;
+type Options = Partial<Pick<SidecarOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "limits">>;
 
 export const requestFor = (name: string, client: string | null): LockRequest => ({ name, client, wants: "lock" });
 
@@ -25,7 +25,7 @@ export class LockPods {
 
   /** Resolves once the group grants named locks. */
   static async start(size: number, options: Options = {}): Promise<LockPods> {
-    const pods = new LockPods(await NodeWorld.formed(size, options));
+    const pods = new LockPods(await FeatureWorld.formed(size, options));
     await pods.acquire(0, "warm-up", "setup");
     pods.locks(0).resign("warm-up", "setup", null, 0);
     await pods.world.run(D);
@@ -40,7 +40,7 @@ export class LockPods {
 
   locks(pod: number): NodeLocks {
     const node = this.world.node(pod);
-    const locks = this.#locks.get(node) ?? new NodeLocks(node);
+    const locks = this.#locks.get(node) ?? featuresOf(node).locks;
     this.#locks.set(node, locks);
     return locks;
   }

@@ -12,6 +12,7 @@ import type { CheckContext } from "./checks.ts";
 import type { Machine } from "../machine.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
+import { featuresOf } from "../features.ts";
 
 export interface Hold {
   readonly machine: Machine;
@@ -107,7 +108,8 @@ export class NamedLockChecks {
 
   /** Checks the record of the deadline (L10), so that a violation does not also need a waiter at the wrong moment. */
   onExtension({ node, clock }: NodeProcess, extended: Hold): void {
-    const recordedMs = (node.pod.locks.holdOf(extended.lock)?.issuedDeadline ?? -Infinity) - clock.monotonic();
+    const recordedMs =
+      (featuresOf(node).locks.local.holdOf(extended.lock)?.issuedDeadline ?? -Infinity) - clock.monotonic();
     const leftMs = extended.deadline - extended.machine.holderNow();
     check(
       recordedMs >= leftMs - ROUNDING_MS,

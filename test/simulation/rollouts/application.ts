@@ -59,7 +59,7 @@ export class Application {
     if (api === null) return;
     const response = api.leader(this.#client, { acceptsStretch: true, isContinuous: true });
     if (response.reason === "draining") this.#drain(api);
-    else if (this.#hold === null || this.#hold.token === response.token || this.#lose()) this.#work(api, response);
+    else if (this.#hold === null || this.#hold.token === response.token || this.#lose()) this.#work(response);
   }
 
   /** Ends the process. `tenure-run` survives its program for long enough to report it. */
@@ -91,7 +91,7 @@ export class Application {
     return api;
   }
 
-  #work(api: NodeApplication, { token, remainingMs, leaseMs }: LeaderResponse): void {
+  #work({ token, remainingMs, leaseMs }: LeaderResponse): void {
     const { behavior, template } = this.#pod;
     const nowMs = this.#now();
     // A client never resumes a tenure that it has left, and a poller does not notice that.
@@ -104,7 +104,8 @@ export class Application {
     if (token === null || this.#hold === null) return;
     this.#hold.untilMs = nowMs + remainingMs;
     const state = this.isServing ? "ready" : "starting";
-    if (this.#isSupervised) api.reportProgram({ token, state, exit: null, startTimeoutMs: START_TIMEOUT_MS });
+    if (this.#isSupervised)
+      this.#host.programs()?.reportProgram({ token, state, exit: null, startTimeoutMs: START_TIMEOUT_MS });
     if (nowMs - this.#hold.sinceMs < (template.failsAfterMs ?? POLL_MS / 2)) return;
     if (behavior === "resigns") this.#resign({ status: 0, cause: "self" });
     else if (behavior === "crashes" || behavior === "throws") this.crash(behavior);
@@ -141,7 +142,8 @@ export class Application {
   #send(token: FencingToken, exit: ProgramExit | null, isExpiring: boolean): void {
     const api = this.#host.api();
     if (api === null || this.#host.isPaused() || (isExpiring && this.#client === null)) return;
-    if (this.#isSupervised && exit !== null) ignoreRefusal(() => api.reportProgram({ token, state: "exited", exit }));
+    if (this.#isSupervised && exit !== null)
+      ignoreRefusal(() => this.#host.programs()?.reportProgram({ token, state: "exited", exit }));
     const hasFailed = !this.#isSupervised && (exit?.status ?? 0) !== 0;
     api.resign(null, token, isExpiring, hasFailed).catch(rethrowUnlessRefusal);
   }

@@ -6,6 +6,7 @@ import type { RevisionStatus } from "../../../src/features/rollouts/api.ts";
 import { advance, CurrentHosts, type Hosts } from "./hosts.ts";
 import { RolloutPod, type Template } from "./pod.ts";
 import { type Controller, controllerOf, type Workload } from "./workloads.ts";
+import { featuresOf } from "../features.ts";
 
 const STEP_MS = 250;
 const SLOTS = 14;
@@ -78,7 +79,7 @@ export class RolloutCluster<World extends Hosts = CurrentHosts> {
   }
 
   statusIn(this: RolloutCluster, { slot }: RolloutPod, revision: string): RevisionStatus | undefined {
-    return this.world.node(slot).pod.revisions.statuses.find((each) => each.revision === revision);
+    return featuresOf(this.world.node(slot)).rollouts.revisions.statuses.find((each) => each.revision === revision);
   }
 
   /** The pod's response to `GET /cluster`. */

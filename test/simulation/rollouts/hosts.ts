@@ -1,6 +1,6 @@
 /** Runs the sidecars of a rollout, either in the main simulator or beside the programs of released versions. */
 import { present } from "../../../src/base/assert.ts";
-import type { NodeOptions } from "../../../src/node/options.ts";
+import type { SidecarOptions } from "../features.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { MachineClock } from "../clocks.ts";
@@ -10,12 +10,14 @@ import type { Scheduler } from "../scheduler.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
 import type { UpgradeWorld } from "../upgrade/world.ts";
+import type { ProgramReports } from "../../../src/features/programs/api.ts";
 
 /** The sidecar container of one pod. */
 export interface Host {
   readonly clock: MachineClock;
   /** Null while the sidecar is not running. */
   api(): NodeApplication | null;
+  programs(): ProgramReports | null;
   isPaused(): boolean;
   start(): void;
   crash(): void;
@@ -55,6 +57,7 @@ export class CurrentHosts extends NodeWorld implements Hosts {
     return {
       clock: machine.clock,
       api: () => machine.sidecar?.application ?? null,
+      programs: () => machine.sidecar?.features?.programs ?? null,
       isPaused: () => machine.paused,
       start: () => machine.start(),
       crash: () => machine.crash(),
@@ -92,7 +95,7 @@ export class MixedHosts implements Hosts {
     const image = version === undefined ? CURRENT : RELEASES.find((release) => release.version === version);
     const observer = { observe: (event: NodeEvent) => void this.events.push({ name, event }) };
     pod.image = present(image, "the release must be recorded");
-    pod.options = { ...options, observer } satisfies Partial<NodeOptions>;
+    pod.options = { ...options, observer } satisfies Partial<SidecarOptions>;
     pod.name = name;
     pod.hasApplication = false;
     this.world.directory.size = this.slots;
@@ -100,6 +103,7 @@ export class MixedHosts implements Hosts {
       clock: pod.clock,
       // These methods exist from 0.8.0 on.
       api: () => (pod.sidecar?.services.application ?? null) as NodeApplication | null,
+      programs: () => pod.sidecar?.services.programs ?? null,
       isPaused: () => pod.paused,
       start: () => pod.start(),
       crash: () => pod.kill("kept"),

@@ -2,7 +2,7 @@
  * A slot for one pod at a time. Its application polls for leadership and for every named lock, and works until the last
  * deadline that it received, even if the sidecar has exited or the pod has been deleted.
  */
-import type { NodeOptions } from "../../../src/node/options.ts";
+import type { SidecarOptions } from "../features.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
 import type { LockResponse } from "../../../src/features/locks/api.ts";
 import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
@@ -27,7 +27,7 @@ export class Pod {
   /** The version of the next sidecar process. */
   image: Release;
   /** Additional options of the next sidecar process. */
-  options: Partial<NodeOptions> = {};
+  options: Partial<SidecarOptions> = {};
   /** Counts the pods in this slot. Each has its own UID, address and disk. */
   generation = 1;
   disk = new CrashDisk();

@@ -12,22 +12,24 @@ import { TenureError } from "../../../src/base/errors.ts";
 import { KubernetesGroupLease } from "../../../src/group-lease-store/kubernetes.ts";
 import type { KubernetesApi } from "../../../src/kubernetes/api.ts";
 import { TenureNode } from "../../../src/node/node.ts";
-import type { NodeOptions } from "../../../src/node/options.ts";
+import { type SidecarOptions, attachFeatures } from "../features.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
-import { NodeLocks } from "../../../src/features/locks/service.ts";
+import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
 import type { LockRequest, LockResponse } from "../../../src/features/locks/api.ts";
 import { type LocalPeer, REVISION, type TransportHandlers } from "../../../src/ports/transport.ts";
 import { DiskStorage } from "../../../src/storage/disk-storage.ts";
-import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
-import { downgradeMessage } from "../../../src/transport/handshake.ts";
 import { type Released, releasedPath } from "../../support/released.ts";
+import { decodeDiallerFrame, encode, downgradeMessage } from "../../support/codec.ts";
+import type { ProgramReports } from "../../../src/features/programs/api.ts";
 
 /** The part of a sidecar that main.ts and an application use. */
 export interface Services {
   readonly node: Pick<TenureNode, "start" | "leave" | "close" | "groupId">;
   readonly application: Pick<NodeApplication, "leader" | "resign" | "ready" | "onChange">;
   readonly locks: Pick<NodeLocks, "resign">;
+  /** From 0.8.0 on. */
+  readonly programs?: ProgramReports;
   readonly requestLock: (request: LockRequest) => LockResponse;
 }
 
@@ -40,7 +42,7 @@ export interface Release {
   readonly downgradeMessage: typeof downgradeMessage;
   readonly encode: typeof encode;
   readonly decodeDiallerFrame: typeof decodeDiallerFrame;
-  readonly createServices: (options: NodeOptions) => Services;
+  readonly createServices: (options: SidecarOptions) => Services;
 }
 
 /** The classes and functions that are taken from a version. */
@@ -50,7 +52,8 @@ interface Program<L> extends Omit<Release, "version" | "createServices"> {
   readonly NodeLocks: new (node: TenureNode, application: NodeApplication) => Services["locks"] & L;
 }
 
-export const CURRENT: Release = createRelease("current", {
+export const CURRENT: Release = {
+  version: "current",
   revision: REVISION,
   TenureError,
   DiskStorage,
@@ -58,10 +61,13 @@ export const CURRENT: Release = createRelease("current", {
   downgradeMessage,
   encode,
   decodeDiallerFrame,
-  TenureNode,
-  NodeApplication,
-  NodeLocks,
-});
+  createServices(options) {
+    const node = new TenureNode(options);
+    const application = new NodeApplication(node);
+    const { locks, programs } = attachFeatures(node, options, false);
+    return { node, application, locks, programs, requestLock: (request) => locks.requestLock(request).response };
+  },
+};
 
 /** The releases that a simulated group can start on. */
 export const RELEASES: readonly Release[] = [
@@ -86,7 +92,8 @@ function createRelease(version: string, program: Program<Pick<NodeLocks, "reques
       const node = new program.TenureNode(options);
       const application = new program.NodeApplication(node);
       const locks = new program.NodeLocks(node, application);
-      return { node, application, locks, requestLock: (request) => locks.requestLock(request).response };
+      const programs = application as NodeApplication & ProgramReports;
+      return { node, application, locks, programs, requestLock: (request) => locks.requestLock(request).response };
     },
   };
 }

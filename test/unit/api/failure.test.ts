@@ -23,7 +23,7 @@ async function runUntilExit(
     const application = createFakeApplication();
     application.hold(7);
     const api = await startLockApi({
-      application, overview: application, locks: application, host: "127.0.0.1", port: 0, socketPath: null,
+      application, overview: application, features: [], host: "127.0.0.1", port: 0, socketPath: null,
       onFault: (code, where) => process.stderr.write("fault " + code + " " + where + "\\n"),
     });
     application.failWith(new ${error});

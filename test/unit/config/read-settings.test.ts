@@ -1,8 +1,7 @@
 /** Reading settings from the environment: defaults and error reporting. */
 import { describe, expect, it } from "vitest";
 import { type ConfigError, readSettings } from "../../../src/config/read-settings.ts";
-import type { Settings } from "../../../src/config/variables.ts";
-import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
+import { type Settings, KEYS, VARIABLES } from "../../../src/config/variables.ts";
 
 /** The minimal valid configuration. */
 const BASE = {

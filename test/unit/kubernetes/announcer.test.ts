@@ -6,6 +6,9 @@ import { type Announcer, startAnnouncer } from "../../../src/kubernetes/announce
 import type { MarkSettings } from "../../../src/kubernetes/leader-marks.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+import { programWarning } from "../../../src/features/programs/log-lines.ts";
+import { rolloutWarning } from "../../../src/features/rollouts/log-lines.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
 
 const SERVICE = "/api/v1/namespaces/test/services/app-leader";
 const LEASE = "/apis/coordination.k8s.io/v1/namespaces/test/leases/app-tenure";
@@ -105,11 +108,11 @@ describe("Announcer", () => {
     start("app-0");
     const [announcer] = announcers;
     const run = { kind: "programChanged", token: fencingToken(5), failed: false } as const;
-    announcer?.observe({ ...run, state: "not-ready" });
-    announcer?.observe({ ...run, state: "ready" });
+    observe(announcer, { ...run, state: "not-ready" });
+    observe(announcer, { ...run, state: "ready" });
     await eventually(() => expect(messages()).toEqual(["The leader's program in app-0 is not ready"]));
-    announcer?.observe({ ...run, state: "exited", status: 2, cause: "self", failed: true });
-    announcer?.observe({ ...run, state: "exited", status: 143, cause: "stop" });
+    observe(announcer, { ...run, state: "exited", status: 2, cause: "self", failed: true });
+    observe(announcer, { ...run, state: "exited", status: 143, cause: "stop" });
     await eventuallyAdvancing(() => expect(messages()).toHaveLength(2));
     expect(Date.now()).toBeGreaterThanOrEqual(1_800_000_010_000);
     expect([...server.objects.values()].at(-1)).toMatchObject({
@@ -123,7 +126,7 @@ describe("Announcer", () => {
 
   it("points to shared configuration if the previous revision fails too", async () => {
     start("app-0");
-    announcers[0]?.observe({
+    observe(announcers[0], {
       kind: "revisionJudged",
       revision: "v1",
       pod: "app-0",
@@ -139,9 +142,9 @@ describe("Announcer", () => {
     start("app-0");
     const [announcer] = announcers;
     const judged = { kind: "revisionJudged", revision: "v2", pod: "app-0" } as const;
-    announcer?.observe({ kind: "programChanged", token: fencingToken(5), failed: false, state: "not-ready" });
-    announcer?.observe({ ...judged, verdict: "failed", reason: "the application resigned" });
-    announcer?.observe({ ...judged, verdict: "proven", reason: null });
+    observe(announcer, { kind: "programChanged", token: fencingToken(5), failed: false, state: "not-ready" });
+    observe(announcer, { ...judged, verdict: "failed", reason: "the application resigned" });
+    observe(announcer, { ...judged, verdict: "proven", reason: null });
     await eventually(() => expect(messages()).toHaveLength(2));
     expect(messages()).toContainEqual(
       expect.stringContaining('v2 failed: the application resigned. To retry it, run "tenure transfer --to app-0"'),
@@ -319,3 +322,8 @@ describe("Announcer", () => {
     expect(failures).toEqual(refused);
   });
 });
+
+function observe(announcer: Announcer | undefined, event: NodeEvent): void {
+  const warning = programWarning(event, "app-0") ?? rolloutWarning(event);
+  if (warning !== null) announcer?.warn(warning);
+}

@@ -13,6 +13,11 @@ import {
 import { fencingToken, memberId, term } from "../../../src/base/types.ts";
 import { createLogObserver, type LogObserver, type LogObserverOptions } from "../../../src/ops/log-observer.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
+import { jobLogLine } from "../../../src/features/jobs/log-lines.ts";
+import { lockLogLine } from "../../../src/features/locks/log-lines.ts";
+import { programLogLine } from "../../../src/features/programs/log-lines.ts";
+import { rolloutLogLine } from "../../../src/features/rollouts/log-lines.ts";
+import { operatorLogLine } from "../../../src/features/operator/log-lines.ts";
 
 const T = term(12);
 const TOKEN = fencingToken(251_301_442_093_057);
@@ -39,6 +44,7 @@ function start(level: LogObserverOptions["level"] = "info"): Fixture {
     destination: { write: (line) => void texts.push(line) },
     nowMs: () => clock.nowMs,
   });
+  for (const lines of [jobLogLine, lockLogLine, programLogLine, rolloutLogLine, operatorLogLine]) log.addLines(lines);
   return { log, clock, texts, lines: (): Line[] => texts.map((text) => JSON.parse(text) as Line) };
 }
 

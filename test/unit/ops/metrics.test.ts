@@ -3,19 +3,20 @@ import { describe, expect, it } from "vitest";
 import { ERRORS } from "../../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../../src/base/limits.ts";
 import { fencingToken, term } from "../../../src/base/types.ts";
-import { createMetrics, type Metrics } from "../../../src/ops/metrics.ts";
-import type { NodeEvent, NodeSample } from "../../../src/ports/observer.ts";
+import type { Metrics } from "../../../src/ops/metrics.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
+import { type FullSample, createAllMetrics } from "../../support/all-metrics.ts";
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 
 const T = term(12);
 const TOKEN = fencingToken(7);
 
-function start(): { metrics: Metrics; set(change: Partial<NodeSample>, ready?: boolean): void } {
+function start(): { metrics: Metrics; set(change: Partial<FullSample>, ready?: boolean): void } {
   let sample = nodeSample();
   let isReady = true;
   const watch = watchOptions();
-  const metrics = createMetrics({ sample: () => sample, ready: () => isReady, version: "1.2.3", alerting: watch });
+  const metrics = createAllMetrics({ sample: () => sample, ready: () => isReady, version: "1.2.3", alerting: watch });
   return {
     metrics,
     set(change, ready = true) {
@@ -87,7 +88,7 @@ describe("sampled metrics", () => {
   });
 
   it("fail the scrape if sampling throws", async () => {
-    const metrics = createMetrics({
+    const metrics = createAllMetrics({
       sample: () => {
         throw new Error("boom");
       },

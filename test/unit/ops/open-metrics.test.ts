@@ -1,10 +1,10 @@
 import { type Metric, type OpenMetricsContentType, Registry } from "prom-client";
 import { describe, expect, it, vi } from "vitest";
 import { legacyMetrics } from "../../../src/compat/metrics.ts";
-import { createMetrics } from "../../../src/ops/metrics.ts";
 import { negotiateFormat } from "../../../src/ops/open-metrics.ts";
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
+import { createAllMetrics } from "../../support/all-metrics.ts";
 
 const OPEN_METRICS = "application/openmetrics-text";
 
@@ -31,12 +31,12 @@ describe("OpenMetrics", () => {
 
   it("has the same samples as the text format, and equals prom-client's own output", async () => {
     const rendering = vi.spyOn(Registry.prototype, "metrics");
-    const metrics = createMetrics({
+    const metrics = createAllMetrics({
       sample: nodeSample,
       ready: () => true,
       version: "1.2.3",
       alerting: watchOptions(),
-      extra: legacyMetrics(null),
+      extra: [legacyMetrics(null)],
     });
     const text = await metrics.render();
     const { body } = negotiateFormat(OPEN_METRICS, text);

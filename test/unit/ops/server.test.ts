@@ -6,7 +6,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { ErrorCode } from "../../../src/base/errors.ts";
 import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS } from "../../../src/base/limits.ts";
-import { createMetrics } from "../../../src/ops/metrics.ts";
 import { startOpsServer, type OpsServer } from "../../../src/ops/server.ts";
 import {
   sendRequest,
@@ -17,6 +16,7 @@ import {
 } from "../../support/http.ts";
 import { nodeSample } from "../../support/node-sample.ts";
 import { watchOptions } from "../../support/watch-options.ts";
+import { createAllMetrics } from "../../support/all-metrics.ts";
 
 interface Fixture {
   readonly server: OpsServer;
@@ -37,7 +37,7 @@ afterEach(async () => {
 async function start(): Promise<Fixture> {
   const state = { isReady: false, isLive: true, isRecovering: false, isBroken: false, samples: 0 };
   const faults: Fixture["faults"] = [];
-  const metrics = createMetrics({
+  const metrics = createAllMetrics({
     sample() {
       state.samples += 1;
       if (state.isBroken) throw new Error("boom");

@@ -2,8 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import { validateCertificate } from "../../../src/transport/certificate.ts";
-import { issue, makeCa } from "../../support/ca.ts";
-import type { TestCa } from "../../support/ca.ts";
+import { issue, makeCa, type TestCa } from "../../support/ca.ts";
 
 const SERVICE = "app.test.svc";
 

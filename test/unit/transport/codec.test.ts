@@ -7,12 +7,11 @@ import {
   MAX_HANDSHAKE_FRAME_BYTES,
   MAX_REJECTION_REASON_LENGTH,
 } from "../../../src/base/limits.ts";
-import { decodeHandshakeResponse, decodeHello, encode } from "../../../src/transport/codec.ts";
-import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
-import { PROTOCOL } from "../../../src/transport/wire.ts";
-import type { WireFrame } from "../../../src/transport/wire.ts";
+import { decodeHandshakeResponse, decodeHello } from "../../../src/transport/codec.ts";
+import { PROTOCOL, type WireFrame } from "../../../src/transport/wire.ts";
 import { DECODERS, goldenFrames, messageOf } from "../../support/golden-frames.ts";
 import { idOf } from "../../support/transport-recorder.ts";
+import { encode, MESSAGE_SCHEMAS } from "../../support/codec.ts";
 
 const golden = goldenFrames();
 

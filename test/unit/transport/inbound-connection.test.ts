@@ -6,6 +6,7 @@ import { MAX_FRAMES_PER_TURN, MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/bas
 import { InboundConnection } from "../../../src/transport/inbound-connection.ts";
 import { rawFrame } from "../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt } from "../../support/transport-recorder.ts";
+import { CODEC } from "../../support/codec.ts";
 
 /** A socket whose remote end never reads. */
 class StuckSocket extends Duplex {
@@ -26,6 +27,7 @@ function connectionOn(socket: StuckSocket, deliver: (kind: string) => void): Inb
   return new InboundConnection({
     socket: socket as unknown as Socket,
     tls: null,
+    codec: CODEC,
     local: () => ({ ...localPeer("app-0", 1), self: peerAt("app-0", 1) }),
     events: {
       admit: () => null,

@@ -39,7 +39,7 @@ import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
 import { LOCKS_PER_PAGE } from "../../../src/features/operator/api.ts";
 import type { JobRecord } from "../../../src/job-records/table.ts";
-import { decodeDiallerFrame, encode } from "../../../src/transport/codec.ts";
+import { decodeDiallerFrame, encode } from "../../support/codec.ts";
 
 const MAX = Number.MAX_SAFE_INTEGER;
 const GROUP = "f".repeat(32);

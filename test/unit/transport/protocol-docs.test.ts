@@ -1,9 +1,8 @@
 /** Checks that docs/internals/peer-protocol.md matches the message kinds and codes in the code. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { MESSAGE_SCHEMAS } from "../../../src/transport/schemas.ts";
 import { REFUSAL_CODES } from "../../../src/transport/wire.ts";
-import { fromWire } from "../../../src/transport/wire-names.ts";
+import { MESSAGE_SCHEMAS, fromWire } from "../../support/codec.ts";
 
 const page = readFileSync(new URL("../../../docs/internals/peer-protocol.md", import.meta.url), "utf8");
 

@@ -5,10 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { TlsFiles } from "../../../src/transport/tls-files.ts";
-import type { TlsMaterial } from "../../../src/transport/tls-files.ts";
-import { issue, makeCa, writeTlsDir } from "../../support/ca.ts";
-import type { IssuedCertificate, TestCa } from "../../support/ca.ts";
+import { TlsFiles, type TlsMaterial } from "../../../src/transport/tls-files.ts";
+import { issue, makeCa, writeTlsDir, type IssuedCertificate, type TestCa } from "../../support/ca.ts";
 import { costlyChain } from "../../support/costly-chain.ts";
 
 const NAMES = { dnsNames: ["app-0.app.test"] };

@@ -2,7 +2,7 @@
 import type { Member, Now } from "../../../base/types.ts";
 import { majoritySize } from "../../../lease/majority.ts";
 import type { CommonReason } from "../../../ports/application.ts";
-import { MIN_REVISION_LOCKS } from "../../../ports/transport.ts";
+import { MIN_REVISION_LOCKS } from "../protocol/message.ts";
 import type { GroupHealth } from "./status.ts";
 import type { Peers } from "../../../node/peers.ts";
 import type { Replica } from "../../../node/replica.ts";

@@ -5,31 +5,15 @@
  * (src/features/locks/protocol/leader/recorded-keeps.ts). Where a record is not enough, the pod also retains the lock.
  * `needsRetention` alone decides that, for jobs and for plain locks.
  */
-import { MAX_RETAINED_KEEP_MS } from "../../../base/limits.ts";
 import { isKeptAt } from "../../../job-records/rules.ts";
 import type { LocalHold } from "../protocol/effect.ts";
 import { isOfLock } from "../protocol/leader/recorded-keeps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { JobOperations } from "../../jobs/operations.ts";
+import { needsRetention } from "../../jobs/retention.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
 import type { PendingRequests } from "./requests.ts";
 import type { Denied } from "./status.ts";
-
-export interface RecordedKeep {
-  readonly keepMs: number;
-  /** Whether only wall clocks identify a duplicate, as opposed to an occurrence or the leader's monotonic clock. */
-  readonly comparesWallClocks: boolean;
-  /** Whether the group has a member that ignores records (J9). */
-  readonly isMixed: boolean;
-}
-
-/**
- * Whether the pod must retain a released lock until its keep time has elapsed on the monotonic clock, although the
- * group has recorded that keep time. An offset between wall clocks would cancel much of a short keep time.
- */
-export function needsRetention({ keepMs, comparesWallClocks, isMixed }: RecordedKeep): boolean {
-  return isMixed || (comparesWallClocks && keepMs <= MAX_RETAINED_KEEP_MS);
-}
 
 export interface KeepTimesOptions {
   readonly clock: Clock;

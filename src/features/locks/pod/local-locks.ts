@@ -1,5 +1,5 @@
 /**
- * The pod's side of named locks, and its only entry point. The replica, sessions, HTTP polling and the operator
+ * The pod's side of named locks, and its only entry point. The hooks, sessions, HTTP polling and the operator
  * commands use this class, and nothing else in this directory except its types.
  *
  * It outlives the pod's groups. While the pod is in none, requests wait, and their reason is the state of the node.
@@ -16,23 +16,28 @@ import type {
 } from "../protocol/effect.ts";
 import type { Interest, LockInterest, PermitInterest, ShareInterest, Topic } from "../protocol/interest.ts";
 import type { RenewalGroup, RenewedGrant } from "../protocol/member/renewal-group.ts";
-import type { LockMessage } from "../protocol/message.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { LockNotification, LockReason } from "../api.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
-import type { JobRun } from "../session/api.ts";
-import { MIN_REVISION_LOCKS, MIN_REVISION_PERMITS, MIN_REVISION_SHARES } from "../../../ports/transport.ts";
+import type { JobRun } from "../../jobs/api.ts";
+import {
+  type LockMessage,
+  MIN_REVISION_LOCKS,
+  MIN_REVISION_PERMITS,
+  MIN_REVISION_SHARES,
+} from "../protocol/message.ts";
 import type { Extension } from "../../../lease/issued-deadline.ts";
 import type { LeaseTiming } from "../../../lease/timing.ts";
 import { ClientSessions } from "../../../node/client-liveness.ts";
 import type { JobOperations } from "../../jobs/operations.ts";
-import type { CapacityLimits } from "../../../node/options.ts";
+import type { PodLockLimits } from "./limits.ts";
 import { type LockGroup, NamedLockDriver } from "./driver.ts";
 import { JobClaims, type PendingJob } from "../../jobs/job-claim.ts";
 import { KeepTimes } from "./keep-time.ts";
 import { type Listener, Notifications, type TopicEvent } from "./notifications.ts";
 import { PendingRequests, type WaitingRequest } from "./requests.ts";
-import type { Assigned, Denied, DrainCause, GroupHealth, Held, Refused, Waiting } from "./status.ts";
+import type { DrainCause } from "../../../ports/hooks.ts";
+import type { Assigned, Denied, GroupHealth, Held, Refused, Waiting } from "./status.ts";
 
 /** These states outlast any request, so a client does not wait for a response from the leader. */
 const LASTING_REASONS: ReadonlySet<string> = new Set(["ineligible", "draining", "old-version"]);
@@ -45,7 +50,7 @@ export interface LocalLocksOptions {
   readonly podName: string;
   readonly timing: LeaseTiming;
   readonly applicationTimeoutMs: number;
-  readonly limits: CapacityLimits;
+  readonly limits: PodLockLimits;
   readonly jobs: JobOperations;
   readonly group: GroupHealth;
   readonly observe: (event: NodeEvent) => void;

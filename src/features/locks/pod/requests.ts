@@ -23,7 +23,7 @@ import type { ClientSessions } from "../../../node/client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../../../node/timers.ts";
 import type { NamedLockDriver } from "./driver.ts";
 import type { Notifications } from "./notifications.ts";
-import type { DrainCause } from "./status.ts";
+import type { DrainCause } from "../../../ports/hooks.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
 const MIN_REVIEW_INTERVAL_MS = 20;

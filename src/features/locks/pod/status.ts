@@ -13,9 +13,6 @@ export interface GroupHealth {
   isGroupLeaseExpired(now: Now): boolean;
 }
 
-/** Why the pod acquires no locks: it has been made ineligible, or it is shutting down. */
-export type DrainCause = "ineligible" | "draining";
-
 /** The deadline has been recorded in the hold, so the lock does not move before it. */
 export interface Held {
   readonly kind: "held";

@@ -7,7 +7,7 @@
  * that measured them, so no two clocks are compared.
  *
  * The messages require protocol revision 2, and the fields for shares require revision 3. A property that is renamed
- * here must keep its name on the wire (src/transport/wire-names.ts).
+ * here must keep its name on the wire (src/features/locks/messages.ts).
  */
 import { unreachable } from "../../../base/assert.ts";
 import type { FencingToken, HolderMs, Member, Term } from "../../../base/types.ts";
@@ -296,3 +296,13 @@ export function yieldsToBackpressure({ kind }: { readonly kind: string }): boole
 export function isLockMessage(message: { readonly kind: string }): message is LockMessage {
   return message.kind === "lockReport" || message.kind === "lockUpdate" || message.kind === "lockTable";
 }
+
+/** The first protocol revisions that support named locks and shares, respectively. */
+export const MIN_REVISION_LOCKS = 2;
+export const MIN_REVISION_SHARES = 3;
+/** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
+export const MIN_REVISION_FAIRNESS = 5;
+/** The first protocol revision that supports requests for a permit of a semaphore. */
+export const MIN_REVISION_PERMITS = 5;
+/** The first protocol revision whose leaders renew holds before they know them by name (N12). */
+export const MIN_REVISION_LARGE_TABLES = 5;

@@ -4,31 +4,11 @@
  */
 import type { ErrorCode } from "../../../base/errors.ts";
 import type { FencingToken } from "../../../base/types.ts";
+import type { JobRun, JobSkip, ReportedOutcome } from "../../jobs/api.ts";
 import type { LockReason, ShareReason } from "../api.ts";
 
 /** The optional parts of the protocol that this version supports. An earlier one would ignore their fields. */
 export const SESSION_FEATURES: readonly string[] = ["permits"];
-
-/** One run of a scheduled job. Times are in milliseconds since the Unix epoch. */
-export interface JobRun {
-  readonly run: string;
-  readonly calledAt: number;
-  readonly keepMs: number;
-  readonly dueAt?: number;
-  readonly name?: string;
-  /** The period from which the client has derived `dueAt`. */
-  readonly periodMs?: number;
-  readonly retryFailed?: boolean;
-}
-
-/** Why a job was denied, for the client's log. */
-export interface JobSkip {
-  readonly message: string;
-  /** Another process has simply run the same occurrence, so the skip needs no warning. */
-  readonly routine: boolean;
-}
-
-export const REPORTED_OUTCOMES = ["succeeded", "failed", "interrupted"] as const;
 
 export interface AcquireMessage {
   readonly op: "acquire";
@@ -65,7 +45,7 @@ export interface ReleaseMessage {
   readonly token?: FencingToken;
   readonly keepMs?: number;
   /** How a job has ended. */
-  readonly outcome?: (typeof REPORTED_OUTCOMES)[number];
+  readonly outcome?: ReportedOutcome;
 }
 
 export type ClientMessage =

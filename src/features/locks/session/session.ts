@@ -9,7 +9,8 @@ import { unreachable } from "../../../base/assert.ts";
 import { TenureError } from "../../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES, MIN_OBSTACLE_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
-import { isLockName, isSetName } from "../protocol/name.ts";
+import { isLockName } from "../../../base/lock-name.ts";
+import { isSetName } from "../protocol/name.ts";
 import {
   type AcquireMessage,
   type ClientMessage,

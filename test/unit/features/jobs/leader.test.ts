@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { logIndex, monotonicMs, term } from "../../../../src/base/types.ts";
 import { ClockOffsets } from "../../../../src/features/jobs/clock-offsets.ts";
 import { JobLeader } from "../../../../src/features/jobs/leader.ts";
-import type { JobReply, JobRequest } from "../../../../src/ports/snapshot-parts.ts";
+import type { JobReply, JobRequest } from "../../../../src/features/jobs/api.ts";
 import type { Input } from "../../../../src/raft/effect.ts";
 import type { LeadershipView } from "../../../../src/raft/leadership-view.ts";
 import { memberOf } from "../../node/support/replica-fixture.ts";

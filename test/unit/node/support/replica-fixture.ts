@@ -1,9 +1,8 @@
 /** A `Replica` of m0 without a node around it. Its messages and snapshots are recorded, and its timers never fire. */
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
 import { PodState } from "../../../../src/node/pod-state.ts";
-import { Revisions } from "../../../../src/features/rollouts/revisions.ts";
 import { Replica } from "../../../../src/node/replica.ts";
-import { capacityLimits, type NodeOptions } from "../../../../src/node/options.ts";
+import type { NodeOptions } from "../../../../src/node/options.ts";
 import type { Clock } from "../../../../src/ports/clock.ts";
 import type { Snapshot, Storage, StoredState } from "../../../../src/ports/storage.ts";
 import type { PeerMessage, Transport } from "../../../../src/ports/transport.ts";
@@ -62,18 +61,9 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
   };
   const replica = new Replica({
     node,
-    pod: new PodState({
-      clock,
-      timing: node.timing,
-      podName: node.name,
-      applicationTimeoutMs: 0,
-      limits: capacityLimits(node),
-      group: { explainUnknown: () => "waiting", isGroupLeaseExpired: () => false },
-      observe: () => undefined,
-      revisions: new Revisions(node),
-    }),
+    pod: new PodState(node, []),
+    features: [],
     snapshots: { prepare: (_to, message) => message },
-    supportsRevision: () => true,
     publishedTickets: () => [],
     self: memberOf(0),
     supportsTickets: true,

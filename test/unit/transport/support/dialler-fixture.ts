@@ -3,8 +3,7 @@ import { hostPort } from "../../../../src/base/host-port.ts";
 import type { PeerAddress } from "../../../../src/ports/discovery.ts";
 import type { Member } from "../../../../src/raft/entry.ts";
 import type { PeerTransport } from "../../../../src/transport/peer-transport.ts";
-import { rawListener } from "../../../support/raw-peer.ts";
-import type { RawListener, RawPeer } from "../../../support/raw-peer.ts";
+import { rawListener, type RawListener, type RawPeer } from "../../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt, Recorder } from "../../../support/transport-recorder.ts";
 import { TransportFixture } from "../../../support/transport-fixture.ts";
 

@@ -4,12 +4,12 @@ import { type JobRecord, JobTable } from "../../../../../src/job-records/table.t
 import type { LockInterest } from "../../../../../src/features/locks/protocol/interest.ts";
 import type { JobOperations, JobOutcome } from "../../../../../src/features/jobs/operations.ts";
 import { LocalLocks } from "../../../../../src/features/locks/pod/local-locks.ts";
-import { type CapacityLimits, capacityLimits } from "../../../../../src/node/options.ts";
 import type { JobOperation } from "../../../../../src/job-records/operation.ts";
 import type { Clock } from "../../../../../src/ports/clock.ts";
 import type { Core } from "../../../../../src/raft/core.ts";
 import { TIMING } from "../../../../support/timing.ts";
 import { LockFixture, SELF } from "../protocol/support/fixture.ts";
+import { podLockLimits, type PodLockLimits } from "../../../../../src/features/locks/pod/limits.ts";
 
 export const APPLICATION_TIMEOUT_MS = 20_000;
 
@@ -58,7 +58,7 @@ export class LocksFixture {
   }[] = [];
   #isInGroup = false;
 
-  constructor(limits: Partial<CapacityLimits> = {}) {
+  constructor(limits: Partial<PodLockLimits> = {}) {
     const recordOf = (name: string) => this.records.get(name);
     const submit: JobOperations["submit"] = (operation, done) =>
       void this.submitted.push({ operation: operation(), done });
@@ -75,7 +75,7 @@ export class LocksFixture {
       podName: SELF.name,
       timing: TIMING,
       applicationTimeoutMs: APPLICATION_TIMEOUT_MS,
-      limits: capacityLimits({ limits }),
+      limits: podLockLimits(limits),
       jobs: jobs as unknown as JobOperations,
       group: { explainUnknown: () => (this.#isInGroup ? "waiting" : "joining"), isGroupLeaseExpired: () => false },
       observe: () => undefined,

@@ -4,10 +4,10 @@ import { MAX_LOCK_ROWS, MAX_LOCKS } from "../../../../../src/base/limits.ts";
 import { fencingToken, monotonicMs } from "../../../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../../../src/features/locks/protocol/effect.ts";
 import type { LockReportRow, LockUpdate } from "../../../../../src/features/locks/protocol/message.ts";
-import { decodeDiallerFrame, encode } from "../../../../../src/transport/codec.ts";
 import { memberAt } from "../../../../support/cluster.ts";
 import { H } from "../../../../support/timing.ts";
 import { reportOf, LockFixture, updateOf } from "./support/fixture.ts";
+import { decodeDiallerFrame, encode } from "../../../../support/codec.ts";
 
 const [HOLDER, LATECOMER] = [memberAt(1), memberAt(2)];
 const HELD = { held: true, token: fencingToken(5) };

@@ -1,0 +1,24 @@
+/**
+ * The interface through which an optional feature attaches to a sidecar. src/features/index.ts lists the features.
+ *
+ * A feature declares the types of its peer messages, events and status fields by augmenting the interfaces of
+ * src/ports, so that the election imports none of them.
+ */
+import type { CreateRoutes } from "./api/routes.ts";
+import type { PodWarning } from "./kubernetes/program-events.ts";
+import type { LogLine } from "./ops/log-lines.ts";
+import type { ExtraMetrics } from "./ops/metrics.ts";
+import type { Hooks } from "./ports/hooks.ts";
+import type { NodeEvent } from "./ports/observer.ts";
+import type { MessageFormat } from "./transport/codec.ts";
+
+export interface Feature {
+  readonly hooks: Hooks;
+  readonly messages: MessageFormat;
+  readonly routes?: CreateRoutes;
+  readonly metrics?: ExtraMetrics;
+  /** Returns null for an event that is not the feature's own. */
+  readonly logLineFor: (event: NodeEvent) => LogLine | null;
+  /** Returns the warning that the event adds to `kubectl describe pod`, if any. */
+  readonly warningFor?: (event: NodeEvent) => PodWarning | null;
+}

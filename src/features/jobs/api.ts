@@ -1,0 +1,117 @@
+/** Scheduled jobs (docs/internals/jobs.md) as clients, peers and the log see them. The field names are public. */
+import type { Term } from "../../base/types.ts";
+import type { JobOperation, JobResult } from "../../job-records/operation.ts";
+import { RUN_OUTCOMES } from "../../job-records/table.ts";
+
+/** One run of a scheduled job. Times are in milliseconds since the Unix epoch. */
+export interface JobRun {
+  readonly run: string;
+  readonly calledAt: number;
+  readonly keepMs: number;
+  readonly dueAt?: number;
+  readonly name?: string;
+  /** The period from which the client has derived `dueAt`. */
+  readonly periodMs?: number;
+  readonly retryFailed?: boolean;
+}
+
+/** Why a job was denied, for the client's log. */
+export interface JobSkip {
+  readonly message: string;
+  /** Another process has simply run the same occurrence, so the skip needs no warning. */
+  readonly routine: boolean;
+}
+
+export const REPORTED_OUTCOMES = ["succeeded", "failed", "interrupted"] as const;
+export type ReportedOutcome = (typeof REPORTED_OUTCOMES)[number];
+
+/** Why the lock of a job has not been granted. */
+export interface Obstacle<Reason extends string = string> {
+  /** The pod that holds the lock, if that is known. */
+  readonly holder: string | null;
+  readonly reason: Reason;
+}
+
+/** The response of `/jobs`. All times are in milliseconds since the Unix epoch. */
+export interface JobListResponse {
+  readonly group: string;
+  readonly self: string;
+  /** This pod's wall clock. */
+  readonly now: number;
+  /** The most recently started job comes first. */
+  readonly jobs: readonly JobListing[];
+}
+
+/** The last run of a job. */
+export interface JobListing {
+  readonly name: string;
+  readonly pod: string;
+  readonly startedAt: number;
+  readonly dueAt: number | null;
+  readonly keepUntil: number | null;
+  /** Null for the keep time of a lock, which is not a run. */
+  readonly outcome: ListedOutcome | null;
+  readonly durationMs: number | null;
+}
+
+export const LISTED_OUTCOMES = ["running", ...RUN_OUTCOMES] as const;
+export type ListedOutcome = (typeof LISTED_OUTCOMES)[number];
+
+export interface JobSample {
+  readonly jobRecords: number;
+  /** The number of jobs by the outcome of their last run. */
+  readonly jobs: Readonly<Record<ListedOutcome, number>>;
+}
+
+/** A batch of operations from a member to the Raft leader. One batch is in flight at a time. */
+export interface JobRequest {
+  readonly kind: "jobRequest";
+  /** The term and the newest round that the member has seen, which identify the leadership that it addresses. */
+  readonly term: Term;
+  readonly round: number;
+  readonly bootId: number;
+  readonly seq: number;
+  /** Revision 5. The member's wall clock, in milliseconds since the Unix epoch (J6). */
+  readonly wallMs?: number;
+  readonly operations: readonly JobOperation[];
+}
+
+/** Sent once everything that the results depend on is committed. */
+export interface JobReply {
+  readonly kind: "jobReply";
+  readonly bootId: number;
+  readonly seq: number;
+  /** One for each operation. */
+  readonly results: readonly JobResult[];
+  /** Whether the group has a member that ignores job records. */
+  readonly isMixed: boolean;
+}
+
+/** The first protocol revision whose leaders forget a job only if its last run is the one that the request names. */
+export const MIN_REVISION_NAMED_FORGET = 6;
+
+export const JOB_REQUEST_OUTCOMES = ["started", "duplicate", "busy", "failed"] as const;
+export type JobRequestOutcome = (typeof JOB_REQUEST_OUTCOMES)[number];
+
+/** A request of this pod to start a scheduled job has been decided. */
+interface JobRequested {
+  readonly kind: "jobRequested";
+  readonly name: string;
+  readonly dueAt: number | null;
+  readonly outcome: JobRequestOutcome;
+  /** Why the job was not started. */
+  readonly reason?: string;
+  readonly routine?: boolean;
+}
+
+declare module "../../ports/transport.ts" {
+  interface FeatureMessages {
+    readonly jobs: JobRequest | JobReply;
+  }
+}
+
+declare module "../../ports/observer.ts" {
+  interface FeatureEvents {
+    readonly jobs: JobRequested;
+  }
+}

@@ -1,0 +1,21 @@
+/** The log lines of scheduled jobs. */
+import type { LogLine } from "../../ops/log-lines.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
+
+export function jobLogLine(event: NodeEvent): LogLine | null {
+  switch (event.kind) {
+    case "jobRequested":
+      if (event.routine === false) return { level: "warn", text: "skipped a scheduled job" };
+      return { level: "debug", text: "decided a request to start a scheduled job" };
+    case "jobEnded":
+      if (event.outcome === "failed" || event.outcome === "interrupted")
+        return { level: "warn", text: "a scheduled job has failed or was interrupted" };
+      return { level: "debug", text: "a scheduled job has ended" };
+    case "jobAhead":
+      return { level: "warn", text: "a scheduled job is dated far ahead; check its due time and the pod's clock" };
+    case "jobForgotten":
+      return { level: "info", text: "reset the record of a job at an operator's request" };
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,42 @@
+/** The metrics of scheduled jobs. */
+import { RUN_OUTCOMES } from "../../job-records/table.ts";
+import type { ExtraMetrics } from "../../ops/metrics.ts";
+import { JOB_REQUEST_OUTCOMES, type JobSample, LISTED_OUTCOMES } from "./api.ts";
+
+export function jobMetrics(sample: () => JobSample): ExtraMetrics {
+  return (factory) => {
+    const records = factory.gauge(
+      "tenure_job_records",
+      "Number of job records in this pod's replica. The limit is 8,192.",
+    );
+    const states = factory.gauge(
+      "tenure_jobs",
+      "Number of jobs by the outcome of their last run: running, succeeded, failed, interrupted or unknown.",
+      ["outcome"],
+    );
+    const jobRequests = factory.counter(
+      "tenure_job_requests_total",
+      "Number of requests in this pod to start a scheduled job, by outcome: started, duplicate, busy or failed.",
+      ["outcome"],
+    );
+    for (const outcome of JOB_REQUEST_OUTCOMES) jobRequests.inc({ outcome }, 0);
+    const jobRuns = factory.counter(
+      "tenure_job_runs_total",
+      "Number of ended job runs by outcome: succeeded, failed, interrupted or unknown. Counted by the Raft leader " +
+        "only.",
+      ["outcome"],
+    );
+    for (const outcome of RUN_OUTCOMES) jobRuns.inc({ outcome }, 0);
+    return {
+      observe(event) {
+        if (event.kind === "jobRequested") jobRequests.inc({ outcome: event.outcome });
+        else if (event.kind === "jobEnded") jobRuns.inc({ outcome: event.outcome });
+      },
+      update() {
+        const { jobRecords, jobs } = sample();
+        records.set(jobRecords);
+        for (const outcome of LISTED_OUTCOMES) states.set({ outcome }, jobs[outcome]);
+      },
+    };
+  };
+}

@@ -1,0 +1,50 @@
+/** The calls of the node that concern named locks, which follow the pod from group to group. */
+import type { Member, MonotonicMs } from "../../base/types.ts";
+import type { TenureNode } from "../../node/node.ts";
+import type { Group, Hooks } from "../../ports/hooks.ts";
+import type { JobOperations } from "../jobs/operations.ts";
+import type { LocalLocks } from "./pod/local-locks.ts";
+import { isLockMessage, MIN_REVISION_LARGE_TABLES } from "./protocol/message.ts";
+
+/** How long to wait for the Raft leader to acknowledge the release of named locks. Failing that, they expire. */
+const RELEASE_ACK_TIMEOUT_MS = 1_000;
+
+export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: JobOperations): Hooks {
+  const isOlder = (member: Member): boolean => !peers.supportsRevision(MIN_REVISION_LARGE_TABLES, member);
+  let core: Group["core"] | null = null;
+  /** When this member reported the release of its locks, during its shutdown. */
+  let releaseReportedAt: MonotonicMs | null = null;
+  return {
+    enterGroup(group) {
+      ({ core } = group);
+      releaseReportedAt = null;
+      locks.enterGroup({ ...group, send: (to, message) => group.send(to, message, message.kind === "lockReport") });
+      if (group.isFirstGroup) locks.skipGracePeriod();
+    },
+    afterBatch() {
+      // After a handover, this sends the lock table directly behind the handover message.
+      locks.tick();
+      locks.setMixed(core?.members.some(isOlder) ?? false);
+    },
+    onMessage(from, message) {
+      if (isLockMessage(message)) locks.onMessage(from, message);
+    },
+    onDrain: (cause, timeoutMs) => (cause === null ? locks.endDrain() : locks.drain(cause, timeoutMs)),
+    // No lock may be held, and the Raft leader gets some time to acknowledge that and the outcomes of the pod's jobs.
+    mayLeave({ monotonicMs }) {
+      if (locks.isIdle && jobs.isIdle) return true;
+      if (locks.holds.length > 0) return false;
+      if (releaseReportedAt === null) {
+        releaseReportedAt = monotonicMs;
+        locks.reportStop();
+      }
+      return monotonicMs - releaseReportedAt >= RELEASE_ACK_TIMEOUT_MS;
+    },
+    leaveGroup(keepsHolds) {
+      if (!keepsHolds) locks.leaveGroup();
+    },
+    overhangMs: (now) => locks.overhangMs(now),
+    // An application that has only ever used named locks has no reason to send requests while it needs none.
+    isInUse: (now) => (locks.hasBeenUsed && !pod.activity.hasSeenRequest) || locks.isInUse(now),
+  };
+}

@@ -1,0 +1,21 @@
+/** The log lines of named locks. */
+import type { LogLine } from "../../ops/log-lines.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
+
+export function lockLogLine(event: NodeEvent): LogLine | null {
+  switch (event.kind) {
+    case "lockHeld":
+      return { level: "debug", text: "acquired a named lock" };
+    case "lockGivenBack":
+      return { level: "debug", text: "released a named lock" };
+    case "locksLapsed":
+      return { level: "warn", text: "lost named locks: they expired before they could be renewed" };
+    case "partitionCountDiffers": {
+      const problem = "a client receives no partitions because its partition count differs";
+      const counts = `it requests ${event.of} for "${event.set}", and waits until no process uses ${event.inUse}`;
+      return { level: "warn", text: `${problem}: ${counts}; finish the rollout, or use the same count in every pod` };
+    }
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,56 @@
+/** The parameters of the routes of named locks and shares. */
+import * as v from "valibot";
+import { BODY_FIELDS, parse, Token } from "../../api/body.ts";
+import type { RouteParameters } from "../../api/parameters.ts";
+import { type LongPollQuery, parseLongPoll, parseWait, singleValue } from "../../api/request.ts";
+import { TenureError } from "../../base/errors.ts";
+import { MAX_LOCK_KEEP_MS, MAX_SHARED_LOCKS } from "../../base/limits.ts";
+import type { FencingToken } from "../../base/types.ts";
+
+const KeepMs = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_LOCK_KEEP_MS)), 0);
+const LockResignation = v.strictObject({ token: v.optional(v.nullable(Token), null), keepMs: KeepMs });
+const ShareRequest = v.strictObject({
+  of: v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
+  more: v.optional(v.boolean(), true),
+});
+
+/** By the last segment of the path. `/session` is missing because it rejects every body. */
+export const LOCK_PARAMETERS = {
+  leader: { query: ["client", "index", "wait", "try", "fifo"], types: { try: "duration", fifo: "flag" } },
+  resign: { query: ["client"], body: LockResignation.entries, types: { keepMs: "integer" } },
+  extend: { query: ["client"], body: BODY_FIELDS.extension },
+  shares: { query: ["client", "index", "wait"], body: ShareRequest.entries, types: { of: "integer", more: "flag" } },
+} as const satisfies Readonly<Record<string, RouteParameters>>;
+
+/** `keepMs` is the lock-delay: how long the lock stays unavailable after its release. Throws `body_invalid`. */
+export function parseLockResignation(body: unknown): { readonly token: FencingToken | null; readonly keepMs: number } {
+  const expected = `an object with the optional fields "token" (1 or more) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`;
+  return parse(LockResignation, body, expected);
+}
+
+/**
+ * `of` is the number of partitions in the set, and `more` is whether the client accepts additional partitions. Throws
+ * `body_invalid`.
+ */
+export function parseShare(body: unknown): { readonly of: number; readonly more: boolean } {
+  return parse(
+    ShareRequest,
+    body,
+    `an object with "of" (1 to ${MAX_SHARED_LOCKS}, the same in all pods) and optionally "more" (boolean)`,
+  );
+}
+
+/** How a named-lock request waits. If both fields are null, it waits only briefly for the Raft leader's decision. */
+export interface LockQuery {
+  /** For a try-lock: how long to wait for the Raft leader's decision. A try-lock does not stay in the wait queue. */
+  readonly tryMs: number | null;
+  readonly poll: LongPollQuery | null;
+}
+
+/** Throws `query_invalid`. */
+export function parseLockQuery(query: URLSearchParams): LockQuery {
+  const text = singleValue(query, "try");
+  const poll = parseLongPoll(query);
+  if (text !== null && poll !== null) throw new TenureError("query_invalid", "try cannot be combined with index");
+  return { tryMs: text === null ? null : parseWait("try", text), poll };
+}

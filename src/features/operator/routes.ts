@@ -1,0 +1,47 @@
+/** The routes of the commands that an operator can run from any pod. */
+import * as v from "valibot";
+import { parse, parseTarget, Token } from "../../api/body.ts";
+import { PARAMETERS, readParameters } from "../../api/parameters.ts";
+import { sendJson } from "../../api/reply.ts";
+import { type CreateRoutes, route } from "../../api/routes.ts";
+import { TenureError } from "../../base/errors.ts";
+import { MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
+import { isLockName } from "../../base/lock-name.ts";
+import type { Operator } from "./api.ts";
+
+const Revocation = v.strictObject({
+  name: v.pipe(v.string(), v.check(isLockName)),
+  token: v.optional(v.nullable(Token), null),
+});
+const JobName = v.strictObject({ name: v.pipe(v.string(), v.check(isLockName)) });
+
+export function operatorRoutes(operator: Operator): CreateRoutes {
+  return () => ({
+    addTo(app) {
+      route(app, "/cluster/locks", "GET, HEAD").get(async (req, res) => {
+        const { query } = await readParameters(req, { query: ["prefix"] });
+        const prefix = query.get("prefix") ?? "";
+        if (Buffer.byteLength(prefix) > MAX_LOCK_NAME_BYTES) {
+          throw new TenureError("query_invalid", `invalid prefix: expected at most ${MAX_LOCK_NAME_BYTES} bytes`);
+        }
+        sendJson(res, 200, await operator.locks(prefix));
+      });
+      route(app, "/cluster/revoke", "POST").post(async (req, res) => {
+        const { body } = await readParameters(req, { query: [], body: Revocation.entries });
+        const expected = 'an object with "name" (a lock name) and optionally "token" (positive integer)';
+        const { name, token } = parse(Revocation, body, expected);
+        sendJson(res, 200, await operator.revoke(name, token));
+      });
+      route(app, "/jobs/forget", "POST").post(async (req, res) => {
+        const { body } = await readParameters(req, { query: [], body: JobName.entries });
+        const { name } = parse(JobName, body, 'an object with "name" (a job name)');
+        await operator.forgetJob(name);
+        sendJson(res, 200, { forgotten: true, name });
+      });
+      route(app, "/cluster/transfer", "POST").post(async (req, res) => {
+        const { body } = await readParameters(req, PARAMETERS.transfer);
+        sendJson(res, 200, await operator.transfer(parseTarget(body)));
+      });
+    },
+  });
+}

@@ -1,0 +1,71 @@
+/** The routes on which `tenure-run` reports. */
+import * as v from "valibot";
+import { parse, Token } from "../../api/body.ts";
+import { readParameters, type RouteParameters } from "../../api/parameters.ts";
+import { sendJson } from "../../api/reply.ts";
+import { type CreateRoutes, route } from "../../api/routes.ts";
+import { TenureError } from "../../base/errors.ts";
+import { MAX_NAME_LENGTH } from "../../base/limits.ts";
+import type { OwnProgramReport, ProgramReports, RelayReport } from "./api.ts";
+import { exitFields, programState, workloadName } from "./messages.ts";
+
+const Program = v.strictObject({
+  token: Token,
+  state: programState,
+  status: v.optional(exitFields.status),
+  cause: v.optional(exitFields.cause),
+  startTimeoutMs: v.exactOptional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
+});
+const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const Relay = v.strictObject({ held: Count, rejected: Count });
+const Workload = v.strictObject({ name: workloadName });
+
+const PARAMETERS = {
+  program: { query: [], body: Program.entries, types: { status: "integer", startTimeoutMs: "integer" } },
+  relay: { query: [], body: Relay.entries, types: { held: "integer", rejected: "integer" } },
+  workload: { query: [], body: Workload.entries },
+} as const satisfies Readonly<Record<string, RouteParameters>>;
+
+export function programRoutes(reports: ProgramReports): CreateRoutes {
+  return () => ({
+    addTo(app) {
+      route(app, "/program", "PUT").put(async (req, res) => {
+        const { body } = await readParameters(req, PARAMETERS.program);
+        reports.reportProgram(parseProgramReport(body));
+        sendJson(res, 200, { recorded: true });
+      });
+      route(app, "/workload", "PUT").put(async (req, res) => {
+        const { body } = await readParameters(req, PARAMETERS.workload);
+        reports.reportWorkload(parseWorkload(body));
+        sendJson(res, 200, { recorded: true });
+      });
+      route(app, "/relay", "PUT").put(async (req, res) => {
+        const { body } = await readParameters(req, PARAMETERS.relay);
+        reports.reportRelay(parseRelayReport(body));
+        sendJson(res, 200, { recorded: true });
+      });
+    },
+  });
+}
+
+/** Throws `body_invalid`. */
+function parseProgramReport(body: unknown): OwnProgramReport {
+  const expected =
+    'an object with "token", "state" (starting, ready, not-ready or exited), optionally "startTimeoutMs" (1 or more) ' +
+    'and, only if the program has exited, "status" (0 to 255) and "cause" (self, probe or stop)';
+  const { status, cause, ...report } = parse(Program, body, expected);
+  const { state } = report;
+  if (state === "exited" && status !== undefined && cause !== undefined) return { ...report, exit: { status, cause } };
+  if (state !== "exited" && status === undefined && cause === undefined) return { ...report, exit: null };
+  throw new TenureError("body_invalid", `invalid request body: expected ${expected}`);
+}
+
+/** Throws `body_invalid`. */
+function parseRelayReport(body: unknown): RelayReport {
+  return parse(Relay, body, 'an object with "held" and "rejected" (integers, 0 or more)');
+}
+
+/** Throws `body_invalid`. */
+function parseWorkload(body: unknown): string {
+  return parse(Workload, body, `an object with "name" (1 to ${MAX_NAME_LENGTH} characters)`).name;
+}

@@ -1,0 +1,66 @@
+/**
+ * The calls that the node makes to each optional feature, in the order of the features. The election works without any.
+ * src/feature.ts has the other parts of a feature, which concern the adapters.
+ */
+import type { FencingToken, Member, Now } from "../base/types.ts";
+import type { JobRecord } from "../job-records/table.ts";
+import type { Core } from "../raft/core.ts";
+import type { Effects, Input } from "../raft/effect.ts";
+import type { ClusterResponse, PastTenure } from "./application.ts";
+import type { FeatureMessage } from "./transport.ts";
+
+/** Why the pod acquires no locks: it has been made ineligible, or it is shutting down. */
+export type DrainCause = "ineligible" | "draining";
+
+/** What a pod brings into a group. */
+export interface Arrival {
+  /** The job records of the group that it has left (J5). */
+  readonly carriedJobs: readonly JobRecord[];
+  /** The group is known to have no predecessor, and so no earlier grants (N5). */
+  readonly isFirstGroup: boolean;
+}
+
+export interface Group extends Arrival {
+  readonly core: Core;
+  readonly self: Member;
+  /** Submits an input to the core. Returns false if its queue is full. */
+  readonly offer: (input: Input) => boolean;
+  /** Does nothing once the pod has left this group. A retained message is sent as soon as its recipient connects. */
+  readonly send: (to: Member, message: FeatureMessage, isRetained: boolean) => void;
+}
+
+export interface Hooks {
+  /** Called before the node reads its disk. Null if the feature has stored nothing. */
+  load?(): Promise<void> | null;
+  enterGroup?(group: Group): void;
+  /** Called after each batch of the core, once its messages have been sent. */
+  afterBatch?(batch: readonly Effects[], now: Now): void;
+  onConnected?(peer: Member): void;
+  /** Receives the messages of all features, from the members of the current group. */
+  onMessage?(from: Member, message: FeatureMessage): void;
+  /** This pod has given up leadership before its lease expired. */
+  onReleased?(token: FencingToken): void;
+  /** A null cause ends the drain. */
+  onDrain?(cause: DrainCause | null, timeoutMs: number): void;
+  /** A pod that is shutting down remains a member until every feature agrees. */
+  mayLeave?(now: Now): boolean;
+  /** @param keepsHolds Grants stay valid in the next group (N11). If there is none, another call follows with false. */
+  leaveGroup?(keepsHolds: boolean): void;
+  /** For how long grants may outlast the promises of the group. A release and an older member wait for that (N13). */
+  overhangMs?(now: Now): number;
+  /** Called before the node releases its data directory. */
+  flush?(): Promise<void> | null;
+
+  /** Why the pod must not be ready although it has joined the group, or null. */
+  objection?(): string | null;
+  /** If so, an application that does not request leadership is not reported as idle. */
+  isInUse?(now: Now): boolean;
+  /** Adds the feature's fields to the response of `/cluster`. */
+  extendCluster?(cluster: ClusterResponse, now: Now): ClusterResponse;
+  /** The same for an element of `/history`. */
+  extendTenure?(tenure: PastTenure): PastTenure;
+}
+
+export function overhangOf(features: readonly Hooks[], now: Now): number {
+  return Math.max(0, ...features.map((feature) => feature.overhangMs?.(now) ?? 0));
+}

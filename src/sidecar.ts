@@ -1,0 +1,274 @@
+/**
+ * The composition root: connects a node to the real adapters and to the given features, and handles signals.
+ *
+ * Any unexpected error ends the process immediately. Its lease then expires, which is the safe outcome.
+ */
+import { randomBytes } from "node:crypto";
+import { type LockApi, startLockApi } from "./api/server.ts";
+import { messageOf, TenureError } from "./base/errors.ts";
+import { memberId } from "./base/types.ts";
+import { VERSION } from "./base/version.ts";
+import { SystemClock } from "./clock/system-clock.ts";
+import type { LegacyOptions } from "./compat/invocation.ts";
+import { legacyMetrics } from "./compat/metrics.ts";
+import { podRevisionOf } from "./config/environment.ts";
+import type { Settings } from "./config/variables.ts";
+import { createDnsDiscovery } from "./discovery/dns-discovery.ts";
+import type { Feature } from "./feature.ts";
+import { openGroupLease } from "./group-lease-store/open.ts";
+import type { Announcer } from "./kubernetes/announcer.ts";
+import type { OnFault } from "./net/http-port.ts";
+import { TenureNode } from "./node/node.ts";
+import type { Entropy } from "./node/options.ts";
+import { NodeApplication } from "./node/services/application.ts";
+import { NodeOverview } from "./node/services/overview.ts";
+import { combineObservers } from "./ops/combine.ts";
+import { createLogObserver, type LogObserver as Log } from "./ops/log-observer.ts";
+import { createMetrics, type Metrics } from "./ops/metrics.ts";
+import { createPeerFaults } from "./ops/peer-faults.ts";
+import { type OpsServer, startOpsServer } from "./ops/server.ts";
+import type { Observer } from "./ports/observer.ts";
+import type { Storage } from "./ports/storage.ts";
+import { openDiskStorage } from "./storage/disk-storage.ts";
+import { PeerTransport } from "./transport/peer-transport.ts";
+
+export const EXIT_FAILURE = 1;
+
+interface SidecarOptions {
+  readonly createFeatures: (node: TenureNode, settings: Settings) => readonly Feature[];
+  readonly legacy?: LegacyOptions;
+  /** Set only by `tenure dev`; see `NodeOptions.isThrowaway`. */
+  readonly isThrowaway?: boolean;
+}
+
+interface Services {
+  readonly application: NodeApplication;
+  readonly overview: NodeOverview;
+  readonly features: readonly Feature[];
+}
+
+interface Sidecar {
+  readonly ports: { readonly api: number; readonly ops: number };
+  readonly ready: () => boolean;
+  /** Shuts down gracefully. */
+  readonly stop: (signal: string) => Promise<void>;
+}
+
+/** Runs until a signal or a fatal error, and then ends the process. */
+export async function runSidecar(settings: Settings, options: SidecarOptions): Promise<void> {
+  const { legacy } = options;
+  const log = createLogObserver({ level: settings.logLevel, aliases: legacy?.events });
+  for (const { setting, instead } of legacy?.ignored ?? []) log.observe({ kind: "settingIgnored", setting, instead });
+  process.on("uncaughtException", (error) => exitImmediately(log, error));
+  process.on("unhandledRejection", (error) => exitImmediately(log, error));
+  try {
+    const signalReceived = stopSignal();
+    const sidecar = await startSidecar(settings, log, options);
+    await sidecar.stop(await signalReceived);
+    await log.end();
+    // No explicit status: an error during the shutdown may have set `process.exitCode`.
+    process.exit();
+  } catch (error) {
+    await exitAfterLogging(log, error);
+  }
+}
+
+export async function startSidecar(settings: Settings, log: Log, options: SidecarOptions): Promise<Sidecar> {
+  const { createFeatures, legacy, isThrowaway = false } = options;
+  const clock = new SystemClock();
+  const peerFaults = createPeerFaults(() => clock.monotonic());
+  // Observers and features need the node, and it needs them, so they are added once it exists.
+  const observers: Observer[] = [log, peerFaults];
+  const observer = combineObservers(observers);
+  const { service, peerHost: host, peerPort: port, dnsServer, tlsDir } = settings;
+  const discovery = createDnsDiscovery({ service, defaultPort: port, server: dnsServer });
+  const formats = () => features.map(({ messages }) => messages);
+  const transport = new PeerTransport({ host, port, service, tlsDir, formats, random: Math.random });
+  const node = new TenureNode({
+    ...settings,
+    timing: settings,
+    // A Service's name has the form SERVICE.NAMESPACE.svc.DOMAIN.
+    namespace: /^[^.]+\.(?<namespace>[^.]+)\.svc\b/u.exec(settings.service)?.groups?.["namespace"],
+    podRevision: podRevisionOf(process.env),
+    version: VERSION,
+    clock,
+    storage: await openStorage(settings.dataDir, observer),
+    transport,
+    groupLease: await openGroupLease(settings.groupLease, settings.group, observer).then(legacy?.guard),
+    isThrowaway,
+    // A throwaway group must not contact sidecars outside its own process.
+    addresses: async () =>
+      isThrowaway ? [] : discovery.addresses().catch((error: unknown) => tolerateDnsFailure(settings, error)),
+    entropy: SYSTEM_ENTROPY,
+    observer,
+    // The node has already stopped sending messages.
+    fatal: (error) => void exitAfterLogging(log, error),
+  });
+  const application = new NodeApplication(node);
+  const overview = new NodeOverview(node, application, () => announcer?.serviceError() ?? null, peerFaults.recent);
+  const features = createFeatures(node, settings);
+  node.features.push(...features.map(({ hooks }) => hooks));
+  for (const { logLineFor } of features) log.addLines(logLineFor);
+  const services = { application, overview, features };
+  const metrics = metricsOf(settings, services, clock, transport, legacy);
+  const announcer: Announcer | null = await announceHolder(settings, services, observer);
+  observers.push(metrics, ...(announcer === null ? [] : warningsOf(features, announcer)));
+  const { api, ops } = await startServers(settings, services, metrics, observer);
+  await node.start();
+  observer.observe({ kind: "listening", api: api.port, ops: ops.port, peers: transport.port });
+
+  const stop = async (signal: string): Promise<void> => {
+    observer.observe({ kind: "stopping", signal });
+    await node.leave(settings.sigterm === "handover" ? 0 : settings.drainTimeoutMs);
+    const announcerStopped = announcer?.stop();
+    await api.close();
+    await node.close();
+    await ops.close();
+    discovery.close();
+    await announcerStopped;
+    observer.observe({ kind: "stopped" });
+  };
+  return { ports: { api: api.port, ops: ops.port }, ready: () => application.ready(), stop };
+}
+
+function metricsOf(
+  settings: Settings,
+  { application, overview, features }: Services,
+  clock: SystemClock,
+  transport: PeerTransport,
+  legacy: LegacyOptions | undefined,
+): Metrics {
+  return createMetrics({
+    version: VERSION,
+    sample: () => overview.sample(),
+    ready: () => application.ready(),
+    alerting: {
+      ...settings,
+      now: () => clock.now(),
+      timerLagMs: (quantile) => clock.timerLagMs(quantile),
+      members: () => overview.cluster().members,
+      certificateNotAfterMs: () => transport.certificateNotAfterMs(),
+    },
+    extra: [...features.flatMap(({ metrics }) => metrics ?? []), legacyMetrics(legacy?.replicas ?? null)],
+  });
+}
+
+/** Ignores a DNS failure for a group on one machine, whose members find the leader through the group lease file. */
+function tolerateDnsFailure({ groupLease }: Settings, error: unknown): [] {
+  if (groupLease.kind === "file") return [];
+  throw error;
+}
+
+const SYSTEM_ENTROPY: Entropy = {
+  id: () => memberId(randomBytes(16).toString("hex")),
+  seed: () => randomBytes(4).readUInt32LE(),
+};
+
+/** Starts publishing the leader to Kubernetes. Returns null if there is nothing to publish. */
+async function announceHolder(
+  { groupLease, leaderService, leaderLabel, leaderDeletionCost, name, podUid }: Settings,
+  { application, overview }: Services,
+  observer: Observer,
+): Promise<Announcer | null> {
+  const lease = groupLease.kind === "object" ? groupLease.name : null;
+  const isMarked = leaderLabel || leaderDeletionCost !== null;
+  if (lease === null && leaderService === null && !isMarked) return null;
+  const predecessor = (): string | null => overview.history().tenures.find((past) => past.name !== name)?.name ?? null;
+  const holder = (): string | null => application.status().name;
+  const { startAnnouncer } = await import("./kubernetes/announcer.ts");
+  const announcer = startAnnouncer({
+    service: leaderService,
+    lease,
+    marks: isMarked ? { label: leaderLabel, deletionCost: leaderDeletionCost, podUid, predecessor, holder } : undefined,
+    pod: name,
+    podUid,
+    token: () => application.status().token,
+    isVacant: () => holder() === null,
+    cause: () => overview.cause(),
+    onError: ({ code, message }, where) => observer.observe({ kind: "fault", code, where, message }),
+  });
+  application.onChange(() => announcer.notifyChanged());
+  return announcer;
+}
+
+function warningsOf(features: readonly Feature[], announcer: Announcer): readonly Observer[] {
+  return features.map(({ warningFor }) => ({
+    observe(event) {
+      const warning = warningFor?.(event) ?? null;
+      if (warning !== null) announcer.warn(warning);
+    },
+  }));
+}
+
+function openStorage(directory: string, observer: Observer): Promise<Storage> {
+  return openDiskStorage({
+    directory,
+    observer: {
+      synced: (durationMs) => observer.observe({ kind: "storageSynced", durationMs }),
+      tornWriteTruncated: (bytes) => observer.observe({ kind: "storageTailCut", bytes }),
+    },
+  });
+}
+
+async function startServers(
+  settings: Settings,
+  { application, overview, features }: Services,
+  metrics: Metrics,
+  observer: Observer,
+): Promise<{ readonly api: LockApi; readonly ops: OpsServer }> {
+  const onFault: OnFault = (code, where, message) => observer.observe({ kind: "fault", code, where, message });
+  const ops = await startOpsServer({
+    host: settings.opsHost,
+    port: settings.opsPort,
+    ready: () => application.ready(),
+    recovering: () => application.recovering(),
+    objection: () => application.objection(),
+    live: () => application.live(),
+    metrics,
+    onFault,
+  });
+  const api = await startLockApi({
+    application,
+    overview,
+    features: features.flatMap(({ routes }) => routes ?? []),
+    host: settings.httpHost,
+    port: settings.httpPort,
+    socketPath: settings.httpSocket,
+    onFault,
+  });
+  return { api, ops };
+}
+
+function logFatal(log: Log, error: unknown): void {
+  const code = error instanceof TenureError ? error.code : "internal";
+  const stack = error instanceof TenureError ? null : error instanceof Error ? (error.stack ?? null) : null;
+  log.observe({ kind: "fatal", code, message: messageOf(error), stack });
+  process.exitCode = EXIT_FAILURE;
+}
+
+/** Logs the error as the last line, waits for the log to be written, and exits. */
+async function exitAfterLogging(log: Log, error: unknown): Promise<never> {
+  logFatal(log, error);
+  await log.end();
+  process.exit(EXIT_FAILURE);
+}
+
+/** Logs the error and exits synchronously, because no state can be trusted after an uncaught exception. */
+function exitImmediately(log: Log, error: unknown): never {
+  logFatal(log, error);
+  log.flush();
+  process.exit(EXIT_FAILURE);
+}
+
+/** Resolves on the first signal, which starts a graceful shutdown. A second signal exits immediately. */
+function stopSignal(): Promise<string> {
+  return new Promise((resolve) => {
+    const onSignal = (signal: string): void => {
+      process.once("SIGTERM", () => process.exit(EXIT_FAILURE));
+      process.once("SIGINT", () => process.exit(EXIT_FAILURE));
+      resolve(signal);
+    };
+    process.once("SIGTERM", onSignal);
+    process.once("SIGINT", onSignal);
+  });
+}

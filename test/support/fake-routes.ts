@@ -1,0 +1,22 @@
+/** The routes of all features, over fakes. */
+import type { CreateRoutes } from "../../src/api/routes.ts";
+import { jobRoutes } from "../../src/features/jobs/routes.ts";
+import { type LockRouteLimits, lockRoutes } from "../../src/features/locks/routes.ts";
+import { operatorRoutes } from "../../src/features/operator/routes.ts";
+import { programRoutes } from "../../src/features/programs/routes.ts";
+import type { FakeApplication } from "./fake-application.ts";
+import type { FakeLocks } from "./fake-locks.ts";
+import { createFakeOperator } from "./fake-operator.ts";
+
+export function fakeRoutes(
+  application: FakeApplication,
+  locks: FakeLocks,
+  limits: Partial<LockRouteLimits> = {},
+): readonly CreateRoutes[] {
+  return [
+    jobRoutes({ list: () => application.jobs() }),
+    lockRoutes(locks, limits),
+    programRoutes(application),
+    operatorRoutes(createFakeOperator(application, locks)),
+  ];
+}
