@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
-import { FileGroupLease } from "../src/group-lease-store/file.ts";
-import { usableLeaseMs } from "../src/lease/timing.ts";
+import { FileGroupLease } from "../src/adapters/group-lease-store/file.ts";
+import { usableLeaseMs } from "../src/core/lease/timing.ts";
 import type { ClusterMember, ClusterResponse } from "../src/ports/application.ts";
 import { prepareRequest, pauseMs } from "./http-client.ts";
 

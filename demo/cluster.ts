@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { usableLeaseMs } from "../src/lease/timing.ts";
+import { usableLeaseMs } from "../src/core/lease/timing.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
 import { ProxyNetwork } from "./network.ts";
 import { type Entry, TenureHistory } from "./history.ts";

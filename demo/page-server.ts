@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { buildPage } from "../scripts/page.ts";
-import { isLoopbackAuthority, isSameOrigin } from "../src/api/host.ts";
+import { isLoopbackAuthority, isSameOrigin } from "../src/adapters/api/host.ts";
 import type { Line } from "./journal.ts";
 
 const PROXY_TIMEOUT_MS = 500;
@@ -72,7 +72,7 @@ export class PageServer {
     };
     switch (path) {
       case "GET /":
-        this.#page ??= buildPage("src/page/status.html", "demo/page/page.css", "demo/page/buttons.ts");
+        this.#page ??= buildPage("src/cli/page/status.html", "demo/page/page.css", "demo/page/buttons.ts");
         return send("text/html; charset=utf-8", await this.#page);
       case "GET /demo":
         return send("application/json", JSON.stringify(this.#options.state()));

@@ -1,5 +1,5 @@
 /** Computes the dials that show a pod and the group lease at one instant. */
-import { type Dial, ROLE_LABELS } from "../src/page/ring.ts";
+import { type Dial, ROLE_LABELS } from "../src/cli/page/ring.ts";
 import type { GroupLeaseState, PodState } from "./recorded.ts";
 
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;

@@ -1,6 +1,6 @@
 /** The buttons and keys that inject faults into the selected pod. */
-import { byId, createButton, element, setAttributes, setText } from "../src/page/dom.ts";
-import type { Ring } from "../src/page/ring.ts";
+import { byId, createButton, element, setAttributes, setText } from "../src/cli/page/dom.ts";
+import type { Ring } from "../src/cli/page/ring.ts";
 import type { Player } from "./player.ts";
 import type { PodState } from "./recorded.ts";
 import type { ActionKind } from "./scenarios.ts";

@@ -1,6 +1,6 @@
 /** The playground's entry point. It shows either an interactive simulation or the replay of a finished run. */
-import { byId, createButton, element, setAttributes, setText } from "../src/page/dom.ts";
-import { Ring } from "../src/page/ring.ts";
+import { byId, createButton, element, setAttributes, setText } from "../src/cli/page/dom.ts";
+import { Ring } from "../src/cli/page/ring.ts";
 import { FaultControls } from "./fault-controls.ts";
 import { dialOfGroupLease, dialOfPod } from "./dials.ts";
 import { MessageLayer } from "./message-layer.ts";

@@ -1,6 +1,6 @@
 /** Draws the messages in flight between pods, and the state of each link. */
-import { setAttributes, svgElement } from "../src/page/dom.ts";
-import { positionOf, type Ring, dialDiameter } from "../src/page/ring.ts";
+import { setAttributes, svgElement } from "../src/cli/page/dom.ts";
+import { positionOf, type Ring, dialDiameter } from "../src/cli/page/ring.ts";
 import type { Recording } from "./recording.ts";
 
 /** The radius of the group-lease dial in the center of the ring. */

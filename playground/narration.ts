@@ -1,5 +1,5 @@
 /** Renders the text next to the ring: the current caption, the applicable rule and the timeline of past events. */
-import { byId, createButton, element, setAttributes, setText } from "../src/page/dom.ts";
+import { byId, createButton, element, setAttributes, setText } from "../src/cli/page/dom.ts";
 import type { Player } from "./player.ts";
 import type { TimedCaption } from "./recorded.ts";
 import { ruleOf } from "./rules.ts";

@@ -1,5 +1,5 @@
 /** The serializable form of a recorded simulation. All times are in milliseconds of true time, not of a pod's clock. */
-import type { Role } from "../src/raft/effect.ts";
+import type { Role } from "../src/core/raft/effect.ts";
 import type { Entry } from "./track.ts";
 
 export interface PodState {

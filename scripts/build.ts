@@ -66,7 +66,7 @@ const KUBE_CONFIG_ONLY: Plugin = {
 const SEPARATE_INJECT: Plugin = {
   name: "separate-inject",
   setup({ onResolve }) {
-    onResolve({ filter: /^\.\/inject\/inject\.ts$/ }, () => ({ path: "./inject.js", external: true }));
+    onResolve({ filter: /^\.\/cli\/inject\/inject\.ts$/ }, () => ({ path: "./inject.js", external: true }));
   },
 };
 
@@ -171,7 +171,7 @@ export async function buildDist(): Promise<void> {
   const manifest: unknown = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
   const version = typeof manifest === "object" && manifest !== null && "version" in manifest ? manifest.version : null;
   if (typeof version !== "string") throw new Error("package.json has no version");
-  const entries = ["main.ts", "make-certificates.ts", "inject/inject.ts"].map((name) => join(ROOT, "src", name));
+  const entries = ["main.ts", "make-certificates.ts", "cli/inject/inject.ts"].map((name) => join(ROOT, "src", name));
   await bundle({ entries, outDirectory: join(ROOT, "dist"), version });
 }
 

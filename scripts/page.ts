@@ -54,5 +54,5 @@ export async function buildPage(html: string, css: string, code: string): Promis
 
 /** The status page of the sidecar. */
 export function buildStatusPage(): Promise<string> {
-  return buildPage("src/page/status.html", "src/page/status.css", "src/page/status.ts");
+  return buildPage("src/cli/page/status.html", "src/cli/page/status.css", "src/cli/page/status.ts");
 }

@@ -4,13 +4,13 @@
  * A feature declares the types of its peer messages, events and status fields by augmenting the interfaces of
  * src/ports, so that the election imports none of them.
  */
-import type { CreateRoutes } from "./api/routes.ts";
-import type { PodWarning } from "./kubernetes/program-events.ts";
-import type { LogLine } from "./ops/log-lines.ts";
-import type { ExtraMetrics } from "./ops/metrics.ts";
+import type { CreateRoutes } from "./adapters/api/routes.ts";
+import type { PodWarning } from "./adapters/kubernetes/pod-warnings.ts";
+import type { LogLine } from "./adapters/ops/log-lines.ts";
+import type { ExtraMetrics } from "./adapters/ops/metrics.ts";
 import type { Hooks } from "./ports/hooks.ts";
 import type { NodeEvent } from "./ports/observer.ts";
-import type { MessageFormat } from "./transport/codec.ts";
+import type { MessageFormat } from "./adapters/transport/codec.ts";
 
 export interface Feature {
   readonly hooks: Hooks;

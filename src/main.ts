@@ -10,7 +10,7 @@ import type * as Cli from "./cli/run-command.ts";
 import { platformProblem } from "./config/platform.ts";
 import { readSettings } from "./config/read-settings.ts";
 import { createFeatures } from "./features/index.ts";
-import { createLogObserver } from "./ops/log-observer.ts";
+import { createLogObserver } from "./adapters/ops/log-observer.ts";
 import { EXIT_FAILURE, runSidecar, startSidecar } from "./sidecar.ts";
 
 const EXIT_CONFIGURATION = 2;
@@ -76,7 +76,7 @@ function tolerateClosedPipe(): void {
 
 async function injectManifests(args: readonly string[]): Promise<void> {
   tolerateClosedPipe();
-  const { runInject } = await import("./inject/inject.ts");
+  const { runInject } = await import("./cli/inject/inject.ts");
   process.exitCode = await runInject(args);
 }
 

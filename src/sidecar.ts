@@ -4,33 +4,33 @@
  * Any unexpected error ends the process immediately. Its lease then expires, which is the safe outcome.
  */
 import { randomBytes } from "node:crypto";
-import { type LockApi, startLockApi } from "./api/server.ts";
+import { type LockApi, startLockApi } from "./adapters/api/server.ts";
 import { messageOf, TenureError } from "./base/errors.ts";
 import { memberId } from "./base/types.ts";
 import { VERSION } from "./base/version.ts";
-import { SystemClock } from "./clock/system-clock.ts";
+import { SystemClock } from "./adapters/clock/system-clock.ts";
 import type { LegacyOptions } from "./compat/invocation.ts";
 import { legacyMetrics } from "./compat/metrics.ts";
 import { podRevisionOf } from "./config/environment.ts";
 import type { Settings } from "./config/variables.ts";
-import { createDnsDiscovery } from "./discovery/dns-discovery.ts";
+import { createDnsDiscovery } from "./adapters/discovery/dns-discovery.ts";
 import type { Feature } from "./feature.ts";
-import { openGroupLease } from "./group-lease-store/open.ts";
-import type { Announcer } from "./kubernetes/announcer.ts";
-import type { OnFault } from "./net/http-port.ts";
+import { openGroupLease } from "./adapters/group-lease-store/open.ts";
+import type { Announcer } from "./adapters/kubernetes/announcer.ts";
+import type { OnFault } from "./adapters/net/http-port.ts";
 import { TenureNode } from "./node/node.ts";
 import type { Entropy } from "./node/options.ts";
 import { NodeApplication } from "./node/services/application.ts";
 import { NodeOverview } from "./node/services/overview.ts";
-import { combineObservers } from "./ops/combine.ts";
-import { createLogObserver, type LogObserver as Log } from "./ops/log-observer.ts";
-import { createMetrics, type Metrics } from "./ops/metrics.ts";
-import { createPeerFaults } from "./ops/peer-faults.ts";
-import { type OpsServer, startOpsServer } from "./ops/server.ts";
+import { combineObservers } from "./adapters/ops/combine.ts";
+import { createLogObserver, type LogObserver as Log } from "./adapters/ops/log-observer.ts";
+import { createMetrics, type Metrics } from "./adapters/ops/metrics.ts";
+import { createPeerFaults } from "./adapters/ops/peer-faults.ts";
+import { type OpsServer, startOpsServer } from "./adapters/ops/server.ts";
 import type { Observer } from "./ports/observer.ts";
 import type { Storage } from "./ports/storage.ts";
-import { openDiskStorage } from "./storage/disk-storage.ts";
-import { PeerTransport } from "./transport/peer-transport.ts";
+import { openDiskStorage } from "./adapters/storage/disk-storage.ts";
+import { PeerTransport } from "./adapters/transport/peer-transport.ts";
 
 export const EXIT_FAILURE = 1;
 
@@ -175,7 +175,7 @@ async function announceHolder(
   if (lease === null && leaderService === null && !isMarked) return null;
   const predecessor = (): string | null => overview.history().tenures.find((past) => past.name !== name)?.name ?? null;
   const holder = (): string | null => application.status().name;
-  const { startAnnouncer } = await import("./kubernetes/announcer.ts");
+  const { startAnnouncer } = await import("./adapters/kubernetes/announcer.ts");
   const announcer = startAnnouncer({
     service: leaderService,
     lease,

@@ -43,7 +43,7 @@ export const EXTENDED: readonly string[] = [
   "test/{fuzz,mutants,support,unit/playground}/**/*.test.ts",
   "test/tidy/{bootstrap,build,closing-line,purity,retry,spawn}.test.ts",
   // This test replaces a module, so it needs its own process.
-  "test/unit/group-lease-store/file-group-lease-pauses.test.ts",
+  "test/unit/adapters/group-lease-store/file-group-lease-pauses.test.ts",
 ];
 
 /** CPU-bound tests in simulated time. A slow or busy machine does not change their results. */

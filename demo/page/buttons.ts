@@ -1,6 +1,6 @@
 /** The browser script of the demo: extends the status page with a button for each terminal key. */
-import "../../src/page/status.ts";
-import { byId, createButton, element, setAttributes, setChildren, setText } from "../../src/page/dom.ts";
+import "../../src/cli/page/status.ts";
+import { byId, createButton, element, setAttributes, setChildren, setText } from "../../src/cli/page/dom.ts";
 import { POD_KEYS } from "../keys.ts";
 import type { DemoState, KeyPress } from "../page-server.ts";
 

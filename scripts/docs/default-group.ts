@@ -1,11 +1,11 @@
 /** Renders the chart's default group for `tenure inject`, which must work without Helm. */
 import { join } from "node:path";
-import { renderGroup } from "../../src/inject/chart.ts";
+import { renderGroup } from "../../src/cli/inject/chart.ts";
 import { pathOf } from "../tools.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 
-export const DEFAULT_GROUP_FILE = join(ROOT, "src", "inject", "default-group.json");
+export const DEFAULT_GROUP_FILE = join(ROOT, "src", "cli", "inject", "default-group.json");
 
 /** Requires Helm. */
 export function renderDefaultGroup(): string {

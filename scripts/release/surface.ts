@@ -39,7 +39,7 @@ export function surfaceOf(tree: Tree): Surface {
     ...tableRows(read("docs/reference/errors.md")).map(([name, status = ""]) =>
       fact(`error ${name}`, /^\d+$/u.test(status) ? status : ""),
     ),
-    ...named("log event", namesOf(read("src/ops/log-lines.ts"), /^ {2}(\w+): \{/gmu)),
+    ...named("log event", namesOf(read("src/adapters/ops/log-lines.ts"), /^ {2}(\w+): \{/gmu)),
     ...named(
       "log event",
       namesIn("src/features/", /^(\w+\/log-lines\.ts)$/u).flatMap((path) =>

@@ -7,7 +7,7 @@ import * as v from "valibot";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
 import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
-import { exchange } from "../net/exchange.ts";
+import { exchange } from "../adapters/net/exchange.ts";
 import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
 import type { JobListResponse } from "../features/jobs/api.ts";
 import type { LockListResponse } from "../features/locks/api.ts";

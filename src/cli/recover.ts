@@ -6,7 +6,7 @@
  * assertion, by observing a renewal or survivors that could have a leader. The released record keeps the token ceiling,
  * so tokens rise even if the assertion is wrong (G8).
  */
-import { namedLockTtlMs } from "../lease/timing.ts";
+import { namedLockTtlMs } from "../core/lease/timing.ts";
 import { releaseOf } from "../node/group-lease/release.ts";
 import type { ClusterResponse, Survivor } from "../ports/application.ts";
 import type { GroupLeaseStore, GroupRecord } from "../ports/group-lease.ts";

@@ -6,7 +6,7 @@ import { messageOf, systemCodeOf, TenureError } from "../base/errors.ts";
 import { SUCCESSOR_WATCH_MS } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
 import { readSettings } from "../config/read-settings.ts";
-import { openGroupLease } from "../group-lease-store/open.ts";
+import { openGroupLease } from "../adapters/group-lease-store/open.ts";
 import type { ClusterResponse } from "../ports/application.ts";
 import type { LockListResponse } from "../features/locks/api.ts";
 import { callSidecar } from "./client.ts";

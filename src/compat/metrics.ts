@@ -1,5 +1,5 @@
 /** Legacy metrics, kept so that existing alerts and dashboards continue to work. */
-import type { ExtraMetrics } from "../ops/metrics.ts";
+import type { ExtraMetrics } from "../adapters/ops/metrics.ts";
 import { METRICS } from "./deprecations.ts";
 
 /** @param replicas the value of TENURE_REPLICAS, or null if it is unset */

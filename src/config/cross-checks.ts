@@ -2,7 +2,7 @@
  * Validation rules that involve several settings. A rule applies only if each of its settings is valid on its own, so
  * that one mistake is reported once.
  */
-import { usableLeaseMs } from "../lease/timing.ts";
+import { usableLeaseMs } from "../core/lease/timing.ts";
 import { formatDuration } from "./duration.ts";
 import { type Draft, type Key, VARIABLES } from "./variables.ts";
 

@@ -7,7 +7,7 @@
 import { Resolver } from "node:dns";
 import { BlockList, isIP, isIPv6 } from "node:net";
 import { MAX_NAME_LENGTH, MAX_PATH_BYTES } from "../base/limits.ts";
-import type { GroupLeaseLocation } from "../group-lease-store/open.ts";
+import type { GroupLeaseLocation } from "../adapters/group-lease-store/open.ts";
 
 const LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 const MAX_LABEL_LENGTH = 63;

@@ -3,7 +3,7 @@
  * docs/reference/configuration.md are all derived from it.
  */
 import * as limits from "../base/limits.ts";
-import type { GroupLeaseLocation } from "../group-lease-store/open.ts";
+import type { GroupLeaseLocation } from "../adapters/group-lease-store/open.ts";
 import { duration } from "./duration.ts";
 import {
   booleanType,

@@ -14,7 +14,7 @@
  *   would have moved on before each caller's next one.
  */
 import { type FencingToken, type MonotonicMs, monotonicMs } from "../base/types.ts";
-import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
+import { type LeaseTiming, usableLeaseMs } from "../core/lease/timing.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { TimeoutSetting } from "../ports/observer.ts";
 

@@ -4,12 +4,12 @@
  * Each result derives from a single view of the core. Values that this node cannot know are null or "unknown".
  */
 import type { Member, MonotonicMs, Now } from "../base/types.ts";
-import { majoritySize } from "../lease/majority.ts";
+import { majoritySize } from "../core/lease/majority.ts";
 import type { ClusterMember, PastTenure } from "../ports/application.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
-import type { Configuration } from "../raft/entry.ts";
-import { ownerOf } from "../raft/tickets.ts";
-import type { CoreView, PeerView } from "../raft/view.ts";
+import type { Configuration } from "../core/raft/entry.ts";
+import { ownerOf } from "../core/raft/tickets.ts";
+import type { CoreView, PeerView } from "../core/raft/view.ts";
 import type { HolderWatch } from "./holder-watch.ts";
 import type { ApplicationActivity } from "./client-liveness.ts";
 import type { Peers } from "./peers.ts";

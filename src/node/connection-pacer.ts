@@ -5,7 +5,7 @@
  */
 import { LEARNER_CONNECT_INTERVAL_MS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
-import type { Configuration } from "../raft/entry.ts";
+import type { Configuration } from "../core/raft/entry.ts";
 
 const LONG_AGO = -Infinity;
 

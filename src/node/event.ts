@@ -6,8 +6,8 @@
 import { unreachable } from "../base/assert.ts";
 import type { FencingToken, MemberId } from "../base/types.ts";
 import type { NodeEvent } from "../ports/observer.ts";
-import type { Core } from "../raft/core.ts";
-import type { CoreEvent } from "../raft/effect.ts";
+import type { Core } from "../core/raft/core.ts";
+import type { CoreEvent } from "../core/raft/effect.ts";
 
 /** Returns null for events that are reported elsewhere. */
 export function toNodeEvent(

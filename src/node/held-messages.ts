@@ -4,9 +4,9 @@
  */
 import { type Member, type MemberId, monotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
-import { supersede } from "../raft/durability.ts";
-import type { Outgoing } from "../raft/effect.ts";
-import type { Message } from "../raft/message.ts";
+import { supersede } from "../core/raft/durability.ts";
+import type { Outgoing } from "../core/raft/effect.ts";
+import type { Message } from "../core/raft/message.ts";
 
 export interface HeldMessagesOptions {
   readonly clock: Clock;

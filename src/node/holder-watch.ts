@@ -4,9 +4,9 @@
  * Invariants: each tenure is reported once, and the total time without a holder never decreases.
  */
 import type { FencingToken, LogIndex, MonotonicMs, Now } from "../base/types.ts";
-import type { Tenure } from "../lease/register.ts";
+import type { Tenure } from "../core/lease/register.ts";
 import type { ChangeCause } from "../ports/application.ts";
-import type { Core } from "../raft/core.ts";
+import type { Core } from "../core/raft/core.ts";
 
 export interface TenureSeen {
   readonly holder: string;

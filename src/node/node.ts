@@ -22,11 +22,11 @@ import {
   type PeerMessage,
   type TransportHandlers,
 } from "../ports/transport.ts";
-import type { Effects } from "../raft/effect.ts";
-import { isMemberOf } from "../raft/entry.ts";
-import { isRaftMessage, type Message } from "../raft/message.ts";
-import { unexpired } from "../job-records/rules.ts";
-import { API_PROBE_INTERVAL_MS } from "../succession/takeover.ts";
+import type { Effects } from "../core/raft/effect.ts";
+import { isMemberOf } from "../core/raft/entry.ts";
+import { isRaftMessage, type Message } from "../core/raft/message.ts";
+import { unexpired } from "../core/job-records/rules.ts";
+import { API_PROBE_INTERVAL_MS } from "../core/succession/takeover.ts";
 import { PodState } from "./pod-state.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";

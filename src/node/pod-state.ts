@@ -7,7 +7,7 @@
 import type { FencingToken, MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Hooks } from "../ports/hooks.ts";
-import { Backoff } from "../succession/backoff.ts";
+import { Backoff } from "../core/succession/backoff.ts";
 import { ApplicationActivity } from "./client-liveness.ts";
 import type { NodeOptions } from "./options.ts";
 import { revisionInName } from "./pod-name.ts";

@@ -6,16 +6,16 @@
  * when the pod moves to another group.
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
-import { usableLeaseMs } from "../lease/timing.ts";
+import { usableLeaseMs } from "../core/lease/timing.ts";
 import type { ChangeCause, PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Arrival, type Group, type Hooks, overhangOf } from "../ports/hooks.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot, Storage, StoredState } from "../ports/storage.ts";
 import type { MembershipMessage, Transport } from "../ports/transport.ts";
-import { Core } from "../raft/core.ts";
-import type { Effects, Input } from "../raft/effect.ts";
-import type { TicketPolicy } from "../raft/ticket-state.ts";
+import { Core } from "../core/raft/core.ts";
+import type { Effects, Input } from "../core/raft/effect.ts";
+import type { TicketPolicy } from "../core/raft/ticket-state.ts";
 import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { HandoverDriver } from "./default-lock/handover-driver.ts";

@@ -1,6 +1,6 @@
 /**
  * The event loop of the Raft core. It feeds inputs to the core one at a time, and executes the effects under the
- * durability rules in src/raft/effect.ts.
+ * durability rules in src/core/raft/effect.ts.
  *
  * Log writes proceed in the background, like the asynchronous storage writes of etcd, so heartbeats and their replies
  * continue during a sync. The loop waits for the disk, and queues its inputs, in two cases only:
@@ -9,14 +9,14 @@
  */
 import { MAX_SLEEP_MS } from "../base/limits.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
-import type { LeaseTiming } from "../lease/timing.ts";
+import type { LeaseTiming } from "../core/lease/timing.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Storage } from "../ports/storage.ts";
-import type { Core } from "../raft/core.ts";
-import { blocksMessages, durablePart } from "../raft/durability.ts";
-import type { Effects, Input } from "../raft/effect.ts";
-import type { CoreSnapshot, Entry } from "../raft/entry.ts";
-import type { Message } from "../raft/message.ts";
+import type { Core } from "../core/raft/core.ts";
+import { blocksMessages, durablePart } from "../core/raft/durability.ts";
+import type { Effects, Input } from "../core/raft/effect.ts";
+import type { CoreSnapshot, Entry } from "../core/raft/entry.ts";
+import type { Message } from "../core/raft/message.ts";
 import { HeldMessages, withFreshOrigin } from "./held-messages.ts";
 import { WriteQueue } from "./write-queue.ts";
 

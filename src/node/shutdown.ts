@@ -6,9 +6,9 @@
 import type { Now } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Hooks } from "../ports/hooks.ts";
-import type { Core } from "../raft/core.ts";
-import type { Input } from "../raft/effect.ts";
-import { allMembers } from "../raft/entry.ts";
+import type { Core } from "../core/raft/core.ts";
+import type { Input } from "../core/raft/effect.ts";
+import { allMembers } from "../core/raft/entry.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { HandoverDriver } from "./default-lock/handover-driver.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";

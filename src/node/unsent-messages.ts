@@ -6,7 +6,7 @@
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { FeatureMessage, Transport } from "../ports/transport.ts";
-import type { Message } from "../raft/message.ts";
+import type { Message } from "../core/raft/message.ts";
 
 type Sendable = Message | FeatureMessage;
 

@@ -5,9 +5,9 @@
 import { logIndex, type MonotonicMs } from "../base/types.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Append, HardState, Storage } from "../ports/storage.ts";
-import type { Writes } from "../raft/durability.ts";
-import type { Effects } from "../raft/effect.ts";
-import type { CoreSnapshot, Entry } from "../raft/entry.ts";
+import type { Writes } from "../core/raft/durability.ts";
+import type { Effects } from "../core/raft/effect.ts";
+import type { CoreSnapshot, Entry } from "../core/raft/entry.ts";
 
 export interface WriteQueueOptions {
   readonly clock: Clock;

@@ -6,7 +6,7 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, MemberId, Now, Term } from "../base/types.ts";
-import type { HandoverCause } from "../raft/message.ts";
+import type { HandoverCause } from "../core/raft/message.ts";
 
 /** The reasons that apply to the default lock and to named locks alike. */
 export const COMMON_REASONS = [

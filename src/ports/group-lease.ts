@@ -5,7 +5,7 @@
  * The store does not decide which pod holds the lock. It is accessed only every few seconds or minutes, according to
  * the rules in src/node/group-lease. The field names of `GroupRecord` and `Pair` are the file format.
  */
-import type { JobRecord } from "../job-records/table.ts";
+import type { JobRecord } from "../core/job-records/table.ts";
 
 /** How versions 0.3.0 to 0.5.0 record two voters, either of which (or `only` one) may bootstrap the next group. */
 export interface Pair {
@@ -26,7 +26,7 @@ export interface GroupRecord {
   readonly tokenBase: number;
   /**
    * The group issues no token above it, and raises it with its renewals (G8). Absent if a version before 0.6.0 wrote
-   * the record; `ceilingOf` in src/lease/token.ts then supplies the fixed range of those versions.
+   * the record; `ceilingOf` in src/core/lease/token.ts then supplies the fixed range of those versions.
    */
   readonly tokenCeiling?: number;
   /** The last member shut down gracefully, so a new group may be bootstrapped immediately. */

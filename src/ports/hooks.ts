@@ -3,9 +3,9 @@
  * src/feature.ts has the other parts of a feature, which concern the adapters.
  */
 import type { FencingToken, Member, Now } from "../base/types.ts";
-import type { JobRecord } from "../job-records/table.ts";
-import type { Core } from "../raft/core.ts";
-import type { Effects, Input } from "../raft/effect.ts";
+import type { JobRecord } from "../core/job-records/table.ts";
+import type { Core } from "../core/raft/core.ts";
+import type { Effects, Input } from "../core/raft/effect.ts";
 import type { ClusterResponse, PastTenure } from "./application.ts";
 import type { FeatureMessage } from "./transport.ts";
 

@@ -6,7 +6,7 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
-import { type JobEvent, ROLES, type Role } from "../raft/effect.ts";
+import { type JobEvent, ROLES, type Role } from "../core/raft/effect.ts";
 import type { ChangeCause } from "./application.ts";
 
 export { ROLES, type Role };

@@ -1,6 +1,6 @@
 /** The messages that carry a large snapshot (J8). Their field names are part of the peer protocol. */
-import type { JobRecord } from "../job-records/table.ts";
-import type { InstallSnapshot } from "../raft/message.ts";
+import type { JobRecord } from "../core/job-records/table.ts";
+import type { InstallSnapshot } from "../core/raft/message.ts";
 import type { Snapshot } from "./storage.ts";
 
 export type SnapshotMessage = InstallSnapshot | { readonly kind: "joinAccepted"; readonly snapshot: Snapshot };

@@ -5,11 +5,11 @@
  * fsync is never retried, so the process must exit and reload the directory.
  */
 import type { MemberId } from "../base/types.ts";
-import type { Append, HardState } from "../raft/effect.ts";
-import type { CoreSnapshot, Entry } from "../raft/entry.ts";
+import type { Append, HardState } from "../core/raft/effect.ts";
+import type { CoreSnapshot, Entry } from "../core/raft/entry.ts";
 import type { Release } from "./group-lease.ts";
 
-export type { Append, HardState } from "../raft/effect.ts";
+export type { Append, HardState } from "../core/raft/effect.ts";
 
 /** The member that a data directory belongs to. Each incarnation has its own. */
 export interface Identity {

@@ -7,8 +7,8 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { MemberId } from "../base/types.ts";
-import type { Member } from "../raft/entry.ts";
-import type { Message } from "../raft/message.ts";
+import type { Member } from "../core/raft/entry.ts";
+import type { Message } from "../core/raft/message.ts";
 import type { PeerAddress } from "./discovery.ts";
 import type { SnapshotPart, SnapshotPartAck } from "./snapshot-parts.ts";
 import type { Snapshot } from "./storage.ts";

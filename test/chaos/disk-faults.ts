@@ -2,7 +2,7 @@
  * Disk and wall-clock faults. A sidecar whose disk fails must exit with status 1 and log the cause in its last line.
  *
  * strace injects system call failures into the running process. Full disks and power losses use a real file system.
- * Corrupted reads are tested in test/unit/storage.
+ * Corrupted reads are tested in test/unit/adapters/storage.
  */
 import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";

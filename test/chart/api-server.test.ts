@@ -11,8 +11,12 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { CRD_MODULES, folderOf } from "../../scripts/schemas.ts";
 import { API_SERVER_VERSION, toolSkipReason, pathOf, TOOLS } from "../../scripts/tools.ts";
-import { connectToKubernetes } from "../../src/kubernetes/api.ts";
-import { ensurePeerSecret, type PeerSecretOptions, rotatePeerSecret } from "../../src/kubernetes/peer-secret.ts";
+import { connectToKubernetes } from "../../src/adapters/kubernetes/api.ts";
+import {
+  ensurePeerSecret,
+  type PeerSecretOptions,
+  rotatePeerSecret,
+} from "../../src/adapters/kubernetes/peer-secret.ts";
 import { ApiServer } from "./support/api-server.ts";
 import { type RenderOptions, at, CHART, type KubeObject, needs, render, Rendering, ROOT } from "./support/helm.ts";
 

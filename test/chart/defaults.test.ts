@@ -38,7 +38,7 @@ describe("the pods", () => {
   needs("helm");
 
   it("request the only token lifetime that the API server extends, however they are installed", () => {
-    const copies = ["manifests/group/patch.yaml", "src/inject/default-group.json"].map((path) =>
+    const copies = ["manifests/group/patch.yaml", "src/cli/inject/default-group.json"].map((path) =>
       readFileSync(new URL(`../../${path}`, import.meta.url), "utf8"),
     );
     const rendered = [render().get("StatefulSet"), render({ values: { inject: true } }).get("PodTemplate")];

@@ -8,7 +8,15 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { parse, stringify } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
-import { findingsOf, type Injected, injected, LABELS, object, SINGLETON, workload } from "../unit/inject/support.ts";
+import {
+  findingsOf,
+  type Injected,
+  injected,
+  LABELS,
+  object,
+  SINGLETON,
+  workload,
+} from "../unit/cli/inject/support.ts";
 import { at, needs, podSpecOf, render, ROOT } from "./support/helm.ts";
 import { missingPromtool } from "./support/monitoring.ts";
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { pathOf } from "../../scripts/tools.ts";
-import * as input from "../unit/inject/support.ts";
+import * as input from "../unit/cli/inject/support.ts";
 import { conform } from "./support/conform.ts";
 import { at, CHART, environmentOf, needs, podSpecOf, render, Rendering, ROOT, sidecarOf } from "./support/helm.ts";
 import { installCommand, recipe } from "./support/recipes.ts";

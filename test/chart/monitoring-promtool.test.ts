@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../src/base/limits.ts";
-import { RUN_OUTCOMES } from "../../src/job-records/table.ts";
+import { RUN_OUTCOMES } from "../../src/core/job-records/table.ts";
 import { LISTED_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/features/jobs/api.ts";
 import { ELECTION_OUTCOMES } from "../../src/ports/observer.ts";
 import {

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "../../scripts/docs/default-group.ts";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
-import { GROUP, service, SINGLETON, workload } from "../unit/inject/support.ts";
+import { GROUP, service, SINGLETON, workload } from "../unit/cli/inject/support.ts";
 import { at, needs, Rendering, ROOT } from "./support/helm.ts";
 import { installCommand } from "./support/recipes.ts";
 

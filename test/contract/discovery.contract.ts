@@ -1,7 +1,7 @@
 /** The contract of src/ports/discovery.ts, run against DNS and against the static fake. */
 import { afterEach, describe, expect, it } from "vitest";
 import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
-import { createDnsDiscovery } from "../../src/discovery/dns-discovery.ts";
+import { createDnsDiscovery } from "../../src/adapters/discovery/dns-discovery.ts";
 import type { Discovery } from "../../src/ports/discovery.ts";
 import { startDnsServer, type DnsPeer } from "../support/dns-server.ts";
 import { StaticDiscovery } from "./support/static-discovery.ts";

@@ -2,8 +2,8 @@
 import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { vi } from "vitest";
-import { FileGroupLease } from "../../src/group-lease-store/file.ts";
-import { openKubernetesGroupLease } from "../../src/group-lease-store/kubernetes.ts";
+import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
+import { openKubernetesGroupLease } from "../../src/adapters/group-lease-store/kubernetes.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
 import { UNREACHABLE, MemoryGroupLease, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";

@@ -1,5 +1,5 @@
 /**
- * The contract of src/ports/storage.ts, run against the disk and the in-memory fake. test/unit/storage covers the files
+ * The contract of src/ports/storage.ts, run against the disk and the in-memory fake. test/unit/adapters/storage covers the files
  * and their format.
  */
 import fc from "fast-check";

@@ -1,5 +1,5 @@
 /**
- * The contract of src/ports/transport.ts, run against real sockets and the simulated network. test/unit/transport
+ * The contract of src/ports/transport.ts, run against real sockets and the simulated network. test/unit/adapters/transport
  * covers behavior that is specific to sockets.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -7,8 +7,8 @@ import { present } from "../../src/base/assert.ts";
 import { type HostPort, parseHostPort } from "../../src/base/host-port.ts";
 import { logIndex, term } from "../../src/base/types.ts";
 import type { LocalPeer, MembershipMessage, Transport } from "../../src/ports/transport.ts";
-import type { Member } from "../../src/raft/entry.ts";
-import type { AppendReply, AppendRequest, InstallSnapshot } from "../../src/raft/message.ts";
+import type { Member } from "../../src/core/raft/entry.ts";
+import type { AppendReply, AppendRequest, InstallSnapshot } from "../../src/core/raft/message.ts";
 import { appendReply } from "../support/messages.ts";
 import { GROUP_ID, idOf, localPeer, OTHER_GROUP_ID, Recorder } from "../support/transport-recorder.ts";
 

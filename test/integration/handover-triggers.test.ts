@@ -4,7 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import type { FencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { HANDOVER_CAUSES, type HandoverCause as AnyCause } from "../../src/raft/message.ts";
+import { HANDOVER_CAUSES, type HandoverCause as AnyCause } from "../../src/core/raft/message.ts";
 import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULT_TIMING } from "../simulation/scenario.ts";

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Entry } from "../../src/core/raft/entry.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
 

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { LockQueue } from "../../src/features/locks/session/lock-queue.ts";
-import { jobRecord } from "../../src/schemas/state.ts";
+import { jobRecord } from "../../src/adapters/schemas/state.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";

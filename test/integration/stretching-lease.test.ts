@@ -1,7 +1,7 @@
 /** The lease stretches while the group observes stalls, and shrinks again when they end (L9). */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import type { LeaseTiming } from "../../src/lease/timing.ts";
+import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 import { listJobs } from "../../src/features/jobs/listing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";

@@ -8,7 +8,7 @@
 import { randomBytes } from "node:crypto";
 import { createInterface } from "node:readline";
 import { memberId } from "../../src/base/types.ts";
-import { SystemClock } from "../../src/clock/system-clock.ts";
+import { SystemClock } from "../../src/adapters/clock/system-clock.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import { createMemoryDisk } from "../support/memory-storage.ts";

@@ -9,7 +9,7 @@ import {
   type TransportHandlers,
 } from "../../src/ports/transport.ts";
 import { MIN_REVISION_SHARES } from "../../src/features/locks/protocol/message.ts";
-import type { Member } from "../../src/raft/entry.ts";
+import type { Member } from "../../src/core/raft/entry.ts";
 import type { Body, Network } from "./network.ts";
 
 const GREET_EVERY_MS = 500;

@@ -1,5 +1,5 @@
 /*
- * A Raft core that runs ahead of its disk (the four rules in src/raft/effect.ts), for the model checker Spin. Nodes
+ * A Raft core that runs ahead of its disk (the four rules in src/core/raft/effect.ts), for the model checker Spin. Nodes
  * campaign, append and truncate while their writes are in progress, and may crash at any time.
  *
  * Checked:

@@ -1,7 +1,7 @@
 /*
  * How long a new leader waits for the named locks that earlier leaders granted, when pods have different lease
  * durations and voters are replaced (rules N5 and N10 of docs/internals/named-locks.md), for the checker Spin.
- * `promiseTo` and `learn` are VoterPromise in src/lease/promise.ts. REPORT and the checks are src/features/locks/protocol/grace-period.ts.
+ * `promiseTo` and `learn` are VoterPromise in src/core/lease/promise.ts. REPORT and the checks are src/features/locks/protocol/grace-period.ts.
  *
  * Checked: neither of a leader's two waits ends before every grant of an earlier leader has expired.
  * - The leader's own bound, S of the longest duration that it knows. It delays the expiry of holders (N4), and it is

@@ -1,5 +1,5 @@
 /*
- * Fencing tokens across groups (rule G8 of docs/internals/group-lease.md, src/lease/token.ts), for the model checker
+ * Fencing tokens across groups (rule G8 of docs/internals/group-lease.md, src/core/lease/token.ts), for the model checker
  * Spin. A token is the group's base plus a log index. A pod issues no token above the highest ceiling that it knows,
  * renewals raise the ceiling in the Lease, and the next group's base is the higher of that ceiling and the wall clock.
  *

@@ -14,12 +14,12 @@ import { apply, type Mutant, type Patch } from "./mutant.ts";
 export const ROOT = join(import.meta.dirname, "..", "..");
 
 const COPIED = ["src", "test", "docs", "charts", "package.json", "tsconfig.json", "vitest.config.ts"] as const;
-const CORE_TESTS = ["test/unit/lease", "test/unit/raft", "test/paper", "test/transcript"] as const;
+const CORE_TESTS = ["test/unit/core/lease", "test/unit/core/raft", "test/paper", "test/transcript"] as const;
 /** The likely killers for each source directory. They are deterministic, so a failure is caused by the mutant. */
 const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
-  "src/lease/": CORE_TESTS,
-  "src/job-records/": ["test/unit/job-records", "test/integration/jobs", "test/integration/job-outcomes"],
-  "src/raft/": [
+  "src/core/lease/": CORE_TESTS,
+  "src/core/job-records/": ["test/unit/core/job-records", "test/integration/jobs", "test/integration/job-outcomes"],
+  "src/core/raft/": [
     ...CORE_TESTS,
     "test/integration/jobs",
     "test/integration/stretching-lease",
@@ -30,7 +30,7 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
     "test/integration/rollouts",
     "test/simulation/slow-episodes",
   ],
-  "src/succession/": [
+  "src/core/succession/": [
     "handover",
     "takeover",
     "transfer-target",
@@ -39,8 +39,8 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
     "slow-disks",
     "rollouts",
   ].map((name) => `test/integration/${name}`),
-  "src/storage/": ["test/unit/storage"],
-  "src/transport/": ["test/unit/features/locks/retained-locks"],
+  "src/adapters/storage/": ["test/unit/adapters/storage"],
+  "src/adapters/transport/": ["test/unit/features/locks/retained-locks"],
   "src/features/locks/protocol/": [
     "test/unit/features/locks/protocol",
     "test/integration/lock-",
@@ -48,11 +48,15 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/node/": ["test/unit/node", "test/simulation/slow-episodes", "test/simulation/rollouts"],
   "src/cli/": ["test/unit/cli", "test/integration/total-loss"],
-  "src/api/": ["test/contract/api-locks"],
-  "src/group-lease-store/": ["test/contract/group-lease", "test/unit/group-lease-store", "test/process/group-file"],
+  "src/adapters/api/": ["test/contract/api-locks"],
+  "src/adapters/group-lease-store/": [
+    "test/contract/group-lease",
+    "test/unit/adapters/group-lease-store",
+    "test/process/group-file",
+  ],
 };
 /** A mutant survives only if these tests pass too. */
-const FALLBACK_TESTS = ["test/unit/node", "test/unit/transport/backpressure", "test/integration"] as const;
+const FALLBACK_TESTS = ["test/unit/node", "test/unit/adapters/transport/backpressure", "test/integration"] as const;
 /** The CPU time limit of one seed, several times that of the slowest. */
 const SEED_CPU_SECONDS = 120;
 /** The CPU time limit of Vitest and its workers, several times their normal usage. */

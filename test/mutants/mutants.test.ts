@@ -52,7 +52,7 @@ describe("the mutants", () => {
   it("are not counted as killed if they do not start", async () => {
     const { patches } = inserting('throw new Error("at load time");');
     await expect(failsWith(patches, { seed: 1 })).rejects.toThrow(HarnessError);
-    const test = { file: "test/unit/lease", test: "any" };
+    const test = { file: "test/unit/core/lease", test: "any" };
     await expect(failsWith(patches, test)).rejects.toThrow(HarnessError);
   });
 

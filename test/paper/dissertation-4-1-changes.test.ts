@@ -6,9 +6,9 @@
  * removes itself (4.2.2).
  */
 import { describe, expect, it } from "vitest";
-import type { MemberChange } from "../../src/raft/effect.ts";
-import type { Configuration } from "../../src/raft/entry.ts";
-import { majoritySize } from "../../src/lease/majority.ts";
+import type { MemberChange } from "../../src/core/raft/effect.ts";
+import type { Configuration } from "../../src/core/raft/entry.ts";
+import { majoritySize } from "../../src/core/lease/majority.ts";
 import { Cluster, memberAt } from "../support/cluster.ts";
 import {
   add,

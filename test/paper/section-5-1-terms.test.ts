@@ -3,7 +3,7 @@
  * terms. Each test checks one statement.
  */
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/raft/message.ts";
+import type { Message } from "../../src/core/raft/message.ts";
 import { hardStateOf } from "../support/entries.ts";
 import { appendReply, appendRequest, preVoteReply, voteReply, voteRequest } from "../support/messages.ts";
 import { eventsOf, only, CoreFixture } from "../support/core-fixture.ts";

@@ -4,7 +4,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Effects } from "../../src/raft/effect.ts";
+import type { Effects } from "../../src/core/raft/effect.ts";
 import { Cluster } from "../support/cluster.ts";
 import { hardStateOf, logOf, noop, termsOf } from "../support/entries.ts";
 import { appendRequest, voteRequest } from "../support/messages.ts";

@@ -5,7 +5,7 @@
  * tenure does not use the paper's joint consensus. It adds or removes one server at a time (dissertation, 4.1).
  */
 import { describe, expect, it } from "vitest";
-import { majoritySize } from "../../src/lease/majority.ts";
+import { majoritySize } from "../../src/core/lease/majority.ts";
 import { baseOf, config, configurationOf, hardStateOf, logOf, noop, nowOf, votersOf } from "../support/entries.ts";
 import {
   appendReply,

@@ -8,7 +8,7 @@
 import { describe, expect, it } from "vitest";
 import { COMPACT_AFTER_ENTRIES as FULL } from "../../src/base/limits.ts";
 import { fencingToken, logIndex, term } from "../../src/base/types.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Entry } from "../../src/core/raft/entry.ts";
 import { Cluster, memberAt, TOKEN_BASE } from "../support/cluster.ts";
 import { claim, config, configurationOf, hardStateOf, logOf, noop } from "../support/entries.ts";
 import { appendReply, appendRequest, installSnapshot, preVoteRequest } from "../support/messages.ts";

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { makePeerCertificate } from "../../src/kubernetes/x509.ts";
+import { makePeerCertificate } from "../../src/adapters/kubernetes/x509.ts";
 import { CHART, environmentOf, type KubeObject, needs, render, type Rendering } from "../chart/support/helm.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";

@@ -9,7 +9,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { FileGroupLease } from "../../src/group-lease-store/file.ts";
+import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 
 const CHILD = join(import.meta.dirname, "support", "group-file-child.ts");

@@ -6,8 +6,8 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { FileGroupLease } from "../../src/group-lease-store/file.ts";
-import { openDiskStorage } from "../../src/storage/disk-storage.ts";
+import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
+import { openDiskStorage } from "../../src/adapters/storage/disk-storage.ts";
 import { VERSIONS } from "../compat/released/support/versions.ts";
 import type { HolderJournal } from "../support/holder-journal.ts";
 import { issue, makeCa, writeTlsDir } from "../support/ca.ts";

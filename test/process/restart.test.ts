@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
 import { logIndex, term } from "../../src/base/types.ts";
-import { openDiskStorage } from "../../src/storage/disk-storage.ts";
+import { openDiskStorage } from "../../src/adapters/storage/disk-storage.ts";
 import { respondedAtMs } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { incarnationOf, LEASE_MS, monotonicMs, startGroup } from "../support/process-test.ts";

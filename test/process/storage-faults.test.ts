@@ -1,6 +1,6 @@
 /**
  * Tests the disk storage under real faults: a killed process, a failed fsync and a full disk. The tests are skipped if
- * strace or tmpfs is unavailable. test/unit/storage/crash.test.ts covers the same faults in memory.
+ * strace or tmpfs is unavailable. test/unit/adapters/storage/crash.test.ts covers the same faults in memory.
  */
 import { type ChildProcessByStdio, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { openDiskStorage } from "../../src/storage/disk-storage.ts";
+import { openDiskStorage } from "../../src/adapters/storage/disk-storage.ts";
 import type { StorageObserver, StoredState } from "../../src/ports/storage.ts";
 import { entryOfLength, BOOTSTRAPPED, hardState } from "../support/storage-sequences.ts";
 import { applyCall } from "../support/storage-model.ts";

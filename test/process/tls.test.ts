@@ -3,7 +3,7 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { makePeerCertificate, type PeerCertificate } from "../../src/kubernetes/x509.ts";
+import { makePeerCertificate, type PeerCertificate } from "../../src/adapters/kubernetes/x509.ts";
 import { issue, type IssuedCertificate, makeCa, type TestCa, writeTlsDir } from "../support/ca.ts";
 import { type GroupSettings, type LocalGroup, SERVICE } from "../support/local-group.ts";
 import { createGroup, runSidecar, startGroup } from "../support/process-test.ts";

@@ -1,13 +1,13 @@
 /**
- * A client's connection to the lock API of its sidecar. Requests run through the shipped handlers of src/api, so long
+ * A client's connection to the lock API of its sidecar. Requests run through the shipped handlers of src/adapters/api, so long
  * polls, try-locks, timeouts and disconnects behave as in production. Only HTTP parsing and the socket are simulated.
  */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type ClientTracker, createClientTracker, type LongPollQuery } from "../../src/api/request.ts";
+import { type ClientTracker, createClientTracker, type LongPollQuery } from "../../src/adapters/api/request.ts";
 import type { LockQuery } from "../../src/features/locks/parameters.ts";
 import { handleLockRequest, handleShareRequest } from "../../src/features/locks/long-poll.ts";
-import { createWaiters, type Waiters } from "../../src/api/waiters.ts";
+import { createWaiters, type Waiters } from "../../src/adapters/api/waiters.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { MAX_WAITERS } from "../../src/base/limits.ts";
 import { type FencingToken, type HolderMs, holderMs } from "../../src/base/types.ts";

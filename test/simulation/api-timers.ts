@@ -1,5 +1,5 @@
 /**
- * Runs the request handlers of src/api in simulated time. They use the global timer functions, and the node uses
+ * Runs the request handlers of src/adapters/api in simulated time. They use the global timer functions, and the node uses
  * `queueMicrotask`, so those globals are replaced while a seed runs. A seed runs synchronously, so no other code
  * observes the replacement.
  */

@@ -1,5 +1,5 @@
 /** The messages that renew a follower's promise (L2): an append, or a snapshot sent instead (Raft paper, figure 13). */
-import type { AppendRequest, InstallSnapshot, Message } from "../../src/raft/message.ts";
+import type { AppendRequest, InstallSnapshot, Message } from "../../src/core/raft/message.ts";
 
 export type Append = AppendRequest | InstallSnapshot;
 

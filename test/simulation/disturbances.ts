@@ -1,6 +1,6 @@
 /** Frequent graceful handovers and long stalls, which occur in the fault phase and in an otherwise healthy group. */
 import { MIN_REBALANCE_DELAY_MS, REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
-import { namedLockTtlMs } from "../../src/lease/timing.ts";
+import { namedLockTtlMs } from "../../src/core/lease/timing.ts";
 import type { Environment } from "./environment.ts";
 import { backlogMs } from "./lock-service.ts";
 import type { Machine } from "./machine.ts";

@@ -2,7 +2,7 @@
  * Succession after `POST /resign?failed=true`. Each leader fails in turn. Another tenure must begin every time, even in
  * a group of one, and no pod may lead twice while a pod without a failure waits, whatever the priorities.
  */
-import { CATCH_UP_LEASES } from "../../src/succession/causes.ts";
+import { CATCH_UP_LEASES } from "../../src/core/succession/causes.ts";
 import { checkRecovery, connect, describeNodes, longestLeaseMs, waitUntil } from "./liveness.ts";
 import type { Machine } from "./machine.ts";
 import { check } from "./violation.ts";

@@ -1,6 +1,6 @@
 /** Checks that the memory which named locks retain depends on what is in use, and not on what was requested before. */
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
-import { namedLockTtlMs } from "../../src/lease/timing.ts";
+import { namedLockTtlMs } from "../../src/core/lease/timing.ts";
 import { currentLeaseMs } from "./disturbances.ts";
 import { checkRecovery } from "./liveness.ts";
 import type { LockClients } from "./lock-clients.ts";

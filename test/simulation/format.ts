@@ -1,8 +1,8 @@
 /** Formats inputs, effects and messages as single transcript lines. */
 import { unreachable } from "../../src/base/assert.ts";
-import type { Effects, Input } from "../../src/raft/effect.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { Message } from "../../src/raft/message.ts";
+import type { Effects, Input } from "../../src/core/raft/effect.ts";
+import type { Entry } from "../../src/core/raft/entry.ts";
+import type { Message } from "../../src/core/raft/message.ts";
 
 export function formatInput(input: Input): string {
   switch (input.kind) {

@@ -6,7 +6,7 @@ import { LOCK_TOKEN_RESERVE, MAX_APPEND_CHARACTERS, MAX_APPEND_ENTRIES } from ".
 import type { AllLimits } from "./features.ts";
 import type { Prng } from "./prng.ts";
 
-/** The limits that the simulated transport enforces in place of src/transport. */
+/** The limits that the simulated transport enforces in place of src/adapters/transport. */
 interface TransportLimits {
   readonly lockBackpressureBytes: number;
   /** Lowered only during the fault phase, because the product relies on a whole lock table fitting into the queue. */

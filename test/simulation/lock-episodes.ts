@@ -4,7 +4,7 @@
  * follower's grants have expired (N4).
  */
 import { MAX_REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
-import { namedLockTtlMs } from "../../src/lease/timing.ts";
+import { namedLockTtlMs } from "../../src/core/lease/timing.ts";
 import { drawStallMs, isVoter, stall, startHandovers, stretchedLeaseMs } from "./disturbances.ts";
 import { checkRecovery, connect, describeNodes } from "./liveness.ts";
 import type { LockClients } from "./lock-clients.ts";

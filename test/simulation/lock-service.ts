@@ -1,6 +1,6 @@
 /** What the liveness checks may expect of named locks: which pods are served, and how soon. */
 import { MAX_LOCK_ROWS, WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
-import { namedLockTtlMs } from "../../src/lease/timing.ts";
+import { namedLockTtlMs } from "../../src/core/lease/timing.ts";
 import { longestLeaseMs } from "./liveness.ts";
 import { KEEP_PACES } from "./lock-user.ts";
 import type { Machine } from "./machine.ts";

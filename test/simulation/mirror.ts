@@ -3,8 +3,8 @@
  * omits entries that a snapshot covers.
  */
 import { assert } from "../../src/base/assert.ts";
-import type { Append } from "../../src/raft/effect.ts";
-import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
+import type { Append } from "../../src/core/raft/effect.ts";
+import type { CoreSnapshot, Entry } from "../../src/core/raft/entry.ts";
 import type { Disk } from "./ports/storage-port.ts";
 
 export class LogMirror {

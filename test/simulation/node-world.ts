@@ -4,12 +4,12 @@
  */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, type Member, monotonicMs, type Now } from "../../src/base/types.ts";
-import type { LeaseTiming } from "../../src/lease/timing.ts";
+import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 import type { LeaderStatus } from "../../src/node/default-lock/status.ts";
 import type { TenureNode } from "../../src/node/node.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
-import type { Core } from "../../src/raft/core.ts";
-import type { Configuration } from "../../src/raft/entry.ts";
+import type { Core } from "../../src/core/raft/core.ts";
+import type { Configuration } from "../../src/core/raft/entry.ts";
 import { TIMING } from "../support/timing.ts";
 import type { SimulatedDns } from "./dns.ts";
 import type { Environment } from "./environment.ts";

@@ -5,8 +5,8 @@
 import type { Now } from "../../src/base/types.ts";
 import type { LockEffects, LockInput, LockTime } from "../../src/features/locks/protocol/effect.ts";
 import { LockStateMachine } from "../../src/features/locks/protocol/state-machine.ts";
-import { Core } from "../../src/raft/core.ts";
-import type { Effects, Input } from "../../src/raft/effect.ts";
+import { Core } from "../../src/core/raft/core.ts";
+import type { Effects, Input } from "../../src/core/raft/effect.ts";
 import type { ClockReading } from "./ports/clock-port.ts";
 
 const shippedStep = Core.prototype.step;

@@ -3,7 +3,7 @@
  * within the faults that the design must survive.
  */
 import { MAX_GROUP_LEASE_DURATION_MS, MAX_VOTERS } from "../../src/base/limits.ts";
-import { usableLeaseMs } from "../../src/lease/timing.ts";
+import { usableLeaseMs } from "../../src/core/lease/timing.ts";
 import { scaledTiming } from "./scenario.ts";
 import { NO_SCENARIO, type FaultKind, type Swarm } from "./swarm.ts";
 

@@ -2,8 +2,8 @@
  * Faults that may persist in the liveness phase: ineligible voters and a broken minority. A majority stays running and
  * connected, and at least one of its voters is eligible.
  */
-import { majoritySize } from "../../src/lease/majority.ts";
-import type { Configuration } from "../../src/raft/entry.ts";
+import { majoritySize } from "../../src/core/lease/majority.ts";
+import type { Configuration } from "../../src/core/raft/entry.ts";
 import { stretchedLeaseMs } from "./disturbances.ts";
 import { LONGEST_WAIT_BESIDE_INELIGIBLE } from "./liveness.ts";
 import type { Machine } from "./machine.ts";

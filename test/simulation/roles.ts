@@ -4,7 +4,7 @@
  * leader.
  */
 import { MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS, SEAT_RETENTION_MS } from "../../src/base/limits.ts";
-import { majoritySize } from "../../src/lease/majority.ts";
+import { majoritySize } from "../../src/core/lease/majority.ts";
 import type { Environment } from "./environment.ts";
 import { checkRecovery, longestLeaseMs, waitUntil } from "./liveness.ts";
 import type { Machine, PodRole } from "./machine.ts";

@@ -4,7 +4,7 @@
  *
  * Every feature is enabled independently (swarm testing), so a campaign covers their combinations.
  */
-import type { LeaseTiming } from "../../src/lease/timing.ts";
+import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 import { drawLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
 import { type NodeSettings, type PodTemplate, RISKY_MOMENTS, type FaultKind, type Swarm } from "./swarm.ts";

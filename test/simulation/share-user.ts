@@ -4,7 +4,7 @@
  *
  * During the fault phase it may exit, crash, or use a different partition count than the other clients.
  */
-import type { LongPollQuery } from "../../src/api/request.ts";
+import type { LongPollQuery } from "../../src/adapters/api/request.ts";
 import type { ShareResponse } from "../../src/features/locks/api.ts";
 import type { Response } from "./api-connection.ts";
 import { LockProgram, LONG_POLL_MS, renewalMs, type Session } from "./lock-program.ts";

@@ -5,7 +5,7 @@
  * period before one badly timed fault. Every clock stays within the drift bound, so safety must always hold.
  */
 import type { SidecarOptions } from "./features.ts";
-import { type LeaseTiming, usableLeaseMs } from "../../src/lease/timing.ts";
+import { type LeaseTiming, usableLeaseMs } from "../../src/core/lease/timing.ts";
 import { LIMIT_COUNTERS, type LimitCounter, type LoweredLimits } from "./limits.ts";
 import type { Prng } from "./prng.ts";
 import { NO_WORKLOAD, type Workload } from "./workload.ts";

@@ -6,7 +6,7 @@ import "./probe.ts";
 import { present } from "../../src/base/assert.ts";
 import { logIndex, type Member, memberId, term } from "../../src/base/types.ts";
 import { storedPodUid } from "../../src/node/replica-manager.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Entry } from "../../src/core/raft/entry.ts";
 import { MemoryGroupLease } from "./ports/memory-group-lease.ts";
 import { Scheduler } from "./scheduler.ts";
 import { Prng } from "./prng.ts";

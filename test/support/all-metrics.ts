@@ -7,7 +7,7 @@ import type { ProgramSample } from "../../src/features/programs/api.ts";
 import { programMetrics } from "../../src/features/programs/metrics.ts";
 import type { Verdict } from "../../src/features/rollouts/api.ts";
 import { rolloutMetrics } from "../../src/features/rollouts/metrics.ts";
-import { createMetrics, type Metrics, type MetricsOptions } from "../../src/ops/metrics.ts";
+import { createMetrics, type Metrics, type MetricsOptions } from "../../src/adapters/ops/metrics.ts";
 import type { NodeSample } from "../../src/ports/observer.ts";
 
 export interface FullSample extends NodeSample, JobSample, LockSample, ProgramSample {

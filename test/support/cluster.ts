@@ -4,10 +4,10 @@
  */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, logIndex, type Member, memberId, monotonicMs, type Now, term } from "../../src/base/types.ts";
-import type { Core } from "../../src/raft/core.ts";
-import type { CoreEvent, Effects, HardState, Input } from "../../src/raft/effect.ts";
-import type { Configuration, CoreSnapshot, Entry } from "../../src/raft/entry.ts";
-import type { Message } from "../../src/raft/message.ts";
+import type { Core } from "../../src/core/raft/core.ts";
+import type { CoreEvent, Effects, HardState, Input } from "../../src/core/raft/effect.ts";
+import type { Configuration, CoreSnapshot, Entry } from "../../src/core/raft/entry.ts";
+import type { Message } from "../../src/core/raft/message.ts";
 import { CoreDriver, nextToWake } from "./core-driver.ts";
 import { type Disk, EMPTY_DISK } from "./disk.ts";
 import { FOREVER } from "./timing.ts";

@@ -4,9 +4,9 @@ import { LOCK_MESSAGES } from "../../src/features/locks/messages.ts";
 import { OPERATOR_MESSAGES } from "../../src/features/operator/messages.ts";
 import { PROGRAM_MESSAGES } from "../../src/features/programs/messages.ts";
 import { ROLLOUT_MESSAGES } from "../../src/features/rollouts/messages.ts";
-import { MessageCodec } from "../../src/transport/codec.ts";
-import { MESSAGE_SCHEMAS as ELECTION_SCHEMAS } from "../../src/transport/schemas.ts";
-import { WireNames } from "../../src/transport/wire-names.ts";
+import { MessageCodec } from "../../src/adapters/transport/codec.ts";
+import { MESSAGE_SCHEMAS as ELECTION_SCHEMAS } from "../../src/adapters/transport/schemas.ts";
+import { WireNames } from "../../src/adapters/transport/wire-names.ts";
 
 export const FORMATS = [JOB_MESSAGES, LOCK_MESSAGES, PROGRAM_MESSAGES, ROLLOUT_MESSAGES, OPERATOR_MESSAGES];
 export const CODEC = new MessageCodec(FORMATS);

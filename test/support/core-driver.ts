@@ -1,10 +1,10 @@
 /** One Raft core with its disk and clocks, which can crash and restart. `Cluster` and the transcripts use it. */
 import { assert, present } from "../../src/base/assert.ts";
 import { holderMs, monotonicMs, type Now } from "../../src/base/types.ts";
-import { Core } from "../../src/raft/core.ts";
-import type { Effects, Input } from "../../src/raft/effect.ts";
-import type { CoreOptions } from "../../src/raft/state.ts";
-import type { CoreView } from "../../src/raft/view.ts";
+import { Core } from "../../src/core/raft/core.ts";
+import type { Effects, Input } from "../../src/core/raft/effect.ts";
+import type { CoreOptions } from "../../src/core/raft/state.ts";
+import type { CoreView } from "../../src/core/raft/view.ts";
 import { applyWrites, type Disk, EMPTY_DISK } from "./disk.ts";
 
 export type DriverOptions = Omit<CoreOptions, "lock" | "removed" | "hardState" | "entries" | "bootedAt">;

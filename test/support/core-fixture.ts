@@ -3,15 +3,15 @@
  */
 import { assert, present } from "../../src/base/assert.ts";
 import type { HolderMs, Member, MemberId } from "../../src/base/types.ts";
-import type { TenureHistory } from "../../src/lease/register.ts";
-import type { LeaseTiming } from "../../src/lease/timing.ts";
-import { Core } from "../../src/raft/core.ts";
-import type { CoreEvent, Effects, HardState, Input, MemberChange } from "../../src/raft/effect.ts";
-import type { Configuration, CoreSnapshot, Entry } from "../../src/raft/entry.ts";
-import type { LogBase } from "../../src/raft/log.ts";
-import type { AppendRequest, Message } from "../../src/raft/message.ts";
-import type { TicketPlan, TicketPolicy } from "../../src/raft/ticket-state.ts";
-import type { CoreView } from "../../src/raft/view.ts";
+import type { TenureHistory } from "../../src/core/lease/register.ts";
+import type { LeaseTiming } from "../../src/core/lease/timing.ts";
+import { Core } from "../../src/core/raft/core.ts";
+import type { CoreEvent, Effects, HardState, Input, MemberChange } from "../../src/core/raft/effect.ts";
+import type { Configuration, CoreSnapshot, Entry } from "../../src/core/raft/entry.ts";
+import type { LogBase } from "../../src/core/raft/log.ts";
+import type { AppendRequest, Message } from "../../src/core/raft/message.ts";
+import type { TicketPlan, TicketPolicy } from "../../src/core/raft/ticket-state.ts";
+import type { CoreView } from "../../src/core/raft/view.ts";
 import { memberAt, TOKEN_BASE } from "./cluster.ts";
 import { baseOf, hardStateOf, nowOf, votersOf } from "./entries.ts";
 import { type AppendReplyFields, appendReply, preVoteReply, voteReply, voteRequest } from "./messages.ts";

@@ -1,12 +1,12 @@
 /**
- * An in-memory replacement for src/storage/files.ts that can simulate power loss.
+ * An in-memory replacement for src/adapters/storage/files.ts that can simulate power loss.
  *
  * After a power loss, a file retains any prefix of its unsynced writes. The last one may be torn: truncated, or zeroed
  * from a sector boundary. The directory retains any prefix of its unsynced renames or, without a journal, any subset. A
  * failed sync marks its pages clean, as Linux does: readers still see them, but no later sync writes them.
  */
-import { syncFailed, unreadable } from "../../src/storage/failures.ts";
-import type { Files, OpenFile } from "../../src/storage/files.ts";
+import { syncFailed, unreadable } from "../../src/adapters/storage/failures.ts";
+import type { Files, OpenFile } from "../../src/adapters/storage/files.ts";
 
 const SECTOR_BYTES = 512;
 

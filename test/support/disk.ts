@@ -3,8 +3,8 @@
  * Later entries are kept only if the log contains the snapshot's last entry (Raft paper, figure 13, step 6).
  */
 import { term } from "../../src/base/types.ts";
-import type { Effects, HardState } from "../../src/raft/effect.ts";
-import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
+import type { Effects, HardState } from "../../src/core/raft/effect.ts";
+import type { CoreSnapshot, Entry } from "../../src/core/raft/entry.ts";
 
 export interface Disk {
   readonly hardState: HardState;

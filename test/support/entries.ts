@@ -1,8 +1,15 @@
 /** Concise builders for log entries, hard states, configurations and membership changes. */
 import { holderMs, logIndex, monotonicMs, type Now, term } from "../../src/base/types.ts";
-import type { HardState, MemberChange } from "../../src/raft/effect.ts";
-import type { ClaimEntry, ConfigEntry, Configuration, Entry, NoopEntry, ReleaseEntry } from "../../src/raft/entry.ts";
-import type { LogBase } from "../../src/raft/log.ts";
+import type { HardState, MemberChange } from "../../src/core/raft/effect.ts";
+import type {
+  ClaimEntry,
+  ConfigEntry,
+  Configuration,
+  Entry,
+  NoopEntry,
+  ReleaseEntry,
+} from "../../src/core/raft/entry.ts";
+import type { LogBase } from "../../src/core/raft/log.ts";
 import { memberAt } from "./cluster.ts";
 
 export function noop(index: number, entryTerm: number): NoopEntry {

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
 import type { PeerMessage } from "../../src/ports/transport.ts";
-import { decodeAcceptorFrame, decodeHandshakeResponse, decodeHello } from "../../src/transport/codec.ts";
+import { decodeAcceptorFrame, decodeHandshakeResponse, decodeHello } from "../../src/adapters/transport/codec.ts";
 import { decodeDiallerFrame, fromWire } from "./codec.ts";
 
 /** By frame class: the two halves of the handshake, and later frames from the dialing or the accepting end. */

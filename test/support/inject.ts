@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import type { Environment } from "../../src/config/environment.ts";
-import { inject, type Result } from "../../src/inject/inject.ts";
+import { inject, type Result } from "../../src/cli/inject/inject.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 

@@ -3,7 +3,7 @@
  * errors that the server reports.
  */
 import { afterEach } from "vitest";
-import { startLockApi, type LockApi, type LockApiLimits } from "../../src/api/server.ts";
+import { startLockApi, type LockApi, type LockApiLimits } from "../../src/adapters/api/server.ts";
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { createFakeApplication, type FakeApplication } from "./fake-application.ts";
 import { createFakeLocks, type FakeLocks } from "./fake-locks.ts";

@@ -1,6 +1,6 @@
 /** Concise builders for Raft messages. Omitted fields get neutral defaults. */
 import { holderMs, logIndex, term } from "../../src/base/types.ts";
-import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
+import type { CoreSnapshot, Entry } from "../../src/core/raft/entry.ts";
 import type {
   AppendReply,
   AppendRequest,
@@ -12,7 +12,7 @@ import type {
   VoteReply,
   VoteRequest,
   OriginTimestamp,
-} from "../../src/raft/message.ts";
+} from "../../src/core/raft/message.ts";
 import { D } from "./timing.ts";
 
 /** The Raft message kinds. The transport has others, which never reach a core. */

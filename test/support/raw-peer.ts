@@ -1,5 +1,5 @@
 /**
- * A peer that sends arbitrary frames or bytes, valid or not. It shares no code with src/transport, so that a bug there
+ * A peer that sends arbitrary frames or bytes, valid or not. It shares no code with src/adapters/transport, so that a bug there
  * cannot mask itself.
  */
 import { connect, createServer } from "node:net";

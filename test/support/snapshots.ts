@@ -1,6 +1,6 @@
 /** Builders for snapshots, and for nodes whose logs are about to be compacted. */
 import { logIndex, term } from "../../src/base/types.ts";
-import type { CoreSnapshot, Entry } from "../../src/raft/entry.ts";
+import type { CoreSnapshot, Entry } from "../../src/core/raft/entry.ts";
 import { hardStateOf, noop, votersOf } from "./entries.ts";
 import { appendReply, appendRequest } from "./messages.ts";
 import { CoreFixture } from "./core-fixture.ts";

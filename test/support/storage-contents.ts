@@ -1,8 +1,8 @@
 /** In-memory data directories, for tests that corrupt individual bits and then load the result. */
 import { expect } from "vitest";
 import type { StorageObserver, StoredState } from "../../src/ports/storage.ts";
-import { DiskStorage } from "../../src/storage/disk-storage.ts";
-import { encodeRecord } from "../../src/storage/wal-format.ts";
+import { DiskStorage } from "../../src/adapters/storage/disk-storage.ts";
+import { encodeRecord } from "../../src/adapters/storage/wal-format.ts";
 import { CrashDisk } from "./crash-files.ts";
 import { entryOfLength, MEMBER_LIFECYCLE } from "./storage-sequences.ts";
 import { applyCall, statesOf, type StorageCall } from "./storage-model.ts";

@@ -1,11 +1,11 @@
 /**
  * A reference model of the storage port, as a pure function from a state and a call to the next state. It shares no
- * code with src/storage, so that the two cannot share a bug.
+ * code with src/adapters/storage, so that the two cannot share a bug.
  */
 import { term } from "../../src/base/types.ts";
 import type { Release } from "../../src/ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StoredState } from "../../src/ports/storage.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+import type { Entry } from "../../src/core/raft/entry.ts";
 
 export type StorageCall =
   | { readonly kind: "saveIdentity"; readonly identity: Identity; readonly release?: Release }

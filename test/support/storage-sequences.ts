@@ -1,10 +1,10 @@
 /** Valid sequences of storage calls: samples of every stored value, fixed member lifecycles, and random sequences. */
 import fc from "fast-check";
 import { fencingToken, logIndex, memberId, term } from "../../src/base/types.ts";
-import type { TenureHistory } from "../../src/lease/register.ts";
+import type { TenureHistory } from "../../src/core/lease/register.ts";
 import type { Release } from "../../src/ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../../src/ports/storage.ts";
-import type { Entry, Member } from "../../src/raft/entry.ts";
+import type { Entry, Member } from "../../src/core/raft/entry.ts";
 import { EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "./storage-model.ts";
 
 export const MEMBERS: readonly Member[] = ["a", "b", "c"].map((digit, at) => ({

@@ -3,7 +3,7 @@
  * are literals, so that they do not depend on the code under test.
  */
 import { holderMs } from "../../src/base/types.ts";
-import type { LeaseTiming } from "../../src/lease/timing.ts";
+import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 
 /** The lease duration that voters promise, in ms. */
 export const D = 1_100;

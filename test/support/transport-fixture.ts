@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { LocalPeer, TransportHandlers } from "../../src/ports/transport.ts";
-import { PeerTransport, type PeerTransportOptions } from "../../src/transport/peer-transport.ts";
+import { PeerTransport, type PeerTransportOptions } from "../../src/adapters/transport/peer-transport.ts";
 import { issue, makeCa, writeTlsDir, type IssueOptions, type TestCa } from "./ca.ts";
 import { localPeer, peerAt, Recorder } from "./transport-recorder.ts";
 import { FORMATS } from "./codec.ts";

@@ -5,7 +5,7 @@
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { type MemberId, memberId } from "../../src/base/types.ts";
 import type { LocalPeer, PeerMessage, TransportHandlers } from "../../src/ports/transport.ts";
-import type { Member } from "../../src/raft/entry.ts";
+import type { Member } from "../../src/core/raft/entry.ts";
 import { Timeout } from "./timeout.ts";
 
 export type SeenEvent =

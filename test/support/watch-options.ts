@@ -1,6 +1,6 @@
 /** Default options for the metrics: fixed settings, stopped clocks and no certificate. */
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
-import type { AlertMetricsOptions } from "../../src/ops/alert-metrics.ts";
+import type { AlertMetricsOptions } from "../../src/adapters/ops/alert-metrics.ts";
 
 export function watchOptions(change: Partial<AlertMetricsOptions> = {}): AlertMetricsOptions {
   return {

@@ -6,7 +6,7 @@ import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./suppor
 
 const SOURCE = /^src\/.*(?<!\.d)\.ts$/u;
 const MAIN = "src/main.ts";
-const PROGRAMS = [MAIN, "src/make-certificates.ts", "src/page/status.ts"];
+const PROGRAMS = [MAIN, "src/make-certificates.ts", "src/cli/page/status.ts"];
 const LIMITS = "src/base/limits.ts";
 const ERRORS = "src/base/errors.ts";
 

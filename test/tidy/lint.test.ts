@@ -38,15 +38,15 @@ const FORBIDDEN_IMPORTS = [
   ["src/node/express.ts", 'import "express";'],
   ["src/main.ts", 'import "pino/file";'],
   ["src/config/lazy.ts", 'export const a = import("@kubernetes/client-node");'],
-  ["src/api/unknown.ts", 'import "lodash";'],
-  ["src/ops/express.ts", 'export * from "express";'],
-  ["src/kubernetes/pino.ts", 'import "pino";'],
+  ["src/adapters/api/unknown.ts", 'import "lodash";'],
+  ["src/adapters/ops/express.ts", 'export * from "express";'],
+  ["src/adapters/kubernetes/pino.ts", 'import "pino";'],
 ] as const;
 
 const ALLOWED = [
   ["src/cli/print.ts", "export const f = (): void => { console.log(1); };"],
   [
-    "src/api/packages.ts",
+    "src/adapters/api/packages.ts",
     'import "express";\nimport "valibot";\nimport "node:fs/promises";\nimport "../cli/print.ts";',
   ],
   ["src/node/documented.ts", `${"// A comment.\n".repeat(501)}export const a = 1;`],

@@ -7,7 +7,13 @@ import { type LintErrors, lintExamples } from "./support/lint.ts";
 import { mask } from "./support/mask.ts";
 import { filesOf, readTree } from "./support/tree.ts";
 
-const CORE = ["src/lease", "src/job-records", "src/raft", "src/features/locks/protocol", "src/succession"];
+const CORE = [
+  "src/core/lease",
+  "src/core/job-records",
+  "src/core/raft",
+  "src/features/locks/protocol",
+  "src/core/succession",
+];
 
 const GLOBALS = "eslint(no-restricted-globals)";
 const PROPERTIES = "eslint(no-restricted-properties)";

@@ -5,9 +5,9 @@
  * No timer is needed, because the core processes a heartbeat whenever there is a leader.
  */
 import type { Now } from "../../base/types.ts";
-import { isInProgress } from "../../job-records/outcome.ts";
-import { isRunning, type JobRecord } from "../../job-records/table.ts";
-import type { Core } from "../../raft/core.ts";
+import { isInProgress } from "../../core/job-records/outcome.ts";
+import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
+import type { Core } from "../../core/raft/core.ts";
 import type { JobOperations } from "./operations.ts";
 
 /** Two checks leave a client a whole lease duration to repeat its request after a reconnect. */

@@ -1,7 +1,7 @@
 /** Scheduled jobs (docs/internals/jobs.md) as clients, peers and the log see them. The field names are public. */
 import type { Term } from "../../base/types.ts";
-import type { JobOperation, JobResult } from "../../job-records/operation.ts";
-import { RUN_OUTCOMES } from "../../job-records/table.ts";
+import type { JobOperation, JobResult } from "../../core/job-records/operation.ts";
+import { RUN_OUTCOMES } from "../../core/job-records/table.ts";
 
 /** One run of a scheduled job. Times are in milliseconds since the Unix epoch. */
 export interface JobRun {

@@ -1,7 +1,7 @@
 /** What this member has learned about other wall clocks, as offsets from its own monotonic clock. It is not stored. */
 import type { Member, MemberId } from "../../base/types.ts";
-import type { JobClaim } from "../../job-records/operation.ts";
-import { isRunning, type JobRecord } from "../../job-records/table.ts";
+import type { JobClaim } from "../../core/job-records/operation.ts";
+import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
 
 export class ClockOffsets {
   readonly #maxJobs: number;

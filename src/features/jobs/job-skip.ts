@@ -1,8 +1,8 @@
 /** The messages that explain to a client why its job was not started. */
 import { TenureError } from "../../base/errors.ts";
 import { MAX_JOB_OCCURRENCES } from "../../base/limits.ts";
-import type { Denial, JobClaim } from "../../job-records/operation.ts";
-import { isRunning, type RunState } from "../../job-records/table.ts";
+import type { Denial, JobClaim } from "../../core/job-records/operation.ts";
+import { isRunning, type RunState } from "../../core/job-records/table.ts";
 import type { JobSkip, Obstacle } from "./api.ts";
 
 /** A denial by the job's record. `pod` started the last run. */

@@ -1,6 +1,6 @@
 /** The job records as `/jobs` and the metrics show them. */
-import { isForgotten } from "../../job-records/rules.ts";
-import type { JobRecord } from "../../job-records/table.ts";
+import { isForgotten } from "../../core/job-records/rules.ts";
+import type { JobRecord } from "../../core/job-records/table.ts";
 import type { JobListing, ListedOutcome } from "./api.ts";
 
 /** The most recently started job comes first. */

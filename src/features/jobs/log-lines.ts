@@ -1,5 +1,5 @@
 /** The log lines of scheduled jobs. */
-import type { LogLine } from "../../ops/log-lines.ts";
+import type { LogLine } from "../../adapters/ops/log-lines.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 
 export function jobLogLine(event: NodeEvent): LogLine | null {

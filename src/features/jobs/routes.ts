@@ -1,6 +1,6 @@
 /** `GET /jobs`. A job itself runs through a session of the named locks. */
-import { sendJson } from "../../api/reply.ts";
-import { type CreateRoutes, route } from "../../api/routes.ts";
+import { sendJson } from "../../adapters/api/reply.ts";
+import { type CreateRoutes, route } from "../../adapters/api/routes.ts";
 import type { JobListResponse } from "./api.ts";
 
 export function jobRoutes(jobs: { list(): JobListResponse }): CreateRoutes {

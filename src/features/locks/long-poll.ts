@@ -3,10 +3,10 @@
  * an index, because a negative response would be meaningless before then.
  */
 import type { ServerResponse } from "node:http";
-import { type PollSource, respondWhenReady } from "../../api/long-poll.ts";
-import { sendJson } from "../../api/reply.ts";
-import type { LongPollQuery } from "../../api/request.ts";
-import type { Waiters } from "../../api/waiters.ts";
+import { type PollSource, respondWhenReady } from "../../adapters/api/long-poll.ts";
+import { sendJson } from "../../adapters/api/reply.ts";
+import type { LongPollQuery } from "../../adapters/api/request.ts";
+import type { Waiters } from "../../adapters/api/waiters.ts";
 import { WAITER_TIMEOUT_MS } from "../../base/limits.ts";
 import type { LockRequest, LockResponse, NamedLocks, ShareRequest, ShareResponse } from "./api.ts";
 import type { LockQuery } from "./parameters.ts";

@@ -11,7 +11,7 @@ import {
   MAX_SHARED_LOCKS,
   MAX_TABLE_CHUNKS,
 } from "../../base/limits.ts";
-import { namedLockTtlMs } from "../../lease/timing.ts";
+import { namedLockTtlMs } from "../../core/lease/timing.ts";
 import {
   type LockMessage,
   type LockReport,
@@ -35,11 +35,11 @@ import {
   yieldsToBackpressure,
 } from "./protocol/message.ts";
 import { isLockName } from "../../base/lock-name.ts";
-import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../../schemas/state.ts";
-import { timestamp, durationUpTo, originTimestamp } from "../../transport/time-schemas.ts";
-import type { MessageFormat } from "../../transport/codec.ts";
-import type { SchemasOf } from "../../transport/schemas.ts";
-import { type MessageNames, TIMESTAMP } from "../../transport/wire-names.ts";
+import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../../adapters/schemas/state.ts";
+import { timestamp, durationUpTo, originTimestamp } from "../../adapters/transport/time-schemas.ts";
+import type { MessageFormat } from "../../adapters/transport/codec.ts";
+import type { SchemasOf } from "../../adapters/transport/schemas.ts";
+import { type MessageNames, TIMESTAMP } from "../../adapters/transport/wire-names.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be a valid lock name");
 const flag = v.boolean();

@@ -1,5 +1,5 @@
 /** The metrics of named locks. */
-import type { ExtraMetrics } from "../../ops/metrics.ts";
+import type { ExtraMetrics } from "../../adapters/ops/metrics.ts";
 import { LOCK_STATES, type LockSample } from "./api.ts";
 
 /** From an uncontended lock to an hour in the wait queue. */

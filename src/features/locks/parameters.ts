@@ -1,8 +1,8 @@
 /** The parameters of the routes of named locks and shares. */
 import * as v from "valibot";
-import { BODY_FIELDS, parse, Token } from "../../api/body.ts";
-import type { RouteParameters } from "../../api/parameters.ts";
-import { type LongPollQuery, parseLongPoll, parseWait, singleValue } from "../../api/request.ts";
+import { BODY_FIELDS, parse, Token } from "../../adapters/api/body.ts";
+import type { RouteParameters } from "../../adapters/api/parameters.ts";
+import { type LongPollQuery, parseLongPoll, parseWait, singleValue } from "../../adapters/api/request.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_KEEP_MS, MAX_SHARED_LOCKS } from "../../base/limits.ts";
 import type { FencingToken } from "../../base/types.ts";

@@ -1,5 +1,5 @@
 /** The log line of a revocation. */
-import type { LogLine } from "../../ops/log-lines.ts";
+import type { LogLine } from "../../adapters/ops/log-lines.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 
 export function operatorLogLine({ kind }: NodeEvent): LogLine | null {

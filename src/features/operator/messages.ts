@@ -9,8 +9,8 @@ import {
   type OperatorRequest,
   type OperatorResponse,
 } from "./api.ts";
-import { count, list, nameSchema, type Schema, token } from "../../schemas/state.ts";
-import type { MessageFormat } from "../../transport/codec.ts";
+import { count, list, nameSchema, type Schema, token } from "../../adapters/schemas/state.ts";
+import type { MessageFormat } from "../../adapters/transport/codec.ts";
 
 /** A rejection quotes a pod name. */
 const MAX_MESSAGE_LENGTH = 2 * MAX_NAME_LENGTH;

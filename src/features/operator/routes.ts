@@ -1,9 +1,9 @@
 /** The routes of the commands that an operator can run from any pod. */
 import * as v from "valibot";
-import { parse, parseTarget, Token } from "../../api/body.ts";
-import { PARAMETERS, readParameters } from "../../api/parameters.ts";
-import { sendJson } from "../../api/reply.ts";
-import { type CreateRoutes, route } from "../../api/routes.ts";
+import { parse, parseTarget, Token } from "../../adapters/api/body.ts";
+import { PARAMETERS, readParameters } from "../../adapters/api/parameters.ts";
+import { sendJson } from "../../adapters/api/reply.ts";
+import { type CreateRoutes, route } from "../../adapters/api/routes.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import { isLockName } from "../../base/lock-name.ts";

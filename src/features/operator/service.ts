@@ -7,7 +7,7 @@
 import { TenureError } from "../../base/errors.ts";
 import { MAX_CONFIGURED_LOCKS, MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
-import { namedLockTtlMs } from "../../lease/timing.ts";
+import { namedLockTtlMs } from "../../core/lease/timing.ts";
 import {
   type ClusterLocksResponse,
   isOperatorMessage,
@@ -18,7 +18,7 @@ import {
   type RevokeResponse,
   type TransferResponse,
 } from "./api.ts";
-import { CATCH_UP_LEASES } from "../../succession/causes.ts";
+import { CATCH_UP_LEASES } from "../../core/succession/causes.ts";
 import { forgetJob } from "../jobs/forget.ts";
 import type { JobOperations } from "../jobs/operations.ts";
 import type { LocalLocks } from "../locks/pod/local-locks.ts";

@@ -1,6 +1,6 @@
 /** The log lines and Kubernetes Events about the leader's program. */
-import type { PodWarning } from "../../kubernetes/program-events.ts";
-import type { LogLine } from "../../ops/log-lines.ts";
+import type { PodWarning } from "../../adapters/kubernetes/pod-warnings.ts";
+import type { LogLine } from "../../adapters/ops/log-lines.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import { describeProgram } from "./api.ts";
 

@@ -1,5 +1,5 @@
 /** The metrics of the program and the relay of `tenure-run`. Unused gauges are absent. */
-import type { ExtraMetrics } from "../../ops/metrics.ts";
+import type { ExtraMetrics } from "../../adapters/ops/metrics.ts";
 import { PROGRAM_STATES, type ProgramSample } from "./api.ts";
 
 /** @param sample receives the token with which this pod leads, or 0 */

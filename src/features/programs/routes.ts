@@ -1,9 +1,9 @@
 /** The routes on which `tenure-run` reports. */
 import * as v from "valibot";
-import { parse, Token } from "../../api/body.ts";
-import { readParameters, type RouteParameters } from "../../api/parameters.ts";
-import { sendJson } from "../../api/reply.ts";
-import { type CreateRoutes, route } from "../../api/routes.ts";
+import { parse, Token } from "../../adapters/api/body.ts";
+import { readParameters, type RouteParameters } from "../../adapters/api/parameters.ts";
+import { sendJson } from "../../adapters/api/reply.ts";
+import { type CreateRoutes, route } from "../../adapters/api/routes.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_NAME_LENGTH } from "../../base/limits.ts";
 import type { OwnProgramReport, ProgramReports, RelayReport } from "./api.ts";

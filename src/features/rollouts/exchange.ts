@@ -4,11 +4,11 @@
  */
 import { MAX_REVISION_PODS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
-import type { LeaseTiming } from "../../lease/timing.ts";
+import type { LeaseTiming } from "../../core/lease/timing.ts";
 import type { TrialStatus, VerdictsMessage } from "./api.ts";
 import type { Transport } from "../../ports/transport.ts";
-import type { Core } from "../../raft/core.ts";
-import type { CoreView } from "../../raft/view.ts";
+import type { Core } from "../../core/raft/core.ts";
+import type { CoreView } from "../../core/raft/view.ts";
 import { findRecord, mergeLists, type Presence } from "./rules/verdicts.ts";
 import type { Revisions } from "./revisions.ts";
 

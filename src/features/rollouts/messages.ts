@@ -3,9 +3,9 @@ import * as v from "valibot";
 import { MAX_REVISION_PODS, MAX_REVISIONS, MAX_VERDICT_REASON_LENGTH } from "../../base/limits.ts";
 import { type RevisionRecord, VERDICTS } from "./rules/verdicts.ts";
 import { workloadName } from "../programs/messages.ts";
-import { count, list, nameSchema, type Schema } from "../../schemas/state.ts";
-import type { MessageFormat } from "../../transport/codec.ts";
-import { podRevision } from "../../transport/schemas.ts";
+import { count, list, nameSchema, type Schema } from "../../adapters/schemas/state.ts";
+import type { MessageFormat } from "../../adapters/transport/codec.ts";
+import { podRevision } from "../../adapters/transport/schemas.ts";
 import { MIN_REVISION_VERDICTS } from "./api.ts";
 
 const record: Schema<RevisionRecord> = v.object({

@@ -1,5 +1,5 @@
 /** The metric of this pod's revision. */
-import type { ExtraMetrics } from "../../ops/metrics.ts";
+import type { ExtraMetrics } from "../../adapters/ops/metrics.ts";
 import { type Verdict, VERDICTS } from "./api.ts";
 
 /** @param sample returns null unless the pod verifies its rollouts */

@@ -6,10 +6,10 @@ import type { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
 import type { ChangeCause } from "../../ports/application.ts";
 import { describeProgram, hasCompleted, hasFailed } from "../programs/api.ts";
-import type { Core } from "../../raft/core.ts";
-import type { Input } from "../../raft/effect.ts";
-import type { CoreView } from "../../raft/view.ts";
-import type { Intent } from "../../succession/causes.ts";
+import type { Core } from "../../core/raft/core.ts";
+import type { Input } from "../../core/raft/effect.ts";
+import type { CoreView } from "../../core/raft/view.ts";
+import type { Intent } from "../../core/succession/causes.ts";
 import {
   type Candidate,
   type Conduct,

@@ -5,9 +5,9 @@
 import * as v from "valibot";
 import type { VerdictStore } from "./api.ts";
 import { verdictList } from "./messages.ts";
-import { corrupt } from "../../storage/failures.ts";
-import { replaceFile } from "../../storage/files.ts";
-import { createNodeFiles } from "../../storage/node-files.ts";
+import { corrupt } from "../../adapters/storage/failures.ts";
+import { replaceFile } from "../../adapters/storage/files.ts";
+import { createNodeFiles } from "../../adapters/storage/node-files.ts";
 
 export const VERDICT_FILE = ".verdicts";
 

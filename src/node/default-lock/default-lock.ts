@@ -7,10 +7,10 @@
  *   process in the same pod may own the next token.
  */
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
-import type { Extension } from "../../lease/issued-deadline.ts";
+import type { Extension } from "../../core/lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
-import type { Core } from "../../raft/core.ts";
+import type { Core } from "../../core/raft/core.ts";
 import type { PodState } from "../pod-state.ts";
 import { Drainer } from "./drain.ts";
 import {

@@ -11,10 +11,10 @@
  */
 import { assert } from "../../base/assert.ts";
 import { type FencingToken, type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import { type Extension, extensionOf } from "../../lease/issued-deadline.ts";
+import { type Extension, extensionOf } from "../../core/lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
-import type { Intent } from "../../succession/causes.ts";
+import type { Intent } from "../../core/succession/causes.ts";
 import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
 import type { DeadlineIssuer } from "./status.ts";

@@ -1,15 +1,15 @@
 /**
  * Turns the requests of the application and of operators into intents, and executes the effects of the handover state
- * machine (src/succession/handover.ts). No other part of the node makes the core resign or reclaim.
+ * machine (src/core/succession/handover.ts). No other part of the node makes the core resign or reclaim.
  */
 import { unreachable } from "../../base/assert.ts";
 import type { TenureError } from "../../base/errors.ts";
 import { type FencingToken, monotonicMs, type Now } from "../../base/types.ts";
-import type { Core } from "../../raft/core.ts";
-import type { Input } from "../../raft/effect.ts";
-import { CAUSES, type Intent } from "../../succession/causes.ts";
-import { type HandoverEffect, type HandoverInput, HandoverMachine } from "../../succession/handover.ts";
-import { targetError } from "../../succession/successor.ts";
+import type { Core } from "../../core/raft/core.ts";
+import type { Input } from "../../core/raft/effect.ts";
+import { CAUSES, type Intent } from "../../core/succession/causes.ts";
+import { type HandoverEffect, type HandoverInput, HandoverMachine } from "../../core/succession/handover.ts";
+import { targetError } from "../../core/succession/successor.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import { DeadlineTimer } from "../timers.ts";

@@ -1,15 +1,15 @@
 /**
  * The handovers that the sidecar starts by itself: from an idle application to an active one, the takeovers of
- * src/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which compares
+ * src/core/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which compares
  * them.
  */
 import type { TenureError } from "../../base/errors.ts";
 import type { MonotonicMs, Now } from "../../base/types.ts";
-import type { Core } from "../../raft/core.ts";
-import type { Input } from "../../raft/effect.ts";
-import type { Intent } from "../../succession/causes.ts";
-import { activeSuccessor } from "../../succession/successor.ts";
-import { API_LOSS_TIMEOUT_MS, type Preference, TakeoverPolicy } from "../../succession/takeover.ts";
+import type { Core } from "../../core/raft/core.ts";
+import type { Input } from "../../core/raft/effect.ts";
+import type { Intent } from "../../core/succession/causes.ts";
+import { activeSuccessor } from "../../core/succession/successor.ts";
+import { API_LOSS_TIMEOUT_MS, type Preference, TakeoverPolicy } from "../../core/succession/takeover.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import type { DefaultLock } from "./default-lock.ts";

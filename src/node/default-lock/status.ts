@@ -9,9 +9,9 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
-import { deadlineOf, IssuedDeadline } from "../../lease/issued-deadline.ts";
+import { deadlineOf, IssuedDeadline } from "../../core/lease/issued-deadline.ts";
 import type { CommonReason } from "../../ports/application.ts";
-import type { LockView } from "../../raft/view.ts";
+import type { LockView } from "../../core/raft/view.ts";
 import type { ClientSessions } from "../client-liveness.ts";
 
 /** The variable part of a `/leader` response, without the change index. */

@@ -5,7 +5,7 @@
  * gets a short one, so that it is replaced sooner.
  */
 import type { MonotonicMs } from "../../base/types.ts";
-import type { Configuration } from "../../raft/entry.ts";
+import type { Configuration } from "../../core/raft/entry.ts";
 
 /** Three or more voters. Kubernetes waits equally long before it evicts the pods of an unreachable node. */
 const LARGE_GROUP_MS = 300_000;

@@ -3,7 +3,7 @@
  * (docs/internals/group-lease.md#r6). If it simply exited, its replacements would wait for the whole group lease.
  */
 import type { MonotonicMs, Now } from "../../base/types.ts";
-import type { Core } from "../../raft/core.ts";
+import type { Core } from "../../core/raft/core.ts";
 import type { GroupLeaseManager } from "./manager.ts";
 import { hasPublishedTicket } from "./policy.ts";
 

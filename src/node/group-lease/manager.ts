@@ -18,7 +18,7 @@ import {
   GUARD_GROUP_ID,
   type Release,
 } from "../../ports/group-lease.ts";
-import type { TicketPlan } from "../../raft/ticket-state.ts";
+import type { TicketPlan } from "../../core/raft/ticket-state.ts";
 import { Debouncer, Sleeper } from "../timers.ts";
 import {
   type BootstrapPlan,

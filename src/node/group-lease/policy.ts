@@ -11,10 +11,10 @@
  * - Only a write that follows the Raft leader's plan changes the published tickets.
  */
 import { type HolderMs, monotonicMs, type MonotonicMs, type Now } from "../../base/types.ts";
-import { namedLockTtlMs, usableLeaseMs } from "../../lease/timing.ts";
-import { ceilingOf } from "../../lease/token.ts";
+import { namedLockTtlMs, usableLeaseMs } from "../../core/lease/timing.ts";
+import { ceilingOf } from "../../core/lease/token.ts";
 import type { GroupRecord } from "../../ports/group-lease.ts";
-import type { TicketPlan } from "../../raft/ticket-state.ts";
+import type { TicketPlan } from "../../core/raft/ticket-state.ts";
 import type { ObservedLease } from "./tracker.ts";
 
 /** The group that this pod is a member of. */

@@ -3,7 +3,7 @@ import { MAX_LEASE_DURATION_MS } from "../../base/limits.ts";
 import { capacityLimits, type NodeOptions } from "../options.ts";
 
 export interface RecoveryTiming {
-  /** The duration of a pledge (W; see src/raft/tickets.ts), or null if fast recovery is disabled. */
+  /** The duration of a pledge (W; see src/core/raft/tickets.ts), or null if fast recovery is disabled. */
   readonly pledgeMs: number | null;
   /** How often the Raft leader writes the Lease in order to detect an outage. */
   readonly probeIntervalMs: number;

@@ -1,5 +1,5 @@
 /** The record with which a group is released (G7), and its guard against versions that would grant too early (N13). */
-import { namedLockTtlMs } from "../../lease/timing.ts";
+import { namedLockTtlMs } from "../../core/lease/timing.ts";
 import { type GroupRecord, GUARD_GROUP_ID, type ReleaseTerms } from "../../ports/group-lease.ts";
 
 export function releaseOf(

@@ -6,8 +6,8 @@
  * Invariants: an expiry is measured from a time that precedes the write that it is based on, and nothing is persisted.
  */
 import { type HolderMs, holderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import { usableLeaseMs } from "../../lease/timing.ts";
-import { ceilingOf } from "../../lease/token.ts";
+import { usableLeaseMs } from "../../core/lease/timing.ts";
+import { ceilingOf } from "../../core/lease/token.ts";
 import type { VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.ts";
 
 /** How long the API server caches a verified token. A force-deleted pod's token works only until then (G1). */

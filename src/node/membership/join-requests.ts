@@ -5,12 +5,12 @@
  */
 import { MAX_MEMBERS } from "../../base/limits.ts";
 import { type Member, type MemberId, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
-import type { LeaseTiming } from "../../lease/timing.ts";
+import type { LeaseTiming } from "../../core/lease/timing.ts";
 import type { MembershipMessage } from "../../ports/transport.ts";
-import type { Core } from "../../raft/core.ts";
-import type { MemberChange } from "../../raft/effect.ts";
-import { type CoreSnapshot, isMemberOf } from "../../raft/entry.ts";
-import type { CoreView } from "../../raft/view.ts";
+import type { Core } from "../../core/raft/core.ts";
+import type { MemberChange } from "../../core/raft/effect.ts";
+import { type CoreSnapshot, isMemberOf } from "../../core/raft/entry.ts";
+import type { CoreView } from "../../core/raft/view.ts";
 import { nextChange } from "./policy.ts";
 import { RollCall } from "./roll-call.ts";
 import type { SeatRequests } from "./seat-requests.ts";

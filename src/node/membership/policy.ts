@@ -2,24 +2,24 @@
  * The membership policy: a pure function that selects the next member for the Raft leader to add, promote, demote or
  * remove. It uses single-server changes, and new members catch up as learners (Ongaro's dissertation, chapter 4).
  *
- * A wrong decision here can cost availability but never mutual exclusion, because src/raft/change.ts rejects unsafe
+ * A wrong decision here can cost availability but never mutual exclusion, because src/core/raft/change.ts rejects unsafe
  * changes. The policy plans with the members that are responsive, and roll-call.ts confirms that they still are.
  */
 import { MAX_MEMBERS, MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
-import { majoritySize } from "../../lease/majority.ts";
-import type { LeaseTiming } from "../../lease/timing.ts";
-import type { MemberChange } from "../../raft/effect.ts";
-import { allMembers } from "../../raft/entry.ts";
+import { majoritySize } from "../../core/lease/majority.ts";
+import type { LeaseTiming } from "../../core/lease/timing.ts";
+import type { MemberChange } from "../../core/raft/effect.ts";
+import { allMembers } from "../../core/raft/entry.ts";
 import {
   isKeepingUp,
   isResponsive as hasResponded,
   overdueTimeoutMs,
   responseTimeoutMs,
-} from "../../raft/responsiveness.ts";
-import { demandRank } from "../../raft/succession.ts";
-import { ownerOf } from "../../raft/tickets.ts";
-import type { CoreView, PeerView } from "../../raft/view.ts";
+} from "../../core/raft/responsiveness.ts";
+import { demandRank } from "../../core/raft/succession.ts";
+import { ownerOf } from "../../core/raft/tickets.ts";
+import type { CoreView, PeerView } from "../../core/raft/view.ts";
 
 /** The claims of members to a voter's seat, beyond their current status. */
 export interface SeatClaims {
@@ -154,7 +154,7 @@ function removeLost({ view, self, others, voters, newestLearners, timing }: Grou
 
 /**
  * Promotes learners toward an odd number of voters, because an even number tolerates no more failures than one voter
- * fewer. Two voters are the exception: with its recovery ticket either can continue alone (src/raft/tickets.ts).
+ * fewer. Two voters are the exception: with its recovery ticket either can continue alone (src/core/raft/tickets.ts).
  */
 function promoteStandby({ voters, standbys: all }: Group): MemberChange | null {
   // Every commit would wait for the disk of a second voter.

@@ -7,11 +7,11 @@
  * change.
  */
 import type { LogIndex, MemberId, Now } from "../../base/types.ts";
-import { majoritySize } from "../../lease/majority.ts";
-import type { LeaseTiming } from "../../lease/timing.ts";
-import type { MemberChange } from "../../raft/effect.ts";
-import { isResponsive, responseTimeoutMs } from "../../raft/responsiveness.ts";
-import type { CoreView } from "../../raft/view.ts";
+import { majoritySize } from "../../core/lease/majority.ts";
+import type { LeaseTiming } from "../../core/lease/timing.ts";
+import type { MemberChange } from "../../core/raft/effect.ts";
+import { isResponsive, responseTimeoutMs } from "../../core/raft/responsiveness.ts";
+import type { CoreView } from "../../core/raft/view.ts";
 
 export class RollCall {
   readonly #timing: LeaseTiming;

@@ -5,9 +5,9 @@
 import { SEAT_RETENTION_MS } from "../../base/limits.ts";
 import type { MemberId, MonotonicMs, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Core } from "../../raft/core.ts";
-import { demandRank } from "../../raft/succession.ts";
-import type { PeerView } from "../../raft/view.ts";
+import type { Core } from "../../core/raft/core.ts";
+import { demandRank } from "../../core/raft/succession.ts";
+import type { PeerView } from "../../core/raft/view.ts";
 import type { SeatClaims } from "./policy.ts";
 
 export interface SeatRequestsOptions {

@@ -8,7 +8,7 @@
  *   set back.
  */
 import { type FencingToken, type Now, term } from "../../base/types.ts";
-import { leastElapsedMs, usableLeaseMs } from "../../lease/timing.ts";
+import { leastElapsedMs, usableLeaseMs } from "../../core/lease/timing.ts";
 import type {
   Application,
   ExtensionResponse,

@@ -1,7 +1,7 @@
 /** The response to a request for more time during a drain, which is the same for all kinds of lock. */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken } from "../../base/types.ts";
-import type { Extension } from "../../lease/issued-deadline.ts";
+import type { Extension } from "../../core/lease/issued-deadline.ts";
 import type { ExtensionResponse } from "../../ports/application.ts";
 import type { Clock } from "../../ports/clock.ts";
 

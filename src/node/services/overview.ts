@@ -4,8 +4,8 @@
  * Invariant: these reads neither count as application activity nor issue a deadline.
  */
 import { type Now, term } from "../../base/types.ts";
-import { maxStretchOf } from "../../lease/stretch.ts";
-import { usableLeaseMs } from "../../lease/timing.ts";
+import { maxStretchOf } from "../../core/lease/stretch.ts";
+import { usableLeaseMs } from "../../core/lease/timing.ts";
 import type {
   Application,
   ChangeCause,
@@ -16,7 +16,7 @@ import type {
   PeerError,
 } from "../../ports/application.ts";
 import type { NodeSample } from "../../ports/observer.ts";
-import { allMembers } from "../../raft/entry.ts";
+import { allMembers } from "../../core/raft/entry.ts";
 import { membersOf, describeIdleApplication, describeQuorumProblem, ticketOwnersOf } from "../cluster-view.ts";
 import { outsideGroup } from "../leader-wait.ts";
 import type { TenureNode } from "../node.ts";

@@ -2,7 +2,7 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import type { Storage, StorageObserver } from "../../../src/ports/storage.ts";
-import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
+import { openDiskStorage } from "../../../src/adapters/storage/disk-storage.ts";
 import { createMemoryDisk } from "../../support/memory-storage.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 

@@ -1,7 +1,7 @@
 /** A member's durable state. A crash loses everything else. */
 import { logIndex, term } from "../../../src/base/types.ts";
-import type { Effects, HardState } from "../../../src/raft/effect.ts";
-import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
+import type { Effects, HardState } from "../../../src/core/raft/effect.ts";
+import type { Configuration, CoreSnapshot, Entry } from "../../../src/core/raft/entry.ts";
 
 export class Disk {
   hardState: HardState;

@@ -6,9 +6,9 @@
  */
 import { present } from "../../../src/base/assert.ts";
 import { holderMs, type Member, type MemberId, monotonicMs, type Now } from "../../../src/base/types.ts";
-import { Core } from "../../../src/raft/core.ts";
-import type { Input } from "../../../src/raft/effect.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import { Core } from "../../../src/core/raft/core.ts";
+import type { Input } from "../../../src/core/raft/effect.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { FOREVER } from "../../support/timing.ts";
 import { Disk, initialSnapshot, commonLog } from "./disk.ts";

@@ -1,7 +1,7 @@
-/** Group-wide invariants that must hold after every command. Per-member invariants are in src/raft/invariants.ts. */
+/** Group-wide invariants that must hold after every command. Per-member invariants are in src/core/raft/invariants.ts. */
 import { assert } from "../../../src/base/assert.ts";
 import type { MemberId } from "../../../src/base/types.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import type { Entry } from "../../../src/core/raft/entry.ts";
 
 /** Tolerance for rounding in the conversion between clock rates. */
 const ROUNDING_MS = 1e-3;

@@ -1,5 +1,5 @@
 /**
- * Property test of src/raft under random commands: at most one holder, one leader of a term at a time, rising tokens,
+ * Property test of src/core/raft under random commands: at most one holder, one leader of a term at a time, rising tokens,
  * no lost committed entry, and a holder after recovery.
  */
 import fc from "fast-check";

@@ -1,12 +1,12 @@
 /**
- * Request bodies of the lock API (src/api/body.ts), delivered in chunks as from a socket.
+ * Request bodies of the lock API (src/adapters/api/body.ts), delivered in chunks as from a socket.
  *
  * An input consists of headers, a blank line and the body; `x-chunk` sets the chunk size. Invariants: a body is either
  * parsed faithfully or rejected with the right code, and a body above the size limit is never accepted.
  */
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
-import { parseEligibility, parseTarget, readJson } from "../../../src/api/body.ts";
+import { parseEligibility, parseTarget, readJson } from "../../../src/adapters/api/body.ts";
 import { MAX_BODY_BYTES } from "../../../src/base/limits.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { mutateJson } from "../engine/json.ts";
@@ -77,7 +77,7 @@ const mutateBody: Mutator = (input, prng, others) => {
 export function open(): Target {
   const seed = (head: string, body: string): Buffer => Buffer.from(`${head}${END}${body}`);
   return {
-    covers: ["src/api/body.ts"],
+    covers: ["src/adapters/api/body.ts"],
     seeds: [
       seed("content-type: application/json", '{"to":"app-2"}'),
       seed("content-type: application/json; charset=utf-8\nx-chunk: 3", '{"eligible":false}'),

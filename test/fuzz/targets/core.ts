@@ -1,5 +1,5 @@
 /**
- * Schema-valid messages, delivered to a core in each of its roles (src/transport/schemas.ts, src/raft).
+ * Schema-valid messages, delivered to a core in each of its roles (src/adapters/transport/schemas.ts, src/core/raft).
  *
  * An input is `{"state": n, "steps": [{"from": n, "afterMs": n, "message": {…}}]}`. Invariant: the schema guarantees
  * everything that the core asserts about a single message. Group-wide assertions (`GROUP_ASSERTIONS`) are not findings,
@@ -9,9 +9,9 @@ import * as v from "valibot";
 import { AssertionError } from "../../../src/base/assert.ts";
 import { logIndex, type Now, term } from "../../../src/base/types.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
-import { Core } from "../../../src/raft/core.ts";
-import type { Input } from "../../../src/raft/effect.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import { Core } from "../../../src/core/raft/core.ts";
+import type { Input } from "../../../src/core/raft/effect.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { baseOf, claim, config, configurationOf, hardStateOf, noop, nowOf } from "../../support/entries.ts";
 import {
@@ -156,7 +156,7 @@ export function open(): Target {
     );
   const snapshot = { ...baseOf(configurationOf([0, 1, 2]), 9, 4), removed: [], lock: [] };
   return {
-    covers: ["src/raft/", "src/lease/"],
+    covers: ["src/core/raft/", "src/core/lease/"],
     seeds: [
       seed(
         0,

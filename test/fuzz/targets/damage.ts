@@ -1,5 +1,5 @@
 /**
- * Corruption of a data directory (src/storage).
+ * Corruption of a data directory (src/adapters/storage).
  *
  * An input is a JSON list of edits to a known directory: test/compat/golden/disk, or one that a member's lifecycle
  * wrote. The field `life`, which the corpus uses, selects the directory. Invariant: the directory either loads as
@@ -62,7 +62,7 @@ async function directoryAfter(calls: readonly StorageCall[]): Promise<Directory>
 }
 
 async function knownDirectories(): Promise<readonly Directory[]> {
-  // These calls wrote the golden directory, as test/unit/storage/golden.test.ts verifies.
+  // These calls wrote the golden directory, as test/unit/adapters/storage/golden.test.ts verifies.
   const calls = JSON.parse(readFileSync(join(GOLDEN, "disk.calls.json"), "utf8")) as readonly StorageCall[];
   const files = readdirSync(join(GOLDEN, "disk")).map(
     (name) => [name, readFileSync(join(GOLDEN, "disk", name))] as const,
@@ -137,7 +137,7 @@ export async function open(): Promise<Target> {
     ...more,
   });
   return {
-    covers: ["src/storage/"],
+    covers: ["src/adapters/storage/"],
     seeds: [
       seed({ life: 0, edits: [edit("flip", 700)] }),
       seed({ life: 1, edits: [edit("zero", 1_024), edit("append", 0, { length: 900 })] }),

@@ -1,5 +1,5 @@
 /**
- * Raw DNS responses, sent to the real resolver over UDP (src/discovery).
+ * Raw DNS responses, sent to the real resolver over UDP (src/adapters/discovery).
  *
  * An input is three responses (SRV, A and AAAA), each with a two-byte length prefix. The target inserts the ID and the
  * question of the query. Invariant: the result is always a bounded list of addresses or `discovery_failed`.
@@ -8,7 +8,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { isIP } from "node:net";
 import { encode, type Answer } from "dns-packet";
 import { MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
-import { createDnsDiscovery } from "../../../src/discovery/dns-discovery.ts";
+import { createDnsDiscovery } from "../../../src/adapters/discovery/dns-discovery.ts";
 import type { Discovery } from "../../../src/ports/discovery.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { expectedError, require, type Target } from "../engine/target.ts";
@@ -93,7 +93,7 @@ export async function open(): Promise<Target> {
   const aaaa = (data: string, name = `app-1.${SERVICE}`): Answer => ({ type: "AAAA", name, data });
   const own = [srv(`app-0.${SERVICE}`), srv(`app-1.${SERVICE}`, 7_401)];
   return {
-    covers: ["src/discovery/"],
+    covers: ["src/adapters/discovery/"],
     seeds: [
       inputOf(tailOf(own), tailOf([a("127.0.0.1")]), tailOf([aaaa("::1")])),
       inputOf(tailOf([srv(`app-1.${SERVICE}`, 0), srv(".")]), tailOf([a("127.0.0.1")]), tailOf([])),

@@ -1,12 +1,12 @@
 /**
- * A stream of frames, split into chunks (src/transport/frame.ts).
+ * A stream of frames, split into chunks (src/adapters/transport/frame.ts).
  *
  * An input is the number of split points, the split points (one byte each) and the stream. Invariant: chunking does not
  * affect the decoded frames, and the first invalid length ends the stream.
  */
 import { TenureError } from "../../../src/base/errors.ts";
 import { MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
-import { FrameReader } from "../../../src/transport/frame.ts";
+import { FrameReader } from "../../../src/adapters/transport/frame.ts";
 import { bytesMutator, either, MAX_INPUT_BYTES } from "../engine/bytes.ts";
 import { mutateJson } from "../engine/json.ts";
 import { type Mutator, expectedError, require, type Target } from "../engine/target.ts";
@@ -90,7 +90,7 @@ export function open(): Target {
     bodies.flatMap((body) => [Buffer.from([0, 0, body.length >> 8, body.length & 255]), body]),
   );
   return {
-    covers: ["src/transport/frame.ts"],
+    covers: ["src/adapters/transport/frame.ts"],
     seeds: [
       joined({ cuts: [], stream }),
       joined({ cuts: [1, 2, 60, 200], stream }),

@@ -1,14 +1,14 @@
 /**
- * The handshake with an unauthenticated peer (src/transport/codec.ts, handshake.ts).
+ * The handshake with an unauthenticated peer (src/adapters/transport/codec.ts, handshake.ts).
  *
  * Invariants: an invalid hello fails with `peer_protocol` or `frame_malformed`. If this node accepts a hello, the
  * sender accepts the welcome, and both compute the same group ID. A refusal always fits in a handshake frame.
  */
 import { MAX_HANDSHAKE_FRAME_BYTES } from "../../../src/base/limits.ts";
 import { memberId } from "../../../src/base/types.ts";
-import { decodeHandshakeResponse, decodeHello } from "../../../src/transport/codec.ts";
-import * as handshake from "../../../src/transport/handshake.ts";
-import type { Hello, Refusal, Welcome } from "../../../src/transport/wire.ts";
+import { decodeHandshakeResponse, decodeHello } from "../../../src/adapters/transport/codec.ts";
+import * as handshake from "../../../src/adapters/transport/handshake.ts";
+import type { Hello, Refusal, Welcome } from "../../../src/adapters/transport/wire.ts";
 import { mutateJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
@@ -87,7 +87,7 @@ function attempt(body: Buffer): string {
 
 export function open(): Target {
   return {
-    covers: ["src/transport/codec.ts", "src/transport/handshake.ts"],
+    covers: ["src/adapters/transport/codec.ts", "src/adapters/transport/handshake.ts"],
     seeds: goldenBodies(["hello", "answer"]),
     mutate: mutateJson,
     run: attempt,

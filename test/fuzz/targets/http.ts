@@ -1,11 +1,11 @@
 /**
- * Raw bytes sent to the real lock API (src/api), which runs over a fake application.
+ * Raw bytes sent to the real lock API (src/adapters/api), which runs over a fake application.
  *
  * Invariants: every response is HTTP with a known status other than 500 and without a CORS header, and a request that
  * does not name a loopback host has no effect.
  */
 import { createConnection } from "node:net";
-import { type LockApi, startLockApi } from "../../../src/api/server.ts";
+import { type LockApi, startLockApi } from "../../../src/adapters/api/server.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { createFakeLocks } from "../../support/fake-locks.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
@@ -132,7 +132,7 @@ export async function open(): Promise<Target> {
   const host = "Host: localhost:4040";
   const json = "Content-Type: application/json";
   return {
-    covers: ["src/api/"],
+    covers: ["src/adapters/api/"],
     seeds: [
       seed("GET /leader", [host]),
       seed("HEAD /leader?index=0&wait=1ms", [host]),

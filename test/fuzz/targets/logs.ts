@@ -1,12 +1,12 @@
 /**
- * Log files with arbitrary content and valid checksums (src/storage), as another version might have written them.
+ * Log files with arbitrary content and valid checksums (src/adapters/storage), as another version might have written them.
  *
  * An input is a JSON list with one value for each record after the file header. Invariant: an accepted log has no gaps,
  * its terms never decrease, and it round-trips.
  */
 import { crc32 } from "node:zlib";
 import type { StoredState } from "../../../src/ports/storage.ts";
-import { encodeRecord, FORMAT_VERSION } from "../../../src/storage/wal-format.ts";
+import { encodeRecord, FORMAT_VERSION } from "../../../src/adapters/storage/wal-format.ts";
 import { load } from "../../support/storage-contents.ts";
 import { hardState, IDENTITY, noop, oneOfEach, snapshotAt } from "../../support/storage-sequences.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
@@ -58,7 +58,7 @@ export function open(): Target {
   const seed = (...records: readonly unknown[]): Buffer => Buffer.from(JSON.stringify(records));
   const start = { identity: IDENTITY, snapshot: snapshotAt(0, 0), hardState: hardState(1, 0) };
   return {
-    covers: ["src/storage/"],
+    covers: ["src/adapters/storage/"],
     seeds: [
       seed(
         start,

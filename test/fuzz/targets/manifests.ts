@@ -1,12 +1,12 @@
 /**
- * The input of `tenure inject` (src/inject/manifests.ts, document.ts, scalars.ts).
+ * The input of `tenure inject` (src/cli/inject/manifests.ts, document.ts, scalars.ts).
  *
  * Invariant: the input is rejected with `manifest_invalid`, or a change to its objects is the only difference between
  * them and the objects in the output.
  */
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
-import { Manifests } from "../../../src/inject/manifests.ts";
+import { Manifests } from "../../../src/cli/inject/manifests.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { expectedError, require, type Target } from "../engine/target.ts";
 
@@ -60,7 +60,7 @@ function valuesOf({ objects }: Manifests): Record<string, unknown>[] {
 
 export function open(): Target {
   return {
-    covers: ["src/inject/manifests", "src/inject/document", "src/inject/scalars"],
+    covers: ["src/cli/inject/manifests", "src/cli/inject/document", "src/cli/inject/scalars"],
     seeds: [Buffer.from(YAML), Buffer.from(JSON_STREAM)],
     mutate: bytesMutator(TOKENS),
     sample: 300,

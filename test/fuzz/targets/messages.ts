@@ -1,10 +1,10 @@
 /**
- * The body of one frame that a peer sends after the handshake (src/transport/codec.ts, schemas.ts).
+ * The body of one frame that a peer sends after the handshake (src/adapters/transport/codec.ts, schemas.ts).
  *
  * Invariant: the result is `frame_malformed` or a schema-valid message that round-trips. Unknown fields are dropped.
  */
-import { decodeAcceptorFrame } from "../../../src/transport/codec.ts";
-import type { WireFrame } from "../../../src/transport/wire.ts";
+import { decodeAcceptorFrame } from "../../../src/adapters/transport/codec.ts";
+import type { WireFrame } from "../../../src/adapters/transport/wire.ts";
 import { mutateJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 import { goldenBodies } from "./golden.ts";
@@ -37,7 +37,7 @@ function isPartOf(part: unknown, whole: unknown): boolean {
 
 export function open(): Target {
   return {
-    covers: ["src/transport/codec.ts", "src/transport/schemas.ts"],
+    covers: ["src/adapters/transport/codec.ts", "src/adapters/transport/schemas.ts"],
     seeds: goldenBodies(["dialler", "acceptor"]),
     mutate: mutateJson,
     run(body) {

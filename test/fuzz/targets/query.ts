@@ -1,11 +1,11 @@
 /**
- * The query of a long poll, and the Host and Origin headers (src/api/request.ts, host.ts).
+ * The query of a long poll, and the Host and Origin headers (src/adapters/api/request.ts, host.ts).
  *
  * An input is three lines: query, Host and Origin. Invariants: an accepted number equals the one written, a wait is
  * within its bounds, and a browser would resolve every accepted Host and Origin to this machine.
  */
-import { isLoopbackAuthority, isSameOrigin } from "../../../src/api/host.ts";
-import { parseLongPoll } from "../../../src/api/request.ts";
+import { isLoopbackAuthority, isSameOrigin } from "../../../src/adapters/api/host.ts";
+import { parseLongPoll } from "../../../src/adapters/api/request.ts";
 import { MAX_WAIT_MS } from "../../../src/base/limits.ts";
 import { bytesMutator } from "../engine/bytes.ts";
 import { expectedError, require, type Target } from "../engine/target.ts";
@@ -45,7 +45,7 @@ function isThisMachine(host: string | null): boolean {
 
 export function open(): Target {
   return {
-    covers: ["src/api/request.ts", "src/api/host.ts"],
+    covers: ["src/adapters/api/request.ts", "src/adapters/api/host.ts"],
     seeds: [
       Buffer.from("index=41&wait=30s\nlocalhost:4040\nhttp://localhost:4040"),
       Buffer.from("wait=500ms&index=0\n127.0.0.1\nhttps://127.255.0.9"),

@@ -1,5 +1,5 @@
 /**
- * Parsed DNS records from a fake resolver (src/discovery/dns-discovery.ts).
+ * Parsed DNS records from a fake resolver (src/adapters/discovery/dns-discovery.ts).
  *
  * An input is `{"srv": [...] | "CODE", "a": {"<name>": [...] | "CODE"}, "aaaa": {...}}`. Invariants: there are at most
  * MAX_DNS_RECORDS distinct addresses, each from a response and with the port of its record or the default port, and the
@@ -9,7 +9,7 @@ import { promises as dns } from "node:dns";
 import * as v from "valibot";
 import { MAX_DNS_RECORDS } from "../../../src/base/limits.ts";
 import type { Discovery } from "../../../src/ports/discovery.ts";
-import { createDnsDiscovery } from "../../../src/discovery/dns-discovery.ts";
+import { createDnsDiscovery } from "../../../src/adapters/discovery/dns-discovery.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { expectedError, require, type Target } from "../engine/target.ts";
 
@@ -94,7 +94,7 @@ export function open(): Target {
   const seed = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
   const pod = (at: number): string => `app-${at}.${SERVICE}`;
   return {
-    covers: ["src/discovery/"],
+    covers: ["src/adapters/discovery/"],
     seeds: [
       seed({
         srv: [0, 1, 2].map((at) => record(pod(at), 7_000 + at)),

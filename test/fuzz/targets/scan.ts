@@ -1,12 +1,12 @@
 /**
- * The raw bytes of a log file (src/storage/wal-scan.ts, wal-format.ts).
+ * The raw bytes of a log file (src/adapters/storage/wal-scan.ts, wal-format.ts).
  *
  * Invariant: the result is `storage_corrupt`, `storage_version`, or the file's content up to a torn tail.
  */
 import { crc32 } from "node:zlib";
 import { readFileSync } from "node:fs";
-import { encodeLog } from "../../../src/storage/wal-format.ts";
-import { scanWal } from "../../../src/storage/wal-scan.ts";
+import { encodeLog } from "../../../src/adapters/storage/wal-format.ts";
+import { scanWal } from "../../../src/adapters/storage/wal-scan.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { type Mutator, expectedError, require, same, type Target } from "../engine/target.ts";
 
@@ -38,7 +38,7 @@ const mutateBytes = bytesMutator(["TENUREWL", "\0".repeat(512), "\0\0\0\u0001", 
 export function open(): Target {
   const wal = readFileSync(new URL("../../compat/golden/disk/wal", import.meta.url));
   return {
-    covers: ["src/storage/wal"],
+    covers: ["src/adapters/storage/wal"],
     seeds: [wal, Buffer.concat([wal, Buffer.alloc(600)]), wal.subarray(0, wal.length - 5)],
     mutate: either(
       [2, mutateBytes],

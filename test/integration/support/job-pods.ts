@@ -3,7 +3,7 @@ import { vi } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
-import type { JobRecord } from "../../../src/job-records/table.ts";
+import type { JobRecord } from "../../../src/core/job-records/table.ts";
 import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
 import { NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";

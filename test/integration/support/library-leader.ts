@@ -1,5 +1,5 @@
 /** Applications that lead under the default lock as the client libraries do (clients/scenarios/README.md). */
-import { isRenewedAfter } from "../../../src/api/long-poll.ts";
+import { isRenewedAfter } from "../../../src/adapters/api/long-poll.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
 import type { LeaderResponse, PollTerms } from "../../../src/ports/application.ts";

@@ -3,7 +3,7 @@
  *
  *     node group-file-child.ts <directory>
  */
-import { FileGroupLease } from "../../../src/group-lease-store/file.ts";
+import { FileGroupLease } from "../../../src/adapters/group-lease-store/file.ts";
 
 const lease = new FileGroupLease(process.argv[2] ?? "");
 

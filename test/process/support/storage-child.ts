@@ -7,7 +7,7 @@
  * a failure it appends once more, to show that the failure is permanent. With 0 appends it runs until stdin closes.
  */
 import { systemCodeOf } from "../../../src/base/errors.ts";
-import { openDiskStorage } from "../../../src/storage/disk-storage.ts";
+import { openDiskStorage } from "../../../src/adapters/storage/disk-storage.ts";
 import { BOOTSTRAPPED, hardState, noop } from "../../support/storage-sequences.ts";
 import { applyCall } from "../../support/storage-model.ts";
 

@@ -3,7 +3,7 @@
  * from an older one.
  */
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
-import type { CoreView } from "../../../src/raft/view.ts";
+import type { CoreView } from "../../../src/core/raft/view.ts";
 import type { CheckContext } from "./checks.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 

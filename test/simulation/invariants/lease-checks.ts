@@ -6,10 +6,10 @@
  * unless the application has confirmed that it stopped.
  */
 import type { FencingToken, HolderMs, MemberId, Term } from "../../../src/base/types.ts";
-import { majoritySize } from "../../../src/lease/majority.ts";
-import type { Effects, Input } from "../../../src/raft/effect.ts";
-import { isMemberOf } from "../../../src/raft/entry.ts";
-import type { CoreView, PeerView } from "../../../src/raft/view.ts";
+import { majoritySize } from "../../../src/core/lease/majority.ts";
+import type { Effects, Input } from "../../../src/core/raft/effect.ts";
+import { isMemberOf } from "../../../src/core/raft/entry.ts";
+import type { CoreView, PeerView } from "../../../src/core/raft/view.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { Application } from "../application.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";

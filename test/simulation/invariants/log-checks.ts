@@ -5,9 +5,9 @@
 import type { MemberId, Term } from "../../../src/base/types.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
 import { MAX_REMOVED } from "../../../src/base/limits.ts";
-import { majoritySize } from "../../../src/lease/majority.ts";
-import type { Configuration, Entry, Member } from "../../../src/raft/entry.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import { majoritySize } from "../../../src/core/lease/majority.ts";
+import type { Configuration, Entry, Member } from "../../../src/core/raft/entry.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";

@@ -4,8 +4,8 @@
  */
 import { MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import type { MemberId } from "../../../src/base/types.ts";
-import type { Configuration, Entry } from "../../../src/raft/entry.ts";
-import type { CoreView } from "../../../src/raft/view.ts";
+import type { Configuration, Entry } from "../../../src/core/raft/entry.ts";
+import type { CoreView } from "../../../src/core/raft/view.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";
 import type { LogChecks } from "./log-checks.ts";

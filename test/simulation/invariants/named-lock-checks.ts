@@ -4,8 +4,8 @@
  * counts. Liveness is checked in lock-liveness.ts.
  */
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
-import { namedLockTtlMs } from "../../../src/lease/timing.ts";
-import { ceilingOf } from "../../../src/lease/token.ts";
+import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
+import { ceilingOf } from "../../../src/core/lease/token.ts";
 import type { LockUpdate } from "../../../src/features/locks/protocol/message.ts";
 import { type GroupRecord, GUARD_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CheckContext } from "./checks.ts";

@@ -3,10 +3,10 @@
  * node's inputs and effects. A group of one is not covered, because it makes no promises to other nodes.
  */
 import type { MemberId, Term } from "../../../src/base/types.ts";
-import { majoritySize } from "../../../src/lease/majority.ts";
-import type { Input } from "../../../src/raft/effect.ts";
-import type { Handover, VoteReply } from "../../../src/raft/message.ts";
-import { isMemberOf } from "../../../src/raft/entry.ts";
+import { majoritySize } from "../../../src/core/lease/majority.ts";
+import type { Input } from "../../../src/core/raft/effect.ts";
+import type { Handover, VoteReply } from "../../../src/core/raft/message.ts";
+import { isMemberOf } from "../../../src/core/raft/entry.ts";
 import { type Append, isAppend } from "../appends.ts";
 import type { ObservedStep } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";

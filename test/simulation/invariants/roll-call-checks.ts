@@ -4,7 +4,7 @@
  * of voters, or than the notice of the voter that is leaving.
  */
 import type { MemberId } from "../../../src/base/types.ts";
-import { majoritySize } from "../../../src/lease/majority.ts";
+import { majoritySize } from "../../../src/core/lease/majority.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";
 import type { ObservedStep } from "./checks.ts";

@@ -2,7 +2,7 @@
  * Checks leader stickiness: a node that has recently received an append from a leader neither starts a pre-vote nor
  * grants one (Raft dissertation, 4.2.3 and 9.6).
  */
-import { usableLeaseMs } from "../../../src/lease/timing.ts";
+import { usableLeaseMs } from "../../../src/core/lease/timing.ts";
 import { isAppend } from "../appends.ts";
 import type { ObservedStep } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";

@@ -3,8 +3,8 @@
  * were sent or persisted count.
  */
 import type { MemberId, Term } from "../../../src/base/types.ts";
-import type { Member } from "../../../src/raft/entry.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import type { Member } from "../../../src/core/raft/entry.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import type { ObservedStep } from "./checks.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { check } from "../violation.ts";

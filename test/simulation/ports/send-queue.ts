@@ -1,5 +1,5 @@
 /**
- * The send queue of one connection, with the limits of src/transport. As with a TLS socket, no write completes within
+ * The send queue of one connection, with the limits of src/adapters/transport. As with a TLS socket, no write completes within
  * the event loop turn that made it: a message counts as queued until the link has carried it, and a link that is cut
  * or clogged carries nothing.
  */

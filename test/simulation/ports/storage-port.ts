@@ -4,21 +4,21 @@
  * A write is durable once its promise resolves. A write that is in flight during a crash is kept or lost atomically,
  * and the writes that the process has queued behind it are lost.
  * After its first failure, the storage rejects all writes but a wipe.
- * Torn records and checksums are tested with src/storage.
+ * Torn records and checksums are tested with src/adapters/storage.
  */
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { type LogIndex, logIndex, type Term, term } from "../../../src/base/types.ts";
 import type { Release } from "../../../src/ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, Storage, StoredState } from "../../../src/ports/storage.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import type { Entry } from "../../../src/core/raft/entry.ts";
 import type { NodeProcess } from "../node-process.ts";
 import type { Environment } from "../environment.ts";
 import { check } from "../violation.ts";
 
 const NO_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 
-/** src/storage replaces its file to save an identity or a snapshot, and syncs both the file and the directory. */
+/** src/adapters/storage replaces its file to save an identity or a snapshot, and syncs both the file and the directory. */
 const REWRITE_SYNCS = 2;
 
 /** The durable state, which is all that survives a restart. */

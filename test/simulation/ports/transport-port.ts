@@ -8,8 +8,8 @@
 import type { MemberId } from "../../../src/base/types.ts";
 import { hostPort, parseHostPort } from "../../../src/base/host-port.ts";
 import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS, PEER_PING_TIMEOUT_MS } from "../../../src/base/limits.ts";
-import type { Member } from "../../../src/raft/entry.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import type { Member } from "../../../src/core/raft/entry.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import {
   type ProbeResult,
@@ -19,7 +19,7 @@ import {
   type Transport,
   type TransportHandlers,
 } from "../../../src/ports/transport.ts";
-import { AddressBook } from "../../../src/transport/address-book.ts";
+import { AddressBook } from "../../../src/adapters/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
 import type { Environment } from "../environment.ts";
 import { SendQueue } from "./send-queue.ts";

@@ -8,7 +8,7 @@ import type { Clock } from "../../../src/ports/clock.ts";
 import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
-import { HEADER_BYTES } from "../../../src/transport/frame.ts";
+import { HEADER_BYTES } from "../../../src/adapters/transport/frame.ts";
 import { SimulatedTransport, type TransportOwner } from "../ports/transport-port.ts";
 import { Violation } from "../violation.ts";
 import type { Pod } from "./pod.ts";

@@ -1,5 +1,5 @@
 /** The shared state of one seed of the upgrade simulation. The seed determines the whole run. */
-import type { LeaseTiming } from "../../../src/lease/timing.ts";
+import type { LeaseTiming } from "../../../src/core/lease/timing.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import { MachineClock } from "../clocks.ts";
 import { SimulatedDns } from "../dns.ts";

@@ -3,7 +3,7 @@
  * error.
  */
 import { type Member, memberId } from "../../../src/base/types.ts";
-import type { Configuration } from "../../../src/raft/entry.ts";
+import type { Configuration } from "../../../src/core/raft/entry.ts";
 
 /** An invalid script, or a failed expectation. */
 export class ScriptError extends Error {

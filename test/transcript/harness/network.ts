@@ -1,6 +1,6 @@
 /** The simulated network. A message stays in flight or held until a script command delivers or drops it. */
 import type { Member } from "../../../src/base/types.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import { type Args, positionOf } from "./args.ts";
 
 export interface Flight {

@@ -1,7 +1,7 @@
 /** One member of a transcript, which a script can also pause and inspect. */
 import { assert, present } from "../../../src/base/assert.ts";
-import type { Input } from "../../../src/raft/effect.ts";
-import type { TicketPlan } from "../../../src/raft/ticket-state.ts";
+import type { Input } from "../../../src/core/raft/effect.ts";
+import type { TicketPlan } from "../../../src/core/raft/ticket-state.ts";
 import { CoreDriver } from "../../support/core-driver.ts";
 import { voteRequest } from "../../support/messages.ts";
 import { memberNamed } from "./args.ts";

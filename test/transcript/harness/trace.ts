@@ -1,9 +1,9 @@
 /** Formats inputs, effects, messages and entries for a transcript. Times are rounded to a tenth of a millisecond. */
 import { present, unreachable } from "../../../src/base/assert.ts";
 import type { MemberId } from "../../../src/base/types.ts";
-import type { Append, CoreEvent, Effects, Input, MemberChange } from "../../../src/raft/effect.ts";
-import type { Configuration, CoreSnapshot, Entry } from "../../../src/raft/entry.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import type { Append, CoreEvent, Effects, Input, MemberChange } from "../../../src/core/raft/effect.ts";
+import type { Configuration, CoreSnapshot, Entry } from "../../../src/core/raft/entry.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import type { Disk } from "../../support/disk.ts";
 
 export function ms(value: number): string {

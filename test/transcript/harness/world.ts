@@ -3,8 +3,8 @@
  * response to script commands.
  */
 import { assert, present } from "../../../src/base/assert.ts";
-import type { Effects, Input } from "../../../src/raft/effect.ts";
-import type { CoreSnapshot } from "../../../src/raft/entry.ts";
+import type { Effects, Input } from "../../../src/core/raft/effect.ts";
+import type { CoreSnapshot } from "../../../src/core/raft/entry.ts";
 import { type DriverOptions, nextToWake } from "../../support/core-driver.ts";
 import { ScriptError } from "./args.ts";
 import { type Flight, Network } from "./network.ts";

@@ -1,5 +1,5 @@
 /** `change`: proposes a membership change to a member, as the membership policy would. */
-import type { MemberChange } from "../../../src/raft/effect.ts";
+import type { MemberChange } from "../../../src/core/raft/effect.ts";
 import { memberNamed, ScriptError } from "../harness/args.ts";
 import type { Verb } from "../harness/verb.ts";
 

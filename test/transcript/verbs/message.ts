@@ -1,7 +1,7 @@
 /** `message`: injects an arbitrary message, such as a delayed or forged one, or one from a non-member. */
 import { unreachable } from "../../../src/base/assert.ts";
 import { logIndex } from "../../../src/base/types.ts";
-import type { Message } from "../../../src/raft/message.ts";
+import type { Message } from "../../../src/core/raft/message.ts";
 import { baseOf, noop } from "../../support/entries.ts";
 import * as messages from "../../support/messages.ts";
 import { type Args, configurationNamed, memberNamed, numberOf, ScriptError } from "../harness/args.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { MAX_HISTORY } from "../../../src/base/limits.ts";
 import { fencingToken, logIndex, memberId, monotonicMs, term } from "../../../src/base/types.ts";
-import type { Tenure } from "../../../src/lease/register.ts";
+import type { Tenure } from "../../../src/core/lease/register.ts";
 import { HolderWatch } from "../../../src/node/holder-watch.ts";
 
 function tenure(ordinal: number, claim: number): Tenure {

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { logIndex, memberId, term } from "../../../src/base/types.ts";
 import { mergeAppends } from "../../../src/node/write-queue.ts";
-import type { Append, Effects } from "../../../src/raft/effect.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import type { Append, Effects } from "../../../src/core/raft/effect.ts";
+import type { Entry } from "../../../src/core/raft/entry.ts";
 
 function effects(persist: Append): Effects {
   return { persist, snapshot: null, send: [], apply: [], events: [] };

@@ -1,13 +1,13 @@
-/** The runner executes the effects of the Raft core under the durability rules of src/raft/effect.ts. */
+/** The runner executes the effects of the Raft core under the durability rules of src/core/raft/effect.ts. */
 import { describe, expect, it } from "vitest";
 import { MAX_SLEEP_MS, MAX_INPUT_QUEUE } from "../../../src/base/limits.ts";
 import { holderMs, logIndex, type MonotonicMs, monotonicMs, type Now, term } from "../../../src/base/types.ts";
 import { CoreRunner } from "../../../src/node/runner.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 import type { Append } from "../../../src/ports/storage.ts";
-import { Core } from "../../../src/raft/core.ts";
-import type { AppendRequest, Message } from "../../../src/raft/message.ts";
-import type { Effects } from "../../../src/raft/effect.ts";
+import { Core } from "../../../src/core/raft/core.ts";
+import type { AppendRequest, Message } from "../../../src/core/raft/message.ts";
+import type { Effects } from "../../../src/core/raft/effect.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { noop } from "../../support/entries.ts";
 import { appendReply, appendRequest as anyAppendRequest } from "../../support/messages.ts";

@@ -1,6 +1,6 @@
 /** Derives from the state of the node why the Raft leader has not reported the status of a named lock. */
 import type { Member, Now } from "../../../base/types.ts";
-import { majoritySize } from "../../../lease/majority.ts";
+import { majoritySize } from "../../../core/lease/majority.ts";
 import type { CommonReason } from "../../../ports/application.ts";
 import { MIN_REVISION_LOCKS } from "../protocol/message.ts";
 import type { GroupHealth } from "./status.ts";

@@ -1,11 +1,11 @@
 /**
  * Every decision that this pod makes about a keep time (J3).
  *
- * The job record is the primary mechanism: it denies claims (src/job-records) and tries (`denialOf`), and delays grants
+ * The job record is the primary mechanism: it denies claims (src/core/job-records) and tries (`denialOf`), and delays grants
  * (src/features/locks/protocol/leader/recorded-keeps.ts). Where a record is not enough, the pod also retains the lock.
  * `needsRetention` alone decides that, for jobs and for plain locks.
  */
-import { isKeptAt } from "../../../job-records/rules.ts";
+import { isKeptAt } from "../../../core/job-records/rules.ts";
 import type { LocalHold } from "../protocol/effect.ts";
 import { isOfLock } from "../protocol/leader/recorded-keeps.ts";
 import type { Clock } from "../../../ports/clock.ts";

@@ -26,8 +26,8 @@ import {
   MIN_REVISION_PERMITS,
   MIN_REVISION_SHARES,
 } from "../protocol/message.ts";
-import type { Extension } from "../../../lease/issued-deadline.ts";
-import type { LeaseTiming } from "../../../lease/timing.ts";
+import type { Extension } from "../../../core/lease/issued-deadline.ts";
+import type { LeaseTiming } from "../../../core/lease/timing.ts";
 import { ClientSessions } from "../../../node/client-liveness.ts";
 import type { JobOperations } from "../../jobs/operations.ts";
 import type { PodLockLimits } from "./limits.ts";

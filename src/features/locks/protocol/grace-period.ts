@@ -10,9 +10,9 @@
  * leader waits until the bounds of a quorum have passed (GracePeriod).
  */
 import { type MemberId, type MonotonicMs, monotonicMs, type Now, type Term } from "../../../base/types.ts";
-import { smallestOfMajority } from "../../../lease/majority.ts";
-import { namedLockTtlMs } from "../../../lease/timing.ts";
-import type { LeadershipView, LeadingView } from "../../../raft/leadership-view.ts";
+import { smallestOfMajority } from "../../../core/lease/majority.ts";
+import { namedLockTtlMs } from "../../../core/lease/timing.ts";
+import type { LeadershipView, LeadingView } from "../../../core/raft/leadership-view.ts";
 
 /** A voter's upper bound on the expiry of the grants that leaders of earlier terms made with its support. */
 export class PriorGrantBound {

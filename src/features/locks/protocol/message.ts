@@ -11,7 +11,7 @@
  */
 import { unreachable } from "../../../base/assert.ts";
 import type { FencingToken, HolderMs, Member, Term } from "../../../base/types.ts";
-import type { OriginTimestamp } from "../../../raft/message.ts";
+import type { OriginTimestamp } from "../../../core/raft/message.ts";
 
 /** A client that requests a share of a set. */
 export interface Assignee {

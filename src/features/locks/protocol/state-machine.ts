@@ -14,10 +14,10 @@ import {
   monotonicMs,
   type Now,
 } from "../../../base/types.ts";
-import type { Extension } from "../../../lease/issued-deadline.ts";
-import { type LeaseTiming, namedLockTtlMs } from "../../../lease/timing.ts";
-import type { Core } from "../../../raft/core.ts";
-import type { LeadershipView, LeadingView } from "../../../raft/leadership-view.ts";
+import type { Extension } from "../../../core/lease/issued-deadline.ts";
+import { type LeaseTiming, namedLockTtlMs } from "../../../core/lease/timing.ts";
+import type { Core } from "../../../core/raft/core.ts";
+import type { LeadershipView, LeadingView } from "../../../core/raft/leadership-view.ts";
 import {
   type LocalHold,
   type LockEffects,

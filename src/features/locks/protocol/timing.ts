@@ -4,8 +4,8 @@
  * their results are never cached.
  */
 import type { HolderMs, Now } from "../../../base/types.ts";
-import { type LeaseTiming, namedLockTtlMs, usableLeaseMs } from "../../../lease/timing.ts";
-import type { LeadingView } from "../../../raft/leadership-view.ts";
+import { type LeaseTiming, namedLockTtlMs, usableLeaseMs } from "../../../core/lease/timing.ts";
+import type { LeadingView } from "../../../core/raft/leadership-view.ts";
 
 export interface LockTiming {
   /** The lease duration, D. */

@@ -4,7 +4,7 @@ import { TenureError } from "../../../base/errors.ts";
 import { MAX_JOB_KEEP_MS, MAX_PERMITS, MAX_SHARED_LOCKS } from "../../../base/limits.ts";
 import type { ClientMessage } from "./api.ts";
 import { REPORTED_OUTCOMES } from "../../jobs/api.ts";
-import { token } from "../../../schemas/state.ts";
+import { token } from "../../../adapters/schemas/state.ts";
 
 const id = v.custom<number>((value) => Number.isSafeInteger(value) && Number(value) > 0, "must be a positive integer");
 const time = v.custom<number>(Number.isFinite, "must be a time in milliseconds");

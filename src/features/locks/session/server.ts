@@ -15,8 +15,8 @@ import {
   MAX_SESSION_OUTPUT_BYTES,
 } from "../../../base/limits.ts";
 import type { Session, SessionEvent, Sessions } from "./api.ts";
-import { rejectCrossOrigin } from "../../../api/host.ts";
-import { parseClient, pathOf, queryOf } from "../../../api/request.ts";
+import { rejectCrossOrigin } from "../../../adapters/api/host.ts";
+import { parseClient, pathOf, queryOf } from "../../../adapters/api/request.ts";
 import { SessionInput } from "./input.ts";
 
 export const SESSION_PATH = "/session";

@@ -1,6 +1,6 @@
 /** Judges the application during one tenure, and chooses the pod for the next trial (docs/internals/rollouts.md). */
 import type { FencingToken } from "../../../base/types.ts";
-import type { PeerView } from "../../../raft/view.ts";
+import type { PeerView } from "../../../core/raft/view.ts";
 
 /** The time to become healthy, unless the program's probes allow another. */
 const DEFAULT_TIMEOUT_MS = 60_000;

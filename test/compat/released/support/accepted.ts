@@ -8,7 +8,7 @@ import { runDev } from "../../../../src/cli/dev.ts";
 import { type Settings, VARIABLES } from "../../../../src/config/variables.ts";
 import { runLegacyCommand } from "../../../../src/compat/commands.ts";
 import { type Invocation, parseInvocation } from "../../../../src/compat/invocation.ts";
-import { inject } from "../../../../src/inject/inject.ts";
+import { inject } from "../../../../src/cli/inject/inject.ts";
 import { captureConsole } from "../../../support/console.ts";
 import { startApiFixture } from "../../../support/lock-api.ts";
 import { reserveDeadPort } from "../../../support/dead-port.ts";

@@ -3,8 +3,8 @@ import { logIndex, monotonicMs, term } from "../../../../src/base/types.ts";
 import { ClockOffsets } from "../../../../src/features/jobs/clock-offsets.ts";
 import { JobLeader } from "../../../../src/features/jobs/leader.ts";
 import type { JobReply, JobRequest } from "../../../../src/features/jobs/api.ts";
-import type { Input } from "../../../../src/raft/effect.ts";
-import type { LeadershipView } from "../../../../src/raft/leadership-view.ts";
+import type { Input } from "../../../../src/core/raft/effect.ts";
+import type { LeadershipView } from "../../../../src/core/raft/leadership-view.ts";
 import { memberOf } from "../../node/support/replica-fixture.ts";
 
 function fixture() {

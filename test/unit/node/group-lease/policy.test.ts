@@ -1,7 +1,7 @@
 /** The group-lease policy, rule by rule (docs/internals/group-lease.md). */
 import { describe, expect, it } from "vitest";
 import { holderMs, monotonicMs, type Now } from "../../../../src/base/types.ts";
-import { usableLeaseMs } from "../../../../src/lease/timing.ts";
+import { usableLeaseMs } from "../../../../src/core/lease/timing.ts";
 import {
   decide,
   type LocalGroup,

@@ -5,7 +5,7 @@ import { MAX_MEMBERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../../../src/base/li
 import type { Member } from "../../../../src/base/types.ts";
 import { JoinRequests } from "../../../../src/node/membership/join-requests.ts";
 import type { MembershipMessage } from "../../../../src/ports/transport.ts";
-import type { MemberChange } from "../../../../src/raft/effect.ts";
+import type { MemberChange } from "../../../../src/core/raft/effect.ts";
 import { memberAt } from "../../../support/cluster.ts";
 import { baseOf, configurationOf, nowOf } from "../../../support/entries.ts";
 import { appendReply, appendRequest } from "../../../support/messages.ts";

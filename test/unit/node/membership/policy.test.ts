@@ -5,7 +5,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_MEMBERS, MAX_VOTERS } from "../../../../src/base/limits.ts";
-import { majoritySize } from "../../../../src/lease/majority.ts";
+import { majoritySize } from "../../../../src/core/lease/majority.ts";
 import { nextChange } from "../../../../src/node/membership/policy.ts";
 import {
   ago,

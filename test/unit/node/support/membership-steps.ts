@@ -13,10 +13,10 @@ import {
   term,
 } from "../../../../src/base/types.ts";
 import { nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
-import { demandRank } from "../../../../src/raft/succession.ts";
-import type { MemberChange } from "../../../../src/raft/effect.ts";
-import { allMembers, type Configuration } from "../../../../src/raft/entry.ts";
-import type { CoreView, PeerView } from "../../../../src/raft/view.ts";
+import { demandRank } from "../../../../src/core/raft/succession.ts";
+import type { MemberChange } from "../../../../src/core/raft/effect.ts";
+import { allMembers, type Configuration } from "../../../../src/core/raft/entry.ts";
+import type { CoreView, PeerView } from "../../../../src/core/raft/view.ts";
 import { nowOf } from "../../../support/entries.ts";
 import { D, H, TIMING, U } from "../../../support/timing.ts";
 
@@ -158,7 +158,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
   };
 }
 
-/** Applies a change as src/raft/change.ts does. */
+/** Applies a change as src/core/raft/change.ts does. */
 function applyChange({ voters, learners }: Configuration, change: MemberChange): Configuration {
   if (change.kind === "addLearner") return { voters, learners: [...learners, change.member] };
   const isOther = ({ id }: Member): boolean => id !== change.id;

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../../base/assert.ts";
 import type { LogIndex } from "../../../../base/types.ts";
-import type { LeadingView } from "../../../../raft/leadership-view.ts";
+import type { LeadingView } from "../../../../core/raft/leadership-view.ts";
 import type { Grantee, LockEntry } from "./lock-set.ts";
 
 export function checkEntry(lock: LockEntry): void {

@@ -23,8 +23,8 @@ import {
   type Now,
   type Term,
 } from "../../../../base/types.ts";
-import { namedLockTtlMs } from "../../../../lease/timing.ts";
-import type { LeadershipView, LeadingView } from "../../../../raft/leadership-view.ts";
+import { namedLockTtlMs } from "../../../../core/lease/timing.ts";
+import type { LeadershipView, LeadingView } from "../../../../core/raft/leadership-view.ts";
 import { GracePeriod } from "../grace-period.ts";
 import type { LockListing, LockOutbox, LockTime } from "../effect.ts";
 import type { LockLimits } from "../limits.ts";

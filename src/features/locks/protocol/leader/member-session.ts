@@ -8,7 +8,7 @@
  * not recover the locks of its old session, which remain held until that session's lease has expired (N8).
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../../../../base/types.ts";
-import type { OriginTimestamp } from "../../../../raft/message.ts";
+import type { OriginTimestamp } from "../../../../core/raft/message.ts";
 import type { LockUpdate, LockUpdateRow, PermitUpdateRow, ShareUpdateRow } from "../message.ts";
 
 /** The size of the send window, in full updates. Grants are sent even when the window is full. */

@@ -1,8 +1,8 @@
 /** The keep times in the group's job records (J3). The leader enforces them, and they need no entry in its table. */
 import { type MonotonicMs, monotonicMs } from "../../../../base/types.ts";
-import { isKeptAt } from "../../../../job-records/rules.ts";
-import type { JobRecord } from "../../../../job-records/table.ts";
-import type { Core } from "../../../../raft/core.ts";
+import { isKeptAt } from "../../../../core/job-records/rules.ts";
+import type { JobRecord } from "../../../../core/job-records/table.ts";
+import type { Core } from "../../../../core/raft/core.ts";
 import type { LockTime } from "../effect.ts";
 
 /** A released lock is not granted again before its keep time has ended. */

@@ -8,7 +8,7 @@
  * The allocator keeps a reserve of entries, so that a grant does not have to wait for the log.
  */
 import { type LogIndex, logIndex, type MonotonicMs, type Now } from "../../../../base/types.ts";
-import type { LeadingView } from "../../../../raft/leadership-view.ts";
+import type { LeadingView } from "../../../../core/raft/leadership-view.ts";
 
 /** An overloaded core may drop a request for entries, so the request is repeated after this long. */
 const RESERVE_RETRY_MS = 1_000;

@@ -8,7 +8,7 @@
  */
 import { assert } from "../../../../base/assert.ts";
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../../../base/types.ts";
-import { deadlineOf, type Extension, extensionOf, IssuedDeadline } from "../../../../lease/issued-deadline.ts";
+import { deadlineOf, type Extension, extensionOf, IssuedDeadline } from "../../../../core/lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockOutbox, LockStatus, ShareStatus } from "../effect.ts";
 import { type LockInterest, type PermitInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
 import {

@@ -23,8 +23,8 @@ import {
   type MonotonicMs,
   type Now,
 } from "../../../../base/types.ts";
-import type { Extension } from "../../../../lease/issued-deadline.ts";
-import type { LeadershipView } from "../../../../raft/leadership-view.ts";
+import type { Extension } from "../../../../core/lease/issued-deadline.ts";
+import type { LeadershipView } from "../../../../core/raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus, PermitStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
 import { type Interest, type LockInterest, lockTopic, type PermitInterest } from "../interest.ts";

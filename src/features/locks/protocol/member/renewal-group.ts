@@ -8,7 +8,7 @@
  */
 import { assert } from "../../../../base/assert.ts";
 import { type FencingToken, holderMs, type MonotonicMs, type Now } from "../../../../base/types.ts";
-import { deadlineOf, IssuedDeadline } from "../../../../lease/issued-deadline.ts";
+import { deadlineOf, IssuedDeadline } from "../../../../core/lease/issued-deadline.ts";
 import type { RenewalExpiries } from "./leader-session.ts";
 
 /** Identifies a hold to the group's owner. Objects are compared by identity. */

@@ -1,12 +1,12 @@
 /** `LocalLocks` in the pod of a Raft leader that has no peers. The core is a fake, and the test advances the clock. */
 import { fencingToken, holderMs, logIndex, type MonotonicMs, monotonicMs } from "../../../../../src/base/types.ts";
-import { type JobRecord, JobTable } from "../../../../../src/job-records/table.ts";
+import { type JobRecord, JobTable } from "../../../../../src/core/job-records/table.ts";
 import type { LockInterest } from "../../../../../src/features/locks/protocol/interest.ts";
 import type { JobOperations, JobOutcome } from "../../../../../src/features/jobs/operations.ts";
 import { LocalLocks } from "../../../../../src/features/locks/pod/local-locks.ts";
-import type { JobOperation } from "../../../../../src/job-records/operation.ts";
+import type { JobOperation } from "../../../../../src/core/job-records/operation.ts";
 import type { Clock } from "../../../../../src/ports/clock.ts";
-import type { Core } from "../../../../../src/raft/core.ts";
+import type { Core } from "../../../../../src/core/raft/core.ts";
 import { TIMING } from "../../../../support/timing.ts";
 import { LockFixture, SELF } from "../protocol/support/fixture.ts";
 import { podLockLimits, type PodLockLimits } from "../../../../../src/features/locks/pod/limits.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { MAX_RETAINED_KEEP_MS as SHORT_MS } from "../../../../../src/base/limits.ts";
-import type { JobRecord } from "../../../../../src/job-records/table.ts";
+import type { JobRecord } from "../../../../../src/core/job-records/table.ts";
 import type { JobOutcome } from "../../../../../src/features/jobs/operations.ts";
 import { unixMs } from "../../../../../src/ports/wall-clock.ts";
 import { lockOf, LocksFixture } from "./fixture.ts";

@@ -4,7 +4,7 @@ import { MAX_LOCKS } from "../../../../../src/base/limits.ts";
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs } from "../../../../../src/base/types.ts";
 import type { LockOutgoing } from "../../../../../src/features/locks/protocol/effect.ts";
 import type { LockReport, LockReportRow, LockUpdate } from "../../../../../src/features/locks/protocol/message.ts";
-import type { LeadingView } from "../../../../../src/raft/leadership-view.ts";
+import type { LeadingView } from "../../../../../src/core/raft/leadership-view.ts";
 import { memberAt } from "../../../../support/cluster.ts";
 import { reportOf, USABLE_TTL, LockFixture, lockOf, TTL } from "./support/fixture.ts";
 import { D, H } from "../../../../support/timing.ts";

@@ -16,7 +16,7 @@ import type {
   ShareReportRow,
   ShareUpdateRow,
 } from "../../../../../src/features/locks/protocol/message.ts";
-import type { LeadingView } from "../../../../../src/raft/leadership-view.ts";
+import type { LeadingView } from "../../../../../src/core/raft/leadership-view.ts";
 import { memberAt } from "../../../../support/cluster.ts";
 import { FOREVER } from "../../../../support/timing.ts";
 import { reportOf, LockFixture, TTL } from "./support/fixture.ts";

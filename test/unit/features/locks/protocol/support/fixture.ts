@@ -1,6 +1,6 @@
 /** The named-lock state machine of one node, beside a fake Raft core whose state the test sets. */
 import { fencingToken, holderMs, logIndex, type Member, monotonicMs, term } from "../../../../../../src/base/types.ts";
-import { JobTable } from "../../../../../../src/job-records/table.ts";
+import { JobTable } from "../../../../../../src/core/job-records/table.ts";
 import type {
   LockEffects,
   LockInput,
@@ -16,7 +16,7 @@ import type {
   LockUpdate,
   LockUpdateRow,
 } from "../../../../../../src/features/locks/protocol/message.ts";
-import type { LeadershipView, LeadingView } from "../../../../../../src/raft/leadership-view.ts";
+import type { LeadershipView, LeadingView } from "../../../../../../src/core/raft/leadership-view.ts";
 import { memberAt } from "../../../../../support/cluster.ts";
 import { nowOf } from "../../../../../support/entries.ts";
 import { D, FOREVER, TIMING } from "../../../../../support/timing.ts";

@@ -1,0 +1,133 @@
+/**
+ * The lock API server, which the application calls on loopback or on a Unix socket. Every response is computed from the
+ * clocks at the moment it is written; none is cached.
+ *
+ * The routes are in leader-route.ts and routes.ts, and the features add their own.
+ */
+import { once } from "node:events";
+import { lstatSync, unlinkSync } from "node:fs";
+import type { RequestListener, ServerOptions } from "node:http";
+import { createConnection } from "node:net";
+import { systemCodeOf } from "../../base/errors.ts";
+import {
+  MAX_HTTP_CONNECTIONS,
+  MAX_PIPELINED_REQUESTS,
+  MAX_WAITERS,
+  MAX_WATCH_QUEUE_BYTES,
+  WATCH_COMMENT_INTERVAL_MS,
+} from "../../base/limits.ts";
+import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
+import type { Application, Overview } from "../../ports/application.ts";
+import { isLoopbackRequest } from "./host.ts";
+import { createLeaderRoute, LEADER_PATH } from "./leader-route.ts";
+import { sendError } from "./reply.ts";
+import { createClientTracker, pathOf } from "./request.ts";
+import { createRoutes, type CreateRoutes } from "./routes.ts";
+import { createWaiters } from "./waiters.ts";
+
+/** The limits of the API. Only tests override the defaults from src/base/limits.ts. */
+export interface LockApiLimits {
+  readonly maxConnections: number;
+  readonly maxWaiters: number;
+  readonly maxWatchQueueBytes: number;
+  readonly watchCommentIntervalMs: number;
+  readonly settings: ServerOptions;
+}
+
+const DEFAULT_LIMITS: LockApiLimits = {
+  maxConnections: MAX_HTTP_CONNECTIONS,
+  maxWaiters: MAX_WAITERS,
+  maxWatchQueueBytes: MAX_WATCH_QUEUE_BYTES,
+  watchCommentIntervalMs: WATCH_COMMENT_INTERVAL_MS,
+  settings: {},
+};
+
+export interface LockApiOptions {
+  readonly application: Application;
+  readonly overview: Overview;
+  readonly features: readonly CreateRoutes[];
+  /** A local address, normally 127.0.0.1. */
+  readonly host: string;
+  /** 0 selects a free port. */
+  readonly port: number;
+  /** The path of a Unix socket to listen on as well, or null. */
+  readonly socketPath: string | null;
+  /** Receives every error that the client did not cause. After a code without an HTTP status, the process exits. */
+  readonly onFault: OnFault;
+  readonly limits?: Partial<LockApiLimits>;
+}
+
+export interface LockApi {
+  readonly port: number;
+  /**
+   * Completes long polls and streams with the current state, and lets pending responses finish. Connections that are
+   * still open after HTTP_CLOSE_GRACE_MS are destroyed.
+   */
+  close(): Promise<void>;
+}
+
+/** Throws `listen_failed` if the address, port or socket path is unavailable, in which case nothing stays open. */
+export async function startLockApi(options: LockApiOptions): Promise<LockApi> {
+  const { application, overview, host, port, socketPath, onFault } = options;
+  const limits = { ...DEFAULT_LIMITS, ...options.limits };
+  const waiters = createWaiters(limits.maxWaiters);
+  const callers = createClientTracker(application);
+  const leaderRoute = createLeaderRoute(application, callers, waiters, onFault);
+  const features = options.features.map((create) => create(onFault));
+  const routes = createRoutes({ application, overview, features, callers, waiters, limits, onFault });
+  const handle: RequestListener = (req, res) => {
+    if (pathOf(req) === LEADER_PATH) leaderRoute(req, res);
+    else if (!features.some((feature) => feature.handle?.(req, res) === true)) routes(req, res);
+  };
+  const requestLimits = { maxRequests: MAX_PIPELINED_REQUESTS, isSingleRequest: false, lifetimeMs: null };
+  const portOptions = { ...limits, ...requestLimits, name: "lock API", onFault };
+  const upgrader = features.find((feature) => feature.upgrader !== undefined)?.upgrader;
+  const loopbackUpgrader: Upgrader | undefined = upgrader && {
+    accepts: (req) => isLoopbackRequest(req) && upgrader.accepts(req),
+    upgrade: (req, socket) => upgrader.upgrade(req, socket),
+  };
+  const tcp = createHttpPort({ ...portOptions, upgrader: loopbackUpgrader }, (req, res) => {
+    if (isLoopbackRequest(req)) handle(req, res);
+    else sendError(res, "host_forbidden", "the Host header must be a loopback name, such as localhost");
+  });
+  const unix = createHttpPort({ ...portOptions, upgrader }, handle);
+  const close = async (): Promise<void> => {
+    waiters.close();
+    for (const feature of features) feature.close?.();
+    await Promise.all([tcp.close(), unix.close()]);
+  };
+  try {
+    const boundPort = await tcp.listen({ host, port });
+    if (socketPath !== null) {
+      await removeStaleSocket(socketPath);
+      // Accessible to every user in the pod, like the TCP port.
+      await unix.listen({ path: socketPath, readableAll: true, writableAll: true });
+    }
+    return { port: boundPort, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** Removes a socket file left by a killed process. Other files, and sockets that have a listener, are left alone. */
+async function removeStaleSocket(path: string): Promise<void> {
+  if (!isSocket(path)) return;
+  const probe = createConnection(path);
+  try {
+    await once(probe, "connect");
+  } catch (error) {
+    if (systemCodeOf(error) === "ECONNREFUSED") unlinkSync(path);
+  } finally {
+    probe.destroy();
+  }
+}
+
+/** Also false if the path is inaccessible. Listening on it then fails and reports the cause. */
+function isSocket(path: string): boolean {
+  try {
+    return lstatSync(path).isSocket();
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Writes node events to standard output as JSON lines.
+ *
+ * Logging never blocks the node. Lines are buffered up to MAX_LOG_BUFFER_BYTES, dropped beyond that, and written in the
+ * background or at exit.
+ *
+ * Repeated errors are rate-limited: after an error is logged, others with the same code and location are demoted to
+ * `debug` for ERROR_SUPPRESSION_MS. Network errors with a peer occur whenever a pod starts or stops, so they are logged
+ * at `info` until they have persisted.
+ */
+import pino from "pino";
+import {
+  MAX_LOG_TEXT_LENGTH,
+  MAX_SUPPRESSED_ERRORS,
+  ERROR_SUPPRESSION_MS,
+  PERSISTENT_PEER_ERROR_MS,
+} from "../../base/limits.ts";
+import type { NodeEvent, Observer } from "../../ports/observer.ts";
+import { isElectionEvent, type Level, type LogLine, logLineFor } from "./log-lines.ts";
+import { StandardOutput } from "./standard-output.ts";
+
+interface ErrorRateLimiter {
+  /** Returns null if this error is to be suppressed, or else how many like it were suppressed since the last one. */
+  admit(code: string, where: string, nowMs: number): number | null;
+}
+
+function createErrorRateLimiter(): ErrorRateLimiter {
+  // Ordered by the time they were last logged, so the first entry is the one to evict.
+  const logged = new Map<string, { readonly sinceMs: number; suppressed: number }>();
+  return {
+    admit(code, where, nowMs) {
+      const key = `${code} ${where}`;
+      const last = logged.get(key);
+      if (last !== undefined && nowMs - last.sinceMs < ERROR_SUPPRESSION_MS) {
+        last.suppressed += 1;
+        return null;
+      }
+      logged.delete(key);
+      logged.set(key, { sinceMs: nowMs, suppressed: 0 });
+      const [oldest = key] = logged.keys();
+      if (logged.size > MAX_SUPPRESSED_ERRORS) logged.delete(oldest);
+      return last?.suppressed ?? 0;
+    },
+  };
+}
+
+/** Distinguishes the network errors of a pod that is starting or has just stopped from those that persist. */
+class PeerErrorAges {
+  /** Ordered by their latest error, so the first entry is the one to evict. */
+  readonly #failing = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>();
+
+  /** Records the event, and returns whether it is a network error that has not yet persisted. */
+  isTransient(event: NodeEvent, nowMs: () => number): boolean {
+    if (event.kind === "peerConnected") this.#failing.delete(event.peer);
+    if (event.kind !== "fault" || (event.code !== "peer_unreachable" && event.code !== "peer_timeout")) return false;
+    const [last, lastMs] = [this.#failing.get(event.where), nowMs()];
+    const sinceMs = last !== undefined && lastMs - last.lastMs < PERSISTENT_PEER_ERROR_MS ? last.sinceMs : lastMs;
+    this.#failing.delete(event.where);
+    this.#failing.set(event.where, { sinceMs, lastMs });
+    const [oldest = event.where] = this.#failing.keys();
+    if (this.#failing.size > MAX_SUPPRESSED_ERRORS) this.#failing.delete(oldest);
+    return lastMs - sinceMs < PERSISTENT_PEER_ERROR_MS;
+  }
+}
+
+export interface LogObserverOptions {
+  /** The lowest level that is written. */
+  readonly level: "trace" | "debug" | "info" | "warn" | "error" | "fatal" | "silent";
+  /** Receives complete lines synchronously. Defaults to standard output. */
+  readonly destination?: { write(line: string): void };
+  /** A monotonic clock in ms. */
+  readonly nowMs?: () => number;
+  /** Legacy event names. Each of these events is logged a second time under its alias. */
+  readonly aliases?: Readonly<Partial<Record<NodeEvent["kind"], string>>> | undefined;
+}
+
+export interface LogObserver extends Observer {
+  /** Adds the lines of a feature's events. The function returns null for any other event. */
+  addLines(lineFor: (event: NodeEvent) => LogLine | null): void;
+  /**
+   * Writes the buffered lines in order. Resolves when they are written, or after one second if the reader is too slow.
+   * Events observed afterwards are dropped.
+   */
+  end(): Promise<void>;
+  /** Writes the buffered lines synchronously. A write that is still in flight may appear after them. */
+  flush(): void;
+}
+
+export function createLogObserver(options: LogObserverOptions): LogObserver {
+  const { level, nowMs = () => performance.now(), aliases = {} } = options;
+  const output = options.destination === undefined ? new StandardOutput() : null;
+  const destination = options.destination ?? output;
+  const logger = pino(
+    {
+      level,
+      base: null,
+      messageKey: "message",
+      timestamp: pino.stdTimeFunctions.isoTime,
+      formatters: { level: (label) => ({ level: label }) },
+    },
+    {
+      write: (line: string): void => {
+        destination?.write(line);
+      },
+    },
+  );
+  const rateLimiter = createErrorRateLimiter();
+  const peerErrors = new PeerErrorAges();
+  const last = new Map<NodeEvent["kind"], NodeEvent>();
+  const features: ((event: NodeEvent) => LogLine | null)[] = [];
+  const lineOf = (event: NodeEvent): LogLine => {
+    if (isElectionEvent(event)) return logLineFor(event, last.get(event.kind));
+    const line = features.reduce<LogLine | null>((found, lineFor) => found ?? lineFor(event), null);
+    return line ?? { level: "debug", text: event.kind };
+  };
+  let isEnded = false;
+  return {
+    addLines: (lineFor) => void features.push(lineFor),
+    observe(event) {
+      if (isEnded) return;
+      const { level: defaultLevel, text } = lineOf(event);
+      if (event.kind === "roleChanged") last.set(event.kind, event);
+      const firstLevel: Level = peerErrors.isTransient(event, nowMs) ? "info" : defaultLevel;
+      // The key includes the level, so that the line at `info` does not suppress the warning.
+      const repeated =
+        event.kind === "fault" ? rateLimiter.admit(`${firstLevel} ${event.code}`, event.where, nowMs()) : 0;
+      const lineLevel: Level = repeated === null ? "debug" : firstLevel;
+      if (!logger.isLevelEnabled(lineLevel)) return;
+      const { kind, ...fields } = event;
+      const repeatField = repeated === null || repeated === 0 ? {} : { repeated };
+      const write = (name: string): void =>
+        logger[lineLevel](
+          { event: name, ...truncateFields(fields), ...repeatField, message: undefined },
+          truncate(text),
+        );
+      write(kind);
+      if (aliases[kind] !== undefined) write(aliases[kind]);
+    },
+    async end() {
+      isEnded = true;
+      await output?.end();
+    },
+    flush: () => output?.flush(),
+  };
+}
+
+/** Bounds the length of a line despite external input, such as addresses and messages from peers. */
+function truncateFields(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(fields).map(([key, value]) => [key, typeof value === "string" ? truncate(value) : value]),
+  );
+}
+
+function truncate(text: string): string {
+  return text.length > MAX_LOG_TEXT_LENGTH ? `${text.slice(0, MAX_LOG_TEXT_LENGTH)}…` : text;
+}

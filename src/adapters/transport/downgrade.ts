@@ -1,0 +1,91 @@
+/** Removes the parts of a message that a peer of an earlier protocol revision does not support. */
+import { withoutDetails } from "../../core/job-records/table.ts";
+import { type SnapshotMessage, withJobs } from "../../ports/snapshot-parts.ts";
+import {
+  type ElectionMessage,
+  MIN_REVISION_JOB_OUTCOMES,
+  MIN_REVISION_JOBS,
+  MIN_REVISION_SNAPSHOT_PLEDGE,
+  MIN_REVISION_TICKETS,
+} from "../../ports/transport.ts";
+import type { Configuration, Entry } from "../../core/raft/entry.ts";
+import type { InstallSnapshot } from "../../core/raft/message.ts";
+
+/** Optional fields of Raft messages, with the revision that introduced each. */
+const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
+  ["hasClientId", 1],
+  ["ineligible", 3],
+  ["longGrantsMs", 4],
+  ["tokenCeiling", 4],
+  ["pledge", 4],
+  ["withoutTickets", 4],
+  ["baseLeaseMs", 5],
+  ["hasApiAccess", 5],
+  ["isManual", 5],
+  ["locksOnly", 5],
+  ["isIdle", 5],
+  ["isGroupLeaseExpired", 5],
+  ["cause", 6],
+  ["failedAgoMs", 6],
+  ["podRevision", 6],
+]);
+
+/** Returns null if the peer does not support the kind. */
+export function downgradeMessage(revision: number, message: ElectionMessage): ElectionMessage | null {
+  const isPart = message.kind === "snapshotPart" || message.kind === "snapshotPartAck";
+  if (revision < MIN_REVISION_JOBS && isPart) return null;
+  const unpledged = revision < MIN_REVISION_SNAPSHOT_PLEDGE ? withoutSnapshotPledge(message) : message;
+  const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unpledged) : unpledged;
+  const supported = revision < MIN_REVISION_JOBS ? withoutJobs(known) : known;
+  const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
+  for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
+  return downgraded;
+}
+
+function withoutSnapshotPledge(message: ElectionMessage): ElectionMessage {
+  const strip = (install: InstallSnapshot): InstallSnapshot => {
+    const { pledge: _, ...rest } = install;
+    return rest;
+  };
+  if (message.kind === "installSnapshot") return strip(message);
+  if (message.kind !== "snapshotPart" || message.message?.kind !== "installSnapshot") return message;
+  return { ...message, message: strip(message.message) };
+}
+
+function withoutOutcomes(message: ElectionMessage): ElectionMessage {
+  if (message.kind === "appendRequest") return { ...message, entries: message.entries.map(downgradeEntry) };
+  if (message.kind === "installSnapshot" || message.kind === "joinAccepted") return downgradeSnapshot(message);
+  return message.kind === "snapshotPart" ? { ...message, jobs: message.jobs.map(withoutDetails) } : message;
+}
+
+function downgradeEntry(entry: Entry): Entry {
+  if (entry.kind !== "noop" || entry.job === undefined) return entry;
+  return { ...entry, job: { ...entry.job, record: withoutDetails(entry.job.record) } };
+}
+
+function downgradeSnapshot(message: SnapshotMessage): SnapshotMessage {
+  return withJobs(message, (message.snapshot.jobs ?? []).map(withoutDetails));
+}
+
+function withoutJobs(message: ElectionMessage): ElectionMessage {
+  if (message.kind === "installSnapshot" || message.kind === "joinAccepted") return withJobs(message, []);
+  if (message.kind !== "appendRequest") return message;
+  const entries = message.entries.map((entry) =>
+    entry.kind === "noop" ? { kind: entry.kind, index: entry.index, term: entry.term } : entry,
+  );
+  return { ...message, entries };
+}
+
+/**
+ * A member without support for tickets joins after they have been withdrawn, but the leader may resend entries from
+ * before that. The member skips them, unless it has revision 0 and rejects the unknown field first.
+ */
+function withoutTickets(message: ElectionMessage): ElectionMessage {
+  const strip = <T extends { readonly configuration: Configuration }>(holder: T): T => {
+    const { voters, learners } = holder.configuration;
+    return { ...holder, configuration: { voters, learners } };
+  };
+  if (message.kind === "installSnapshot") return { ...message, snapshot: strip(message.snapshot) };
+  if (message.kind !== "appendRequest") return message;
+  return { ...message, entries: message.entries.map((entry) => (entry.kind === "config" ? strip(entry) : entry)) };
+}

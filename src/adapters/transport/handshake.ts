@@ -1,0 +1,97 @@
+/**
+ * Builds and validates the hello and welcome frames, and negotiates the protocol revision. Both ends apply the same
+ * rules to the same fields, so they always agree on whether a connection is acceptable.
+ */
+import { TenureError } from "../../base/errors.ts";
+import { MAX_VERSION_LENGTH } from "../../base/limits.ts";
+import { type LocalPeer, REVISION } from "../../ports/transport.ts";
+import type { Member } from "../../core/raft/entry.ts";
+import { MAGIC, PROTOCOL, REFUSAL_CODES, type Hello, type Refusal, type Welcome } from "./wire.ts";
+
+/** This node's identity, including the address that it advertises to peers. */
+export interface LocalIdentity extends LocalPeer {
+  readonly self: Required<Member>;
+  /** See `TransportHandlers.waitMs`. */
+  readonly waitMs?: number;
+}
+
+/** The revision is sent as a suffix of `version`, because that is the only free-form field that revision 0 accepts. */
+const REVISION_SUFFIX = / r(\d{1,6})$/;
+
+/** The identity that a peer presents in the handshake. */
+export interface PeerIdentity {
+  readonly member: Required<Member>;
+  /** The peer's own group ID, which may differ from the agreed one. */
+  readonly groupId: string | null;
+}
+
+/** A peer that has connected to this node. */
+export interface InboundPeer extends PeerIdentity {
+  /** The source address of the connection. */
+  readonly host: string;
+}
+
+/** Extracts the protocol revision from the `version` of a hello or welcome. See REVISION in ports/transport.ts. */
+export function revisionOf(version: string): number {
+  return Number(REVISION_SUFFIX.exec(version)?.[1] ?? 0);
+}
+
+/** Extracts the release number from the `version` of a hello or welcome, for display. */
+export function releaseOf(version: string): string {
+  return version.replace(REVISION_SUFFIX, "");
+}
+
+/** Builds the response to a hello. Omits `waitMs` for revision 0, which rejects unknown fields. */
+export function createWelcome({ from, version }: Hello, local: LocalIdentity): Welcome {
+  const welcome = createHandshake("welcome", local, from.name);
+  const { waitMs = 0 } = local;
+  return revisionOf(version) < 1 || waitMs === 0 ? welcome : { ...welcome, waitMs };
+}
+
+/** Builds a hello or a welcome. */
+export function createHandshake<Kind extends "hello" | "welcome", To extends string | null>(
+  kind: Kind,
+  { version, group, groupId, self }: LocalIdentity,
+  to: To,
+): Omit<Hello, "kind" | "to"> & { readonly kind: Kind; readonly to: To } {
+  const revision = ` r${REVISION}`;
+  const advertised = version.slice(0, MAX_VERSION_LENGTH - revision.length) + revision;
+  return { kind, magic: MAGIC, protocol: PROTOCOL, version: advertised, group, groupId, from: self, to };
+}
+
+/** A refusal has no sender field, because the recipient may be unauthenticated. */
+export function createRefusal({ code, message }: TenureError): Refusal {
+  return { kind: "refusal", code: REFUSAL_CODES.find((each) => each === code) ?? "frame_malformed", message };
+}
+
+/** Returns null if the handshake is acceptable. `dialled` is the expected pod name, or null to accept any. */
+export function validateHandshake(
+  local: LocalPeer,
+  other: Hello | Welcome,
+  dialled: string | null,
+): TenureError | null {
+  if (dialled !== null && other.from.name !== dialled) {
+    return new TenureError("peer_name", `expected pod ${dialled}, but reached ${other.from.name}`);
+  }
+  if (other.to !== null && other.to !== local.self.name) {
+    return new TenureError("peer_name", `this is ${local.self.name}, not ${other.to}`);
+  }
+  if (other.group !== local.group) {
+    return new TenureError("peer_group", `this peer belongs to group "${local.group}", not "${other.group}"`);
+  }
+  if (other.groupId !== null && local.groupId !== null && other.groupId !== local.groupId) {
+    const ids = `${local.groupId}, not ${other.groupId}`;
+    return new TenureError("peer_group", `this peer belongs to another group named "${local.group}": its ID is ${ids}`);
+  }
+  return null;
+}
+
+/** Whether this process has connected to itself. That is not an error, but the connection is useless. */
+export function isSelf(local: LocalPeer, from: Member): boolean {
+  return from.id === local.self.id;
+}
+
+/** Returns the group ID if both ends have the same one, and null otherwise. Raft messages require an agreed ID. */
+export function agreedGroupId(local: LocalPeer, other: { readonly groupId: string | null }): string | null {
+  return local.groupId === other.groupId ? local.groupId : null;
+}

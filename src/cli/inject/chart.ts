@@ -1,0 +1,36 @@
+/**
+ * Renders the tenure chart as a group for injection, with placeholders for its name and namespace. `npm run docs` saves
+ * the result for the default values in default-group.json, so that only `--values` needs Helm.
+ */
+import { spawnSync } from "node:child_process";
+import { TenureError } from "../../base/errors.ts";
+import type { Environment } from "../../config/environment.ts";
+import { Manifests } from "./manifests.ts";
+import { AnyObject } from "./schemas.ts";
+
+export const GROUP_PLACEHOLDER = "placeholder-group";
+export const NAMESPACE_PLACEHOLDER = "placeholder-namespace";
+
+/** The oldest version with native sidecars. */
+const KUBERNETES_VERSION = "1.29.0";
+
+export interface ChartOptions {
+  readonly helm: string;
+  readonly chart: string;
+  readonly valuesFile?: string;
+  readonly env: Environment;
+}
+
+export function renderGroup({ helm, chart, valuesFile, env }: ChartOptions): unknown[] {
+  const args = [
+    ["template", GROUP_PLACEHOLDER, chart, `--namespace=${NAMESPACE_PLACEHOLDER}`, "--no-hooks"],
+    [`--kube-version=${KUBERNETES_VERSION}`, "--set=inject=true,fullnameOverride="],
+    valuesFile === undefined ? [] : [`--values=${valuesFile}`],
+  ].flat();
+  const { status, stdout, stderr, error } = spawnSync(helm, args, { env });
+  if (status !== 0) {
+    const reason = error === undefined ? stderr.toString().trim() : `--values requires Helm (${error.message})`;
+    throw new TenureError("manifest_invalid", `cannot render the tenure chart: ${reason}`);
+  }
+  return new Manifests(stdout).objects.map((object) => object.as(AnyObject));
+}

@@ -1,0 +1,207 @@
+/**
+ * The sidecar's status page: the leader, its remaining lease, and any problems. It polls `/cluster`, `/history`,
+ * `/cluster/locks` and `/jobs`, but never `/leader`, because that would count as activity of the application.
+ */
+import { holderOf } from "../holder.ts";
+import { jobRows } from "../jobs.ts";
+import { formatElapsed, printable } from "../format.ts";
+import { diagnose, expectsConnection } from "../diagnose.ts";
+import { describeProgramProblem, programSummary } from "../program.ts";
+import { describeTickets } from "../tickets.ts";
+import type { ClusterResponse, ClusterMember, HistoryResponse } from "../../ports/application.ts";
+import type { JobListResponse } from "../../features/jobs/api.ts";
+import type { ClusterLocksResponse } from "../../features/operator/api.ts";
+import { byId, element, setAttributes, setChildren, setText } from "./dom.ts";
+import { LockTable } from "./locks.ts";
+import { type Dial, Ring, ROLE_LABELS } from "./ring.ts";
+import { tenureRows } from "./tenures.ts";
+
+const POLL_INTERVAL_MS = 250;
+const LOCKS_POLL_INTERVAL_MS = 3_000;
+const JOBS_POLL_INTERVAL_MS = 5_000;
+/** `tenure jobs` lists all of them. */
+const MAX_SHOWN_JOBS = 20;
+/** More dials do not fit in the circle. The table lists all members. */
+const MAX_IN_RING = 7;
+
+/** The latest responses, and when they were received on this page's clock. */
+interface Snapshot {
+  readonly cluster: ClusterResponse;
+  readonly atMs: number;
+  readonly history: HistoryResponse;
+  readonly historyAtMs: number;
+}
+
+let latest: Snapshot | null = null;
+let ring: Ring | null = null;
+
+async function fetchJson<T>(path: string): Promise<T> {
+  const response = await fetch(path);
+  if (!response.ok) throw new Error(`${path} returned ${response.status}`);
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the same sidecar serves this page
+  return (await response.json()) as T;
+}
+
+async function pollCluster(): Promise<void> {
+  try {
+    if (!document.hidden) {
+      const response = await fetchJson<ClusterResponse>("cluster");
+      const atMs = performance.now();
+      const cluster = { ...response, members: response.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+      const last = latest;
+      const isUnchanged = last !== null && historyVersionOf(last.cluster) === historyVersionOf(cluster);
+      const historyAtMs = isUnchanged ? last.historyAtMs : atMs;
+      const history = isUnchanged ? last.history : await fetchJson<HistoryResponse>("history");
+      latest = { cluster, atMs, history, historyAtMs };
+      drawText(latest);
+    }
+    byId("lost").hidden = true;
+  } catch {
+    byId("lost").hidden = false;
+  }
+  setTimeout(() => void pollCluster(), POLL_INTERVAL_MS);
+}
+
+/** The history changes only with this pod's leader status, or with the state of a program. */
+function historyVersionOf({ self, standing, program }: ClusterResponse): string {
+  return JSON.stringify([self, standing.index, program?.state, program?.exit, program?.recentFailures]);
+}
+
+function drawText({ cluster, atMs, history, historyAtMs }: Snapshot): void {
+  const holder = holderOf(cluster, history);
+  const isDown = isProgramDown(cluster);
+  const condition = cluster.program?.state === "ready" ? "unstable" : "down";
+  const suffix = isDown && holder !== null ? `, but the program is ${condition}` : "";
+  document.title = `${cluster.group}: ${isDown ? `program ${condition}` : (holder?.name ?? "no leader")}`;
+  setText(byId("group"), cluster.group);
+  setText(byId("self"), `as seen by ${cluster.self}, term ${cluster.term}`);
+  setText(byId("holder"), `${holder?.name ?? "No pod"} holds the lock${suffix}`);
+  setAttributes(byId("holder"), { class: holder === null || isDown ? "trouble" : "" });
+  byId("program-line").hidden = !cluster.program;
+  setText(byId("program"), cluster.program ? programSummary(cluster.program) : "");
+  const since = typeof holder?.forMs === "number" ? [`for ${formatElapsed(holder.forMs)}`] : [];
+  setText(
+    byId("since"),
+    [...since, ...(typeof holder?.token === "number" ? [`token ${holder.token}`] : [])].join(", "),
+  );
+  const tickets = describeTickets(cluster);
+  byId("tickets-line").hidden = tickets === null;
+  setText(byId("tickets"), tickets ?? "");
+  const diagnoses = diagnose(cluster).map(({ kind, text, hints }) =>
+    element("li", kind, text, ...(hints.length === 0 ? [] : [element("pre", "", hints.join("\n"))])),
+  );
+  setChildren(byId("troubles"), diagnoses);
+  setChildren(byId("tenures"), tenureRows(history, holder !== null, atMs - historyAtMs));
+  setChildren(
+    byId("members"),
+    cluster.members.map((member) => memberRow(member, cluster)),
+  );
+}
+
+function isProgramDown({ program }: ClusterResponse): boolean {
+  return program ? describeProgramProblem(program) !== null : false;
+}
+
+/** The remaining group lease or, while this pod waits for a lost group, the time until it bootstraps a new one. */
+function drawGroupLease({ groupLease: { leftMs, wholeMs, bootstrap } }: ClusterResponse, elapsedMs: number): Dial {
+  const remainingMs = Math.max(0, (bootstrap?.leftMs ?? leftMs ?? 0) - elapsedMs);
+  const fraction = Math.min(1, remainingMs / (wholeMs ?? Infinity));
+  const detail = bootstrap || remainingMs > 0 ? formatElapsed(remainingMs) : leftMs === null ? "none yet" : "expired";
+  setText(byId("group-label"), bootstrap ? "New group in" : "Group lease");
+  setText(byId("group-left"), detail);
+  byId("group-lease").style.width = `${100 * fraction}%`;
+  const tone = bootstrap || remainingMs === 0 ? "trouble" : "calm";
+  return { name: bootstrap ? "new group" : "group lease", note: "", detail, tone, lease: 0, promise: fraction };
+}
+
+/** A revision lists only some of its pods, but all of them report a negative priority, which no user can set. */
+function hasFailedRevision({ name, priority }: ClusterMember, { revisions = [] }: ClusterResponse): boolean {
+  return (priority ?? 0) < 0 || revisions.some(({ verdict, pods }) => verdict === "failed" && pods.includes(name));
+}
+
+function memberRow(member: ClusterMember, cluster: ClusterResponse): HTMLElement {
+  const { holder, members } = cluster;
+  const { self, connected, lastContactMs, voter, version, eligible } = member;
+  const lost = lastContactMs === null ? "never connected" : `disconnected for ${formatElapsed(lastContactMs)}`;
+  const role = ROLE_LABELS[member.role] ?? "unknown";
+  const isMissing = !connected && expectsConnection(member, members);
+  const [priority, hasFailed] = [member.priority ?? 0, hasFailedRevision(member, cluster)];
+  const rank = hasFailed ? ", revision failed" : priority === 0 ? "" : `, priority ${priority}`;
+  const cells = [
+    member.name,
+    member.name === holder ? `${role}, holds the lock` : eligible === false ? `${role}, ineligible` : role,
+    self ? "this pod" : connected ? "connected" : isMissing ? lost : "",
+    `${voter ? "voter" : "learner"}${rank}`,
+    version ?? "",
+  ];
+  return element("tr", isMissing || hasFailed ? "trouble" : "", ...cells.map((text) => element("td", "", text)));
+}
+
+/** Called on every animation frame, so that the leases count down between polls. */
+function drawLeases({ cluster, atMs }: Snapshot): void {
+  const { leaseDurationMs, holder, members, standing } = cluster;
+  const elapsedMs = performance.now() - atMs;
+  const leader = members.find(({ role }) => role === "leader");
+  /** An upper bound on what remains of a promise that was made at the last contact with a member. */
+  const promiseLeftMs = (contactAgoMs: number | null = null): number =>
+    contactAgoMs === null ? 0 : Math.max(0, leaseDurationMs - contactAgoMs - elapsedMs);
+  const holderPromiseMs = holder === null ? 0 : promiseLeftMs(leader?.lastContactMs);
+  const lockMs = standing.isLeader ? Math.max(0, standing.remainingMs - elapsedMs) : holderPromiseMs;
+  const lockFraction = lockMs / leaseDurationMs;
+  byId("lock").style.width = `${100 * lockFraction}%`;
+  setText(byId("lock-left"), lockMs === 0 ? "expired" : `${(lockMs / 1_000).toFixed(1)} s`);
+  const voters = members.filter(({ voter }) => voter).slice(0, MAX_IN_RING);
+  if (ring?.pods.length !== voters.length) ring = new Ring(byId("ring"), voters.length);
+  const holderTone = isProgramDown(cluster) ? "trouble" : "acts";
+  const dials = voters.map((member): Dial => {
+    const { name, role, self, connected, lastContactMs } = member;
+    const [isHolder, hasFailed] = [name === holder, hasFailedRevision(member, cluster)];
+    // The Raft leader knows every member's promise. A follower knows only its own.
+    const contactAgoMs = leader?.self === true ? lastContactMs : self ? leader?.lastContactMs : null;
+    return {
+      // Generated pod names differ only in their suffix.
+      name: name.length > 14 ? `…${name.slice(name.lastIndexOf("-"))}` : name,
+      note: connected ? (hasFailed ? "revision failed" : (ROLE_LABELS[role] ?? "unknown")) : "not connected",
+      detail: isHolder ? "holder" : self ? "this pod" : "",
+      tone: hasFailed ? "trouble" : isHolder ? holderTone : connected ? "calm" : "off",
+      lease: isHolder ? lockFraction : 0,
+      promise: promiseLeftMs(contactAgoMs) / leaseDurationMs,
+    };
+  });
+  ring.draw(dials, drawGroupLease(cluster, elapsedMs));
+  const isDisconnected = (position: number): boolean => voters[position]?.connected === false;
+  ring.drawLinks((from, to) => (to >= 0 && (isDisconnected(from) || isDisconnected(to)) ? "cut" : "open"));
+}
+
+function frame(): void {
+  if (latest !== null) drawLeases(latest);
+  if (matchMedia("(prefers-reduced-motion: reduce)").matches) setTimeout(frame, POLL_INTERVAL_MS);
+  else requestAnimationFrame(frame);
+}
+
+/** Named locks and jobs are polled less often and have no dials, because there may be thousands. */
+async function pollTable(intervalMs: number, refresh: () => Promise<void>): Promise<void> {
+  try {
+    if (!document.hidden) await refresh();
+  } catch {
+    // The main polling loop reports an unreachable sidecar.
+  }
+  setTimeout(() => void pollTable(intervalMs, refresh), intervalMs);
+}
+
+function drawJobs(response: JobListResponse): void {
+  const rows = response.jobs.length === 0 ? [] : jobRows(response, MAX_SHOWN_JOBS);
+  byId("jobs-title").hidden = rows.length === 0;
+  const cells = rows.map((row) => element("tr", "", ...row.map((text) => element("td", "", printable(text)))));
+  setChildren(byId("jobs"), cells);
+}
+
+/** A pod without a group cannot list locks. */
+async function refreshLocks(): Promise<void> {
+  if (latest?.cluster.groupId !== null) lockTable.update(await fetchJson<ClusterLocksResponse>("cluster/locks"));
+}
+
+const lockTable = new LockTable();
+void pollCluster().then(() => pollTable(LOCKS_POLL_INTERVAL_MS, refreshLocks));
+void pollTable(JOBS_POLL_INTERVAL_MS, async () => drawJobs(await fetchJson<JobListResponse>("jobs")));
+frame();

@@ -1,0 +1,51 @@
+/**
+ * Draws past tenures on a timeline. The Raft log has no timestamps, so only tenures that this pod observed have a bar.
+ */
+import { formatElapsed } from "../format.ts";
+import { outcomeOf } from "../program.ts";
+import type { HistoryResponse, PastTenure } from "../../ports/application.ts";
+import { hasFailed } from "../../features/programs/api.ts";
+import { element } from "./dom.ts";
+
+const MAX_ROWS = 16;
+
+/**
+ * The sidecar also releases the lock of an application that has crashed, so a release alone proves no handover. Only
+ * the holder's own pod knows of a lapse directly. The others learn of it as the cause of the next tenure.
+ */
+function endOf({ end, lapsed, program }: PastTenure, next: PastTenure | undefined): string {
+  if (lapsed === true || next?.cause === "expiry") return "lost its lease";
+  if (end !== "released") return "ended";
+  return program?.exit?.cause === "stop" ? "handed over" : "released";
+}
+
+/** @param elapsedMs the time since the response was received */
+export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapsedMs: number): readonly HTMLElement[] {
+  const shown = tenures.slice(0, MAX_ROWS);
+  const oldest = shown.findLast(({ firstSeenMs }) => firstSeenMs !== null);
+  const timelineMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + elapsedMs);
+  return shown.map((tenure, index) => {
+    const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
+    const isCurrent = isHeld && end === "current";
+    const outcome = outcomeOf(tenure) ?? endOf(tenure, shown[index - 1]);
+    const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
+    const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
+    const bar = element("i");
+    bar.style.width = `${((100 * heldMs) / timelineMs).toFixed(1)}%`;
+    bar.style.right = `${((100 * endMs) / timelineMs).toFixed(1)}%`;
+    const isSeen = firstSeenMs !== null;
+    const cells = [
+      name,
+      isCurrent ? `held for ${formatElapsed(heldMs)}` : isSeen ? `${outcome} after ${formatElapsed(heldMs)}` : outcome,
+      // The oldest observed tenure may have begun before this pod saw it, so its bar is open-ended.
+      isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not observed by this pod",
+      String(token),
+    ];
+    const isFailure = tenure.program !== undefined && hasFailed(tenure.program);
+    return element(
+      "tr",
+      isFailure ? "trouble" : isCurrent ? "current" : "",
+      ...cells.map((cell) => element("td", "", cell)),
+    );
+  });
+}

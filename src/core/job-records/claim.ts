@@ -1,0 +1,173 @@
+/** How the Raft leader accepts or denies a claim, and the record that results (docs/internals/jobs.md). */
+import {
+  MAX_JOB_CLOCK_ERROR_MS,
+  MAX_JOB_CLOCK_LEAD_MS,
+  MAX_JOB_OCCURRENCES,
+  MAX_RETAINED_KEEP_MS,
+} from "../../base/limits.ts";
+import { type History, historyOf, NO_HISTORY, withHistory, withRun } from "./history.ts";
+import type { Denial, JobClaim } from "./operation.ts";
+import { stateOf, withState } from "./outcome.ts";
+import { isRunning, type JobRecord, type RunState } from "./table.ts";
+
+/** Returns null if the run may start. */
+export function denialOf(record: JobRecord, claim: JobClaim, groupMs: number): Denial | null {
+  if (isRepeated(record, claim)) return null;
+  const { dueAt } = claim;
+  return dueAt === null ? denialByKeep(record, claim, groupMs) : denialByOccurrence(record, claim, dueAt, groupMs);
+}
+
+/** Whether the record already contains this claim. A claim that has been withdrawn must be recorded again. */
+export function isRepeated(record: JobRecord, { run, dueAt }: JobClaim): boolean {
+  const state = stateOf(record, run);
+  // A withdrawn retry leaves its run as the one that has failed.
+  if (state === null || state === "failed") return false;
+  if (dueAt === null) return record.keepUntil > 0 || isRunning(state);
+  return record.occurrences.some((occurrence) => occurrence[0] === dueAt && occurrence[1] === run);
+}
+
+/** Whether the claim is dated so far ahead that its scheduler's clock or its due time is probably wrong (J6). */
+export function isAhead({ startedAt, dueAt }: JobClaim, groupMs: number): boolean {
+  return Math.max(startedAt, dueAt ?? 0) > groupMs + MAX_JOB_CLOCK_LEAD_MS;
+}
+
+/** The claim must not have been denied. */
+export function afterClaim(current: JobRecord | undefined, claim: JobClaim, pod: string, groupMs: number): JobRecord {
+  const { name, run, calledAt, startedAt, keepMs, dueAt } = claim;
+  if (current !== undefined && isRepeated(current, claim)) {
+    // The client was disconnected for so long that its run was given up (J11).
+    const isGivenUp = stateOf(current, run) === "interrupted";
+    return isGivenUp ? withState(current, run, initialState(claim, claim.retryFailed === true)) : current;
+  }
+  const history = current === undefined ? NO_HISTORY : credibleHistory(current, claim, groupMs);
+  const isRetry =
+    dueAt === null
+      ? current !== undefined && retriesLastRun(current, claim)
+      : history.runs.some((each) => each.dueAt === dueAt && each.state === "failed");
+  const state = initialState(claim, isRetry);
+  const earlierKeepUntil = current === undefined ? 0 : earlierKeepEnd(current, claim, groupMs);
+  const period = periodOf(current, claim, groupMs) ?? current?.period;
+  const replacedRun = current && replacedRunOf(current);
+  const record = {
+    name,
+    run,
+    pod,
+    startedAt,
+    keepUntil: keepMs === 0 ? 0 : calledAt + keepMs,
+    dueAt,
+    ...(keepMs > 0 && { keepMs }),
+    ...(earlierKeepUntil > 0 && { earlierKeepUntil }),
+    ...(period !== undefined && { period }),
+    ...(state !== "unknown" && { state }),
+    ...(replacedRun !== undefined && replacedRun !== run && { replacedRun }),
+  };
+  return withHistory(record, dueAt === null ? history : withRun(history, { dueAt, run, state }));
+}
+
+/** A run with an occurrence stays listed, but nothing else would show that one without has not ended (J11). */
+function replacedRunOf({ run, dueAt, state, replacedRun }: JobRecord): number | undefined {
+  return run !== null && dueAt === null && isRunning(state) ? run : replacedRun;
+}
+
+function initialState({ reportsEnd }: JobClaim, isRetry: boolean): RunState {
+  if (reportsEnd !== true) return "unknown";
+  return isRetry ? "retrying" : "running";
+}
+
+/** J2, J10 and J12. */
+function denialByOccurrence(record: JobRecord, claim: JobClaim, dueAt: number, groupMs: number): Denial | null {
+  const { runs, floor } = credibleHistory(record, claim, groupMs);
+  if (followsShorterPeriod(record, claim, runs.at(-1)?.dueAt ?? 0) && periodOf(record, claim, groupMs) !== null)
+    return null;
+  const listed = runs.find((each) => each.dueAt === dueAt);
+  if (listed !== undefined) {
+    if (listed.state === "failed" && claim.retryFailed === true) return null;
+    return { cause: listed.run === record.run ? "lastRun" : "earlierRun", state: listed.state };
+  }
+  if (floor === null || dueAt > floor) return null;
+  return { cause: record.period?.[1] === dueAt ? "earlierRun" : "tooOld", state: "unknown" };
+}
+
+/** Whether the latest occurrence falls into the claim's period, but belongs to another schedule (J12). */
+function followsShorterPeriod({ period }: JobRecord, claim: JobClaim, latest: number): boolean {
+  const { periodMs, dueAt, calledAt } = claim;
+  if (periodMs === undefined || dueAt === null) return false;
+  // The claim's own schedule has no occurrence inside its period.
+  if (latest !== dueAt) return latest > dueAt && latest < dueAt + periodMs;
+  // Both periods began together. While the shorter one lasts, old and new pods are calling for the same run.
+  return period?.[1] === dueAt && calledAt >= dueAt + period[0];
+}
+
+/**
+ * Returns the record's `period` after the claim, or null if the claim does not change it. A shorter period does not
+ * replace one that is still in progress, so two schedules can alternate during a rolling update (J12).
+ */
+function periodOf(record: JobRecord | undefined, claim: JobClaim, groupMs: number): readonly [number, number] | null {
+  const { periodMs, dueAt } = claim;
+  if (periodMs === undefined || dueAt === null) return null;
+  const [knownMs, knownAt] = record?.period ?? [0, 0];
+  const isLater = periodMs === knownMs ? dueAt > knownAt : periodMs > knownMs || dueAt >= knownAt + knownMs;
+  const isWrong = knownAt > Math.max(dueAt, horizonOf(claim, groupMs));
+  return isLater || isWrong ? [periodMs, dueAt] : null;
+}
+
+/** J3 and J10. */
+function denialByKeep(record: JobRecord, claim: JobClaim, groupMs: number): Denial | null {
+  if (retriesLastRun(record, claim)) return null;
+  const { calledAt, translatedAt = Infinity } = claim;
+  const keepEnd = keepEndFor(record, claim);
+  const isKept = calledAt < Math.max(keepEnd, earlierKeepEndFor(record, claim)) && isCredible(record, claim, groupMs);
+  // An offset between two schedulers' clocks would cancel much of a short keep time.
+  const isShort = keepEnd - record.startedAt <= MAX_RETAINED_KEEP_MS;
+  if (!isKept && !(isShort && keepEnd > 0 && translatedAt < keepEnd)) return null;
+  const isTogether = Math.min(calledAt, translatedAt) - record.startedAt < MAX_RETAINED_KEEP_MS;
+  const isSameRun = record.run !== null && record.dueAt === null && isTogether;
+  return { cause: isSameRun ? "lastRun" : "keep", state: record.state ?? "unknown" };
+}
+
+function retriesLastRun({ state, dueAt }: JobRecord, { retryFailed }: JobClaim): boolean {
+  return retryFailed === true && state === "failed" && dueAt === null;
+}
+
+/** A claim with a shorter keep time than the last run's comes from a changed schedule, and its own applies (J12). */
+function keepEndFor({ keepUntil, keepMs = 0 }: JobRecord, claim: JobClaim): number {
+  return claim.keepMs === 0 ? keepUntil : Math.max(0, keepUntil - Math.max(0, keepMs - claim.keepMs));
+}
+
+/** A shorter keep time also applies to the earlier runs, which started before the last one. */
+function earlierKeepEndFor({ earlierKeepUntil = 0, startedAt, keepMs = 0 }: JobRecord, claim: JobClaim): number {
+  const isShorter = claim.keepMs > 0 && claim.keepMs < keepMs;
+  return isShorter ? Math.min(earlierKeepUntil, startedAt + claim.keepMs) : earlierKeepUntil;
+}
+
+/**
+ * Returns the end of the keep times before the claim, or 0. One that is still running is bounded, because the record
+ * no longer has its length and a changed schedule could not shorten it.
+ */
+function earlierKeepEnd(record: JobRecord, claim: JobClaim, groupMs: number): number {
+  if (!isCredible(record, claim, groupMs)) return 0;
+  const end = Math.max(keepEndFor(record, claim), record.earlierKeepUntil ?? 0);
+  return Math.min(end, claim.calledAt + Math.max(claim.keepMs, MAX_RETAINED_KEEP_MS));
+}
+
+/** Whatever is dated later is far ahead of both the claim's clock and the group's (J6). */
+function horizonOf({ startedAt }: JobClaim, groupMs: number): number {
+  return Math.max(startedAt, groupMs) + MAX_JOB_CLOCK_LEAD_MS;
+}
+
+/** One pod whose clock is far ahead must not block a job until the other clocks have caught up (J6). */
+function isCredible({ startedAt }: JobRecord, claim: JobClaim, groupMs: number): boolean {
+  return startedAt <= Math.min(horizonOf(claim, groupMs), claim.calledAt + MAX_JOB_CLOCK_ERROR_MS);
+}
+
+/** The same rule for occurrences. Those that a correct clock has claimed in advance stay while there is room. */
+function credibleHistory(record: JobRecord, claim: JobClaim, groupMs: number): History {
+  const { runs, floor } = historyOf(record);
+  const { calledAt, dueAt } = claim;
+  const [near, far] = [horizonOf(claim, groupMs), Math.max(calledAt, dueAt ?? 0) + MAX_JOB_CLOCK_ERROR_MS];
+  const isInTheWay = runs.length === MAX_JOB_OCCURRENCES || Math.max(floor ?? 0, record.startedAt) > near;
+  const horizon = dueAt !== null && dueAt <= near && isInTheWay ? Math.min(near, far) : far;
+  // The floor may also have covered occurrences that started on time, so it is lowered only as far as necessary.
+  const lowered = dueAt === null || dueAt === 0 ? null : dueAt - 1;
+  return { runs: runs.filter((each) => each.dueAt <= horizon), floor: (floor ?? 0) <= horizon ? floor : lowered };
+}

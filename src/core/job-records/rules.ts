@@ -1,0 +1,113 @@
+/** Applies an operation to a job's record, and decides when a record expires (docs/internals/jobs.md). */
+import { unreachable } from "../../base/assert.ts";
+import { MAX_JOB_CLOCK_ERROR_MS, MAX_JOB_KEEP_MS } from "../../base/limits.ts";
+import { afterClaim, denialOf } from "./claim.ts";
+import { type History, historyOf, type ListedRun, NO_HISTORY, trimmed, withHistory } from "./history.ts";
+import type { JobForget, JobOperation, JobResult, LeaderClocks } from "./operation.ts";
+import { afterAmendment, afterFinish } from "./outcome.ts";
+import { isRunning, type JobRecord, type RunState } from "./table.ts";
+
+/** Whether the record's keep time is running at this wall-clock time (J3, J6). */
+export function isKeptAt(record: JobRecord, wallMs: number): boolean {
+  return wallMs < record.keepUntil && record.startedAt <= wallMs + MAX_JOB_CLOCK_ERROR_MS;
+}
+
+/** Returns null unless the record prevents the operation. A lock's keep time never replaces one that ends later. */
+export function refusalOf(record: JobRecord, operation: JobOperation, clocks: LeaderClocks): JobResult | null {
+  const duplicate = { kind: "duplicate", pod: record.pod } as const;
+  if (operation.kind === "keep") return isKeptAt(record, clocks.wallMs + operation.keepMs) ? duplicate : null;
+  if (operation.kind === "forget") return hasRunSince(record, operation) ? duplicate : null;
+  const denial = operation.kind === "claim" ? denialOf(record, operation, clocks.groupMs) : null;
+  return denial && { ...duplicate, denial };
+}
+
+/** A request to forget a job must not erase a run that has started since the request was made (J14). */
+export function hasRunSince(record: JobRecord, { last }: JobForget): boolean {
+  if (last === undefined || isForgotten(record)) return false;
+  return record.run !== last.run || record.startedAt !== last.startedAt;
+}
+
+/** Whether the record may be evicted from a full table (J7). */
+export function hasExpired(record: JobRecord, wallMs: number): boolean {
+  const occurrencesEnd = record.occurrences.length > 0 ? record.startedAt + MAX_JOB_KEEP_MS : 0;
+  return wallMs >= Math.max(record.keepUntil, occurrencesEnd);
+}
+
+export function unexpired(records: readonly JobRecord[], wallMs: number): readonly JobRecord[] {
+  return records.filter((record) => !hasExpired(record, wallMs));
+}
+
+/** An entry of the log cannot delete a record in 0.6.0, so a forgotten job keeps an empty one until it is evicted. */
+export function isForgotten({ run, startedAt }: JobRecord): boolean {
+  return run === null && startedAt === 0;
+}
+
+/**
+ * Returns the job's record after the operation, which is `current` itself if nothing changes. The operation must not
+ * have been refused.
+ */
+export function recordAfter(
+  current: JobRecord | undefined,
+  operation: JobOperation,
+  pod: string,
+  { wallMs, groupMs }: LeaderClocks,
+): JobRecord | undefined {
+  switch (operation.kind) {
+    case "claim":
+      return afterClaim(current, operation, pod, groupMs);
+    case "finish":
+      return current && afterFinish(current, operation);
+    case "amend":
+      return current && afterAmendment(current, operation.run, operation.keepUntil);
+    case "keep": {
+      const { name, keepMs } = operation;
+      const record = { name, run: null, pod, startedAt: wallMs, keepUntil: wallMs + keepMs, dueAt: null };
+      const period = current?.period;
+      return withHistory({ ...record, ...(period && { period }) }, current ? historyOf(current) : NO_HISTORY);
+    }
+    case "restore":
+      return mergeRecords(current, operation.record);
+    case "forget":
+      if (current === undefined || isForgotten(current)) return current;
+      return withHistory({ name: current.name, run: null, pod, startedAt: 0, keepUntil: 0, dueAt: null }, NO_HISTORY);
+    default:
+      return unreachable(operation);
+  }
+}
+
+/** Combines two records of one job from different groups (J5). Returns `current` itself if `other` adds nothing. */
+export function mergeRecords(current: JobRecord | undefined, other: JobRecord): JobRecord {
+  if (current === undefined) return other;
+  const [ours, theirs] = [historyOf(current), historyOf(other)];
+  const floors = [ours.floor, theirs.floor].filter((floor) => floor !== null);
+  const floor = floors.length === 0 ? null : Math.max(...floors);
+  const known = ours.runs.map((each) => mergeRun(each, theirs));
+  const isKnown = new Set(known.map(({ dueAt }) => dueAt));
+  const missing = theirs.runs.filter(({ dueAt }) => !isKnown.has(dueAt) && dueAt > (floor ?? -1));
+  const addsOutcome = other.run === current.run && isRunning(current.state) && hasEnded(other.state ?? "unknown");
+  const newer = addsOutcome || other.startedAt > current.startedAt ? other : current;
+  const isUnchanged = missing.length === 0 && floor === ours.floor && known.every((run, at) => run === ours.runs[at]);
+  if (newer === current && isUnchanged) return current;
+  const history = trimmed({ runs: [...known, ...missing], floor });
+  const state = history.runs.find(({ run }) => run === newer.run)?.state ?? "unknown";
+  return withHistory(state === "unknown" ? newer : { ...newer, state }, history);
+}
+
+/** An occurrence stays failed only if the other record rules out that a retry has started (J10). */
+function mergeRun(ours: ListedRun, { runs, floor }: History): ListedRun {
+  const theirs = runs.find(({ dueAt }) => dueAt === ours.dueAt);
+  if (theirs === undefined) {
+    return ours.state === "failed" && ours.dueAt <= (floor ?? -1) ? { ...ours, state: "unknown" } : ours;
+  }
+  if (theirs.run === ours.run) return isRunning(ours.state) && hasEnded(theirs.state) ? theirs : ours;
+  // Nothing follows a success, so the other run preceded it.
+  if (ours.state === "succeeded") return ours;
+  if (theirs.state === "succeeded") return theirs;
+  // A first run that is still listed as running may yet report the failure that the other group has retried.
+  const mayFail = ours.state === "failed" || (ours.state === "running" && theirs.state !== "running");
+  return mayFail && theirs.state !== "failed" ? theirs : ours;
+}
+
+function hasEnded(state: RunState): boolean {
+  return !isRunning(state) && state !== "unknown";
+}

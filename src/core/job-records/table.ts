@@ -1,0 +1,115 @@
+/**
+ * The replicated table of job records (docs/internals/jobs.md).
+ *
+ * The log carries finished records rather than operations, so applying an entry involves no decision, and members of
+ * different versions cannot disagree about its outcome. The field names are part of the disk format and the peer
+ * protocol. All times are wall-clock milliseconds since the Unix epoch.
+ */
+import { MAX_JOB_RECORDS } from "../../base/limits.ts";
+
+/** An occurrence that has started, and the run that claimed it. */
+export type Occurrence = readonly [dueAt: number, run: number];
+
+/** How a run has ended. It is `unknown` if the client or a sidecar could not report that. */
+export const RUN_OUTCOMES = ["succeeded", "failed", "interrupted", "unknown"] as const;
+export type RunOutcome = (typeof RUN_OUTCOMES)[number];
+
+/** `retrying` is a run in progress that repeats a failed one. */
+export const RUN_STATES = ["running", "retrying", ...RUN_OUTCOMES] as const;
+export type RunState = (typeof RUN_STATES)[number];
+
+export function isRunning(state: RunState | null | undefined): boolean {
+  return state === "running" || state === "retrying";
+}
+
+/** The fields that 0.6.0 discards. Without them, every outcome is unknown and no run is retried. */
+interface RecordDetails {
+  /** The state of the last run. Absent if it is unknown. */
+  readonly state?: RunState;
+  /** The duration of the last run, once it has reported its end. */
+  readonly durationMs?: number;
+  /** The state of each of `occurrences`, as one letter. Absent if all are unknown. */
+  readonly states?: string;
+  /** The keep time that the last run requested, unless that is 0. */
+  readonly keepMs?: number;
+  /** The longest period that is in use, and its latest occurrence (J12). */
+  readonly period?: readonly [periodMs: number, dueAt: number];
+  /** The latest run without an occurrence that was replaced while in progress, until its end is recorded (J11). */
+  readonly replacedRun?: number;
+}
+
+export interface JobRecord extends RecordDetails {
+  readonly name: string;
+  /** A hash of the last run's ID, or null if the record is the keep time of a lock that was released. */
+  readonly run: number | null;
+  readonly pod: string;
+  readonly startedAt: number;
+  /** The end of the keep time, or 0 if there is none. */
+  readonly keepUntil: number;
+  /** The end of an earlier run's keep time. It still denies a delayed call if the last run is withdrawn (J3). */
+  readonly earlierKeepUntil?: number;
+  /** The occurrence of the last run, if it named one. */
+  readonly dueAt: number | null;
+  /** The latest occurrences that have started, in ascending order. At most MAX_JOB_OCCURRENCES. */
+  readonly occurrences: readonly Occurrence[];
+  /** An unlisted occurrence up to this time may have started. Null until one has been dropped from `occurrences`. */
+  readonly floor: number | null;
+}
+
+export function withoutDetails(record: JobRecord): JobRecord {
+  const { name, run, pod, startedAt, keepUntil, earlierKeepUntil, dueAt, occurrences, floor } = record;
+  const earlier = earlierKeepUntil !== undefined && { earlierKeepUntil };
+  return { name, run, pod, startedAt, keepUntil, ...earlier, dueAt, occurrences, floor };
+}
+
+/** The payload of a log entry. */
+export interface JobChange {
+  readonly record: JobRecord;
+  /** The name of the record that is evicted because the table is full. */
+  readonly evicts?: string;
+}
+
+export class JobTable {
+  /** In the order of their last change. */
+  readonly #byName = new Map<string, JobRecord>();
+  #records: readonly JobRecord[] | null = null;
+
+  constructor(records: readonly JobRecord[] = []) {
+    this.install(records);
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  /** Least recently changed first. Cached, because a lagging member is offered a snapshot in every round. */
+  get records(): readonly JobRecord[] {
+    return (this.#records ??= [...this.#byName.values()]);
+  }
+
+  get(name: string): JobRecord | undefined {
+    return this.#byName.get(name);
+  }
+
+  values(): Iterable<JobRecord> {
+    return this.#byName.values();
+  }
+
+  apply({ record, evicts }: JobChange): void {
+    this.#records = null;
+    if (evicts !== undefined) this.#byName.delete(evicts);
+    this.#byName.delete(record.name);
+    this.#byName.set(record.name, record);
+    if (this.#byName.size <= MAX_JOB_RECORDS) return;
+    // The leader has fewer records than this member, because it has run a version that discards them. The limit still
+    // applies here, or the snapshot could not be stored.
+    const [oldest = ""] = this.#byName.keys();
+    this.#byName.delete(oldest);
+  }
+
+  install(records: readonly JobRecord[]): void {
+    this.#records = null;
+    this.#byName.clear();
+    for (const record of records) this.#byName.set(record.name, record);
+  }
+}

@@ -1,0 +1,156 @@
+/** Tests probes from both sides: how responses are classified, and how their cost is limited. */
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { MAX_DNS_RECORDS, MAX_CONCURRENT_PROBES, PROBE_TIMEOUT_MS } from "../../../../src/base/limits.ts";
+import type { PeerTransport } from "../../../../src/adapters/transport/peer-transport.ts";
+import { issue, makeCa } from "../../../support/ca.ts";
+import { APP_0, APP_1, at, DiallerFixture, WELCOME } from "./support/dialler-fixture.ts";
+import { rawListener, RawPeer } from "../../../support/raw-peer.ts";
+import { localPeer, peerAt, Recorder } from "../../../support/transport-recorder.ts";
+import { SERVICE } from "../../../support/transport-fixture.ts";
+
+const OLD_APP_0 = { kind: "otherProtocol", name: "app-0" };
+
+let fixture: DiallerFixture;
+let transport: PeerTransport;
+beforeEach(async () => {
+  fixture = new DiallerFixture();
+  transport = await fixture.world.start(APP_0, fixture.seen);
+});
+afterEach(async () => {
+  await fixture.close();
+});
+
+describe("outbound probe", () => {
+  it("sends a hello without a recipient, returns the welcome and closes", async () => {
+    const other = await fixture.listener();
+    const result = transport.probe(at(other.port));
+    const connection = await other.next();
+    const from = peerAt("app-0", 1, transport.address);
+    expect(await connection.next()).toEqual({ ...WELCOME, kind: "hello", version: "0.1.0 r7", from, to: null });
+    connection.send({ ...WELCOME, groupId: null });
+    expect(await result).toEqual({ kind: "peer", member: APP_1, groupId: null });
+    expect(await connection.closed).toBeNull();
+    expect(fixture.seen.events).toEqual([]);
+  });
+
+  it.each([
+    ["peer_protocol", { kind: "otherProtocol", name: null }],
+    ["peer_group", null],
+    ["peer_certificate", null],
+  ])("classifies and reports a refusal with the code %s", async (code, expected) => {
+    const other = await fixture.listener();
+    const result = transport.probe(at(other.port));
+    await fixture.welcome(other, { kind: "refusal", code, message: "no" });
+    expect(await result).toEqual(expected);
+    await fixture.seen.until(() => fixture.seen.faults().length === 1);
+    expect(fixture.seen.faults()).toMatchObject([{ code, peer: `127.0.0.1:${other.port}` }]);
+  });
+
+  it("returns null if nothing listens, and recognizes protocol 2 by the sender in its refusal", async () => {
+    expect(await transport.probe({ host: "127.1.0.1", port: 1 })).toBeNull();
+    const old = await fixture.listener();
+    const result = transport.probe(at(old.port));
+    await fixture.welcome(old, { kind: "refusal", code: "peer_certificate", message: "no", from: { name: "app-2" } });
+    expect(await result).toEqual({ kind: "otherProtocol", name: "app-2" });
+  });
+
+  it("is inconclusive after a timeout or when the transport closes", async () => {
+    const unresponsive = await fixture.listener();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const results: unknown[] = [];
+    void transport.probe(at(unresponsive.port)).then((result) => results.push(result));
+    await vi.advanceTimersByTimeAsync(PROBE_TIMEOUT_MS - 1);
+    expect(results).toEqual([]);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(results).toEqual([{ kind: "unclear" }]);
+    const pending = transport.probe(at(unresponsive.port));
+    await transport.close();
+    expect(await pending).toEqual({ kind: "unclear" });
+    expect(fixture.seen.events).toEqual([]);
+  });
+
+  it("waits for a free slot at the concurrency limit", async () => {
+    const [unresponsive, other] = [await fixture.listener(), await fixture.listener()];
+    const many = Array.from({ length: MAX_CONCURRENT_PROBES }, () => transport.probe(at(unresponsive.port)));
+    const last = transport.probe(at(other.port));
+    const first = await unresponsive.next();
+    while (unresponsive.accepted() < many.length) await unresponsive.next();
+    expect(other.accepted()).toBe(0);
+    first.socket.destroy();
+    await fixture.welcome(other);
+    expect(await last).toMatchObject({ kind: "peer" });
+  });
+
+  it("uses little CPU per address, so that a poisoned DNS response cannot stall the event loop", async () => {
+    const { user } = process.cpuUsage();
+    // Nothing listens on port 1.
+    await Promise.all(
+      Array.from({ length: MAX_DNS_RECORDS }, (_, n) => transport.probe({ host: `127.1.0.${n}`, port: 1 })),
+    );
+    expect(process.cpuUsage().user - user).toBeLessThan(MAX_DNS_RECORDS * 4_000);
+  });
+
+  it("rejects a pod that its certificate does not name", async () => {
+    const ca = await makeCa();
+    const { world } = fixture;
+    const prober = await world.start(APP_0, new Recorder(), { tlsDir: await world.tlsDir(ca) });
+    const dnsNames = ["app-7.app-peers.default.svc.cluster.local"];
+    const seen = new Recorder();
+    const other = await world.start(localPeer("app-1", 2), seen, { tlsDir: await world.tlsDir(ca, { dnsNames }) });
+    expect(await prober.probe(at(other.port))).toBeNull();
+    expect(await other.probe(at(prober.port))).toBeNull();
+    await seen.untilFault("peer_certificate");
+  });
+});
+
+describe("inbound probe", () => {
+  const HELLO = { ...WELCOME, kind: "hello", to: "app-0" } as const;
+  const PROBE = { ...HELLO, to: null };
+  const JOIN = { kind: "joinRequest" };
+
+  it("is welcomed and closed without delivering later messages", async () => {
+    const remote = RawPeer.dial(transport.port).send(PROBE, JOIN);
+    expect(await remote.next()).toMatchObject({ kind: "welcome", from: { name: "app-0" }, to: "app-1" });
+    expect(await remote.closed).toBeNull();
+    expect(fixture.seen.events).toEqual([]);
+  });
+
+  it("does not replace the established connection of the same incarnation", async () => {
+    const connected = RawPeer.dial(transport.port).send(HELLO);
+    await connected.next();
+    await RawPeer.dial(transport.port).send(PROBE).closed;
+    connected.send(JOIN);
+    await fixture.seen.until(() => fixture.seen.messages().length === 1);
+  });
+
+  it("is refused if it comes from another group", async () => {
+    const remote = RawPeer.dial(transport.port).send({ ...PROBE, group: "other" });
+    expect(await remote.next()).toMatchObject({ kind: "refusal", code: "peer_group" });
+  });
+});
+
+describe("probe of a server with an untrusted certificate", () => {
+  it("sends nothing and accepts only a refusal", async () => {
+    const [ours, theirs] = [await makeCa(), await makeCa()];
+    const { world, seen } = fixture;
+    const prober = await world.start(localPeer("app-2", 3), seen, { tlsDir: await world.tlsDir(ours) });
+    const { certPem: cert, keyPem: key } = await issue(theirs, { dnsNames: [`*.${SERVICE}`] });
+    const remote = await rawListener({ cert, key, minVersion: "TLSv1.3" });
+    for (const [frame, expected] of [
+      [{ kind: "refusal", code: "peer_certificate", message: "no", from: { name: "app-0" } }, OLD_APP_0],
+      [{ kind: "refusal", code: "peer_certificate", message: "no" }, null],
+      [{ ...WELCOME, to: "app-2" }, null],
+    ] as const) {
+      const result = prober.probe(at(remote.port));
+      const connection = await remote.next();
+      connection.send(frame);
+      expect(await result).toEqual(expected);
+      await connection.closed;
+      expect(connection.frames).toEqual([]);
+    }
+    expect(seen.faults("peer_certificate")).toHaveLength(3);
+    expect(seen.of("connected")).toEqual([]);
+    await remote.close();
+  });
+});

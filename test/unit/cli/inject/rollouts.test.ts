@@ -1,0 +1,95 @@
+/** Tests how `tenure inject` turns on verified rollouts, and what it reports about them. */
+import { describe, expect, it } from "vitest";
+import { at, environmentOf } from "../../../chart/support/helm.ts";
+import { runInject } from "../../../support/inject.ts";
+import { findingsOf, GROUP, injected, type Shape, SINGLETON, workload } from "./support.ts";
+
+const LABEL = "tenure/verify-rollouts";
+const ON = { [LABEL]: "true" };
+
+describe("verified rollouts", () => {
+  it.each<readonly [string, Shape, string[], string | undefined]>([
+    ["on for a singleton", {}, SINGLETON, "true"],
+    ["off with the flag", {}, [...SINGLETON, "--no-verify-rollouts"], undefined],
+    ["off with the pod's label", { labels: { [LABEL]: "false" } }, SINGLETON, "false"],
+    ["off for another workload", {}, GROUP, undefined],
+    ["on for another workload with the label", { labels: ON }, GROUP, "true"],
+  ])("are %s", async (_, shape, args, value) => {
+    const { output, report } = await injected([workload(shape)], args);
+    expect(environmentOf(output.get("Deployment"), "pod-0")["TENURE_VERIFY_ROLLOUTS"]).toBe(value);
+    const policy = at(output.get("PodDisruptionBudget"), "spec", "unhealthyPodEvictionPolicy");
+    expect(policy).toBe(value === "true" ? "AlwaysAllow" : undefined);
+    expect(report.includes("--no-verify-rollouts turns this off")).toBe(value === "true" && args === SINGLETON);
+  });
+
+  const RECREATE = { spec: { strategy: { type: "Recreate" } } };
+  const unavailable = (maxUnavailable: unknown): Shape => ({
+    spec: { strategy: { rollingUpdate: { maxUnavailable } } },
+  });
+
+  it.each<readonly [Shape, string[], string[]]>([
+    [RECREATE, SINGLETON, ["no-fallback"]],
+    [RECREATE, [...SINGLETON, "--no-verify-rollouts"], []],
+    [RECREATE, [...SINGLETON, "--rolling-update"], []],
+    [unavailable("100%"), SINGLETON, ["no-fallback"]],
+    [unavailable(1), [...SINGLETON, "--replicas=1"], ["no-fallback"]],
+    [unavailable(1), SINGLETON, []],
+    [{}, [...SINGLETON, "--run-option=--lock=a"], ["no-trial"]],
+    [{}, [...SINGLETON, "--run-option=--lock=a", "--no-verify-rollouts"], []],
+    [{}, [...SINGLETON, "--replicas=1"], []],
+    [{ kind: "StatefulSet" }, [...SINGLETON, "--replicas=1"], ["no-fallback"]],
+    [{ kind: "StatefulSet" }, SINGLETON, []],
+    [{ kind: "StatefulSet", labels: ON, spec: { replicas: 3 } }, GROUP, ["ordered-ready"]],
+    [{ kind: "StatefulSet", labels: { ...ON, "tenure/inject": "a" } }, ["--check"], ["no-fallback", "ordered-ready"]],
+  ])("warn about %j with %j: %j", async (shape, args, findings) => {
+    const { status, stderr } = await runInject([workload(shape)], args);
+    expect([status, findingsOf(stderr)], stderr).toEqual([0, findings]);
+  });
+
+  it("replace Recreate only on request", async () => {
+    const input = [workload({ ...RECREATE, pod: { initContainers: [{ name: "migrate" }] } })];
+    const kept = await injected(input);
+    expect(at(kept.output.get("Deployment"), "spec", "strategy", "type")).toBe("Recreate");
+    expect(kept.report).toContain("--rolling-update");
+    const { output, report } = await injected(input, [...SINGLETON, "--rolling-update"]);
+    expect(at(output.get("Deployment"), "spec", "strategy", "type")).toBe("RollingUpdate");
+    expect(report).toContain("init containers (migrate) beside the old program");
+  });
+});
+
+describe("mounted configuration", () => {
+  const mounting = (source: object, mount: object = {}, labels: object = {}): object =>
+    workload({
+      labels,
+      container: { volumeMounts: [{ name: "config", mountPath: "/etc/wiki", ...mount }] },
+      pod: { volumes: [{ name: "config", ...source }] },
+    });
+  const named = (name: string): object => mounting({ configMap: { name } });
+  const SOURCE = { configMap: { name: "wiki" } };
+  const CONFIG = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "wiki" } };
+  const GENERATED = { name: "wiki", annotations: { "internal.config.kubernetes.io/needsHashSuffix": "enabled" } };
+  const PROJECTED = { projected: { sources: [SOURCE, { secret: { name: "keys" } }, { downwardAPI: {} }] } };
+  const POLICY = { ...ON, "tenure/inject": "a", "tenure/singleton": "true" };
+
+  const CASES: readonly (readonly [string, readonly object[], string | undefined, string[]?])[] = [
+    ["a ConfigMap", [named("wiki"), CONFIG], "ConfigMap/wiki"],
+    ["a word that resembles a hash", [named("wiki-facade")], "ConfigMap/wiki-facade"],
+    ["a Secret that is not in the input", [mounting({ secret: { secretName: "keys" } })], "Secret/keys"],
+    ["a projected volume", [mounting(PROJECTED)], "ConfigMap/wiki, Secret/keys"],
+    ["a singleton of the admission policy", [mounting(SOURCE, {}, POLICY)], "ConfigMap/wiki", ["--check"]],
+    ["an immutable object", [named("wiki"), { ...CONFIG, immutable: true }], undefined],
+    ["a subpath", [mounting(SOURCE, { subPath: "a" })], undefined],
+    ["a subpath expression", [mounting(SOURCE, { subPathExpr: "$(A)" })], undefined],
+    ["a hash from Kustomize", [named("wiki-g7m2h9bk4t")], undefined],
+    ["a hash that Kustomize will add", [named("wiki"), { ...CONFIG, metadata: GENERATED }], undefined],
+    ["a hexadecimal hash", [named("wiki-9f86d081")], undefined],
+    ["the cluster's CA", [named("kube-root-ca.crt")], undefined],
+    ["a program that keeps running during a trial", [mounting(SOURCE, {}, ON)], undefined, GROUP],
+    ["a singleton without trials", [named("wiki")], undefined, [...SINGLETON, "--no-verify-rollouts"]],
+  ];
+
+  it.for(CASES)("is judged for %s", async ([, input, objects, args = SINGLETON]) => {
+    const { status, stderr } = await runInject(input, args);
+    expect([status, /updates (.*) in the old pods.*\[mutable-config\]/u.exec(stderr)?.[1]]).toEqual([0, objects]);
+  });
+});

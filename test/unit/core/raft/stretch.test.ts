@@ -1,0 +1,91 @@
+/** How a leader puts a longer lease into effect (L9). */
+import { describe, expect, it } from "vitest";
+import { memberAt } from "../../../support/cluster.ts";
+import { CoreFixture, type CoreFixtureOptions } from "../../../support/core-fixture.ts";
+import { baseOf, votersOf } from "../../../support/entries.ts";
+import { appendReply, type AppendReplyFields } from "../../../support/messages.ts";
+import { D, H, U } from "../../../support/timing.ts";
+
+/** A holder whose heartbeat has just been late by 0.6 D, so that it requests 4 D. */
+function stalled(voters = 3, options: CoreFixtureOptions = {}): CoreFixture {
+  const node = new CoreFixture({ voters, timing: { maxLeaseStretch: 4 }, ...options }).hold();
+  node.ackAll();
+  node.after(H + 0.6 * D).tick();
+  return node;
+}
+
+/** Acknowledges the latest round and the whole log, as a member of the current version. */
+function ack(node: CoreFixture, position: number, fields: AppendReplyFields = {}): void {
+  const { term, lastIndex } = node.view;
+  const message = appendReply(term, { round: node.lastAppendTo(position).round, matchIndex: lastIndex, ...fields });
+  node.step({ kind: "message", from: memberAt(position), message, supportsStretch: true });
+}
+
+function ttlStretchOf(node: CoreFixture, position: number): number | undefined {
+  return node.core.leadershipView().leading?.ttlStretchOf(memberAt(position).id);
+}
+
+describe("a stretched lease", () => {
+  it("is requested at once, with a no-op, and persisted", () => {
+    const node = stalled();
+    expect(node.lastAppendTo(1)).toMatchObject({ leaseDurationMs: 4 * D, entries: [{ kind: "noop" }] });
+    expect(node.hardState.largestPromiseMs).toBe(4 * D);
+  });
+
+  it("applies only from the round that requested it", () => {
+    const node = stalled();
+    node.persisted();
+    expect(node.view.held?.end).toBeCloseTo(node.nowMs - H - 0.6 * D + U);
+    node.ackAll();
+    expect(node.view.held?.end).toBeCloseTo(node.nowMs + 4 * U);
+  });
+
+  it("is used by a sole voter only once it is on disk", () => {
+    const node = stalled(1);
+    expect(node.view.held?.end).toBeCloseTo(node.nowMs + U);
+    node.persisted();
+    expect(node.view.held?.end).toBeCloseTo(node.nowMs + 4 * U);
+  });
+
+  it("keeps the leader in office for as long as its followers would refuse an election", () => {
+    const node = stalled();
+    node.after(2 * D).tick();
+    expect(node.view.role).toBe("leader");
+    node.after(2 * D).tick();
+    expect(node.view.role).toBe("follower");
+  });
+});
+
+describe("the TTL of named locks", () => {
+  const ticketPolicy = { pledgeMs: null, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
+  const base = baseOf({ ...votersOf(3), tickets: [] });
+
+  it.each([
+    ["may be a silent member", { ticketPolicy }],
+    ["is waiting to join", { base, ticketPolicy: { ...ticketPolicy, hasLegacyJoiner: true } }],
+    ["could resume the leader", { base }],
+  ])("does not stretch if 0.5.0 %s (N13)", (_, options) => {
+    const node = stalled(3, options);
+    node.persisted();
+    ack(node, 1);
+    expect(ttlStretchOf(node, 0)).toBe(1);
+  });
+
+  it("stretches only once the no-op is committed (N10)", () => {
+    const node = stalled(3, { base, ticketPolicy });
+    node.persisted();
+    ack(node, 1, { matchIndex: node.view.lastIndex - 1 });
+    expect(ttlStretchOf(node, 0)).toBe(1);
+    ack(node, 1);
+    expect(ttlStretchOf(node, 0)).toBe(4);
+  });
+
+  it("stretches neither for a member of unknown version nor in a group with an older one", () => {
+    const node = stalled(3, { base, ticketPolicy });
+    node.persisted();
+    ack(node, 1);
+    expect([ttlStretchOf(node, 1), ttlStretchOf(node, 2)]).toEqual([4, 1]);
+    node.ack(2);
+    expect([ttlStretchOf(node, 0), ttlStretchOf(node, 1)]).toEqual([1, 1]);
+  });
+});

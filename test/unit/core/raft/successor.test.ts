@@ -1,0 +1,107 @@
+/** A leader that resigns while only learners could take over waits for one of them to be promoted (ADR 8). */
+import { describe, expect, it } from "vitest";
+import { memberAt } from "../../../support/cluster.ts";
+import { baseOf, configurationOf, hardStateOf, nowOf, promote } from "../../../support/entries.ts";
+import { appendReply, appendRequest } from "../../../support/messages.ts";
+import { eventsOf, only, sent, CoreFixture } from "../../../support/core-fixture.ts";
+import { D, U } from "../../../support/timing.ts";
+
+/** Returns m0 as the holder and sole voter, with an up-to-date learner m1. */
+function holder(): CoreFixture {
+  const node = new CoreFixture({ base: baseOf(configurationOf([0], [1])) }).hold();
+  node.after(100).tick();
+  node.ack(1);
+  return node;
+}
+
+describe("a resigning leader whose only successor is a learner", () => {
+  it("releases the lock, remains the leader, and hands over once the promotion is committed", () => {
+    const node = holder();
+    const resigned = node.resign();
+    expect(eventsOf(resigned, "released")).toHaveLength(1);
+    expect(sent(resigned, "handover")).toEqual([]);
+    expect(node.view).toMatchObject({ role: "leader", held: null, revoked: true });
+    expect(sent(node.change(promote(1)), "handover")).toEqual([]);
+    node.persisted();
+    expect(only(node.ack(1), "handover").lastIndex).toBe(3);
+    expect(node.core.mayChange(nowOf(node.nowMs)), "the node is no longer the leader").toBe(false);
+  });
+
+  it("does not hold the lock again while it waits", () => {
+    const node = holder();
+    node.resign();
+    for (let ms = 0; ms < D - 100; ms += 50) {
+      node.after(50).tick();
+      node.ack(1);
+      expect(node.view).toMatchObject({ role: "leader", held: null });
+    }
+  });
+
+  it("steps down after D, or as soon as the learner becomes unresponsive", () => {
+    const waited = holder();
+    waited.resign();
+    const until = waited.nowMs + D;
+    while (waited.nowMs < until - 50) {
+      waited.after(50).tick();
+      waited.ack(1);
+    }
+    expect(waited.entries.at(-1)?.kind).toBe("claim");
+    waited.at(until).tick();
+    expect(waited.entries.at(-1)).toMatchObject({ kind: "release" });
+    waited.after(100).tick();
+    expect(waited.view.role).toBe("follower");
+    const alone = holder();
+    alone.resign();
+    alone.after(U + 1).tick();
+    expect(alone.entries.at(-1)).toMatchObject({ kind: "release" });
+  });
+
+  it("hands over to a successor that appears while it is about to step down", () => {
+    const node = new CoreFixture({ base: baseOf(configurationOf([0, 1])) }).hold();
+    node.receive(1, appendReply(1, { round: 0, eligible: false }));
+    node.resign();
+    expect(node.entries.at(-1)).toMatchObject({ kind: "release" });
+    node.persisted();
+    expect(sent(node.ack(1), "handover")).toHaveLength(1);
+  });
+
+  it("does not wait for an ineligible learner", () => {
+    const node = holder();
+    node.receive(1, appendReply(1, { round: 0, eligible: false }));
+    node.resign();
+    expect(node.entries.at(-1)).toMatchObject({ kind: "release" });
+  });
+
+  it("accepts the learner as a named target, unless a voter is available", () => {
+    const node = holder();
+    const now = nowOf(node.nowMs);
+    expect([node.core.transferTarget("m1", now), node.core.transferTarget("m2", now)]).toEqual([memberAt(1), null]);
+    const three = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+    three.ack(3);
+    expect(three.core.transferTarget("m3", nowOf(three.nowMs))).toBeNull();
+  });
+});
+
+describe("a member that becomes ineligible", () => {
+  it("notifies its leader immediately, without acknowledging a round", () => {
+    const node = new CoreFixture({ self: 1, hardState: hardStateOf(1) });
+    node.receive(0, appendRequest(1));
+    const notice = only(node.step({ kind: "setEligible", eligible: false }), "appendReply");
+    expect(notice).toMatchObject({ eligible: false, round: 0, matchIndex: 0 });
+  });
+});
+
+it("an ineligible leader resigns although its successor trails a busy log, which lets it catch up", () => {
+  const node = new CoreFixture();
+  node.elect();
+  node.step({ kind: "setEligible", eligible: false });
+  // Each reply arrives after the next entry has been appended.
+  for (let turn = 0; turn < 3 && !node.view.revoked; turn += 1) {
+    const matchIndex = node.view.lastIndex;
+    node.after(10).step({ kind: "reserve", entries: 1 });
+    node.persisted();
+    node.ack(1, { matchIndex });
+  }
+  expect(node.view.revoked).toBe(true);
+  expect(only(node.ack(1), "handover").cause).toBe("ineligible");
+});
