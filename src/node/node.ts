@@ -14,10 +14,10 @@ import type { SnapshotPart, SnapshotPartAck } from "../ports/snapshot-parts.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import {
-  MIN_REVISION_JOBS,
-  MIN_REVISION_TICKETS,
-  MIN_REVISION_STRETCH,
-  MIN_REVISION_TWO_VOTERS,
+  MIN_PROTOCOL_REVISION_JOBS,
+  MIN_PROTOCOL_REVISION_TICKETS,
+  MIN_PROTOCOL_REVISION_STRETCH,
+  MIN_PROTOCOL_REVISION_TWO_VOTERS,
   type FeatureMessage,
   type PeerMessage,
   type TransportHandlers,
@@ -78,7 +78,7 @@ export class TenureNode {
       clock,
       recordsPerPart: limits.snapshotPartRecords,
       newId: () => entropy.seed(),
-      supportsJobs: (peer) => this.peers.supportsRevision(MIN_REVISION_JOBS, peer),
+      supportsJobs: (peer) => this.peers.supports(MIN_PROTOCOL_REVISION_JOBS, peer),
       send: (to, message) => this.#sendSnapshotMessage(to, message),
     });
     this.replicas = new ReplicaManager({
@@ -233,8 +233,8 @@ export class TenureNode {
     const search = this.#search.handlers;
     return {
       message: (...args) => this.#onMessage(...args),
-      connected: (peer, _groupId, version, revision) => {
-        this.peers.recordHandshake(peer, { version, revision }, this.options.clock.monotonic());
+      connected: (peer, _groupId, version, protocolRevision) => {
+        this.peers.recordHandshake(peer, { version, protocolRevision }, this.options.clock.monotonic());
         this.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
         if (this.#needsGroup) transport.sendTo(peer.name, this.replicas.joinRequest);
         this.replicas.current?.onConnected(peer);
@@ -254,20 +254,23 @@ export class TenureNode {
     };
   }
 
-  #onMessage(from: Member, message: PeerMessage, groupId: string | null, revision: number): void {
+  #onMessage(from: Member, message: PeerMessage, groupId: string | null, protocolRevision: number): void {
     const { clock } = this.options;
     const replica = this.replicas.current;
     this.peers.recordMessage(from, clock.monotonic());
     switch (message.kind) {
       case "joinRequest":
-        return this.#onJoinRequest(from, revision >= MIN_REVISION_TICKETS && message.withoutTickets !== true);
+        return this.#onJoinRequest(
+          from,
+          protocolRevision >= MIN_PROTOCOL_REVISION_TICKETS && message.withoutTickets !== true,
+        );
       case "joinElsewhere":
         return this.#onRedirect(from, message.leader);
       case "joinAccepted":
         return this.#onJoinAccepted(message.snapshot);
       case "snapshotPart": {
         const whole = this.#snapshots.onPart(from, message);
-        return whole === null ? undefined : this.#onMessage(from, whole, groupId, revision);
+        return whole === null ? undefined : this.#onMessage(from, whole, groupId, protocolRevision);
       }
       case "snapshotPartAck":
         return this.#snapshots.onAck(from, message);
@@ -276,11 +279,12 @@ export class TenureNode {
           this.#onRemoved();
         return;
       default:
-        if (replica !== null && groupId === replica.groupId) this.#onGroupMessage(replica, from, message, revision);
+        if (replica !== null && groupId === replica.groupId)
+          this.#onGroupMessage(replica, from, message, protocolRevision);
     }
   }
 
-  #onGroupMessage(replica: Replica, from: Member, message: GroupMessage, revision: number): void {
+  #onGroupMessage(replica: Replica, from: Member, message: GroupMessage, protocolRevision: number): void {
     // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
     // brings newer ones.
     this.peers.addTransient(from, this.options.clock.monotonic());
@@ -289,9 +293,12 @@ export class TenureNode {
       for (const feature of this.features) feature.onMessage?.(from, message);
       return;
     }
-    const [isLegacy, supportsStretch] = [revision < MIN_REVISION_TWO_VOTERS, revision >= MIN_REVISION_STRETCH];
-    const assumedRevision = revisionInName(from.name);
-    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch, assumedRevision })) return;
+    const [isLegacy, supportsStretch] = [
+      protocolRevision < MIN_PROTOCOL_REVISION_TWO_VOTERS,
+      protocolRevision >= MIN_PROTOCOL_REVISION_STRETCH,
+    ];
+    const assumedPodRevision = revisionInName(from.name);
+    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch, assumedPodRevision })) return;
     this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
   }
 

@@ -28,7 +28,7 @@ interface Contact {
   readonly lastContactAt: MonotonicMs | null;
   readonly version: string | null;
   /** The revision of the peer protocol that the peer implements, or null before its handshake. */
-  readonly revision: number | null;
+  readonly protocolRevision: number | null;
 }
 
 export class Peers {
@@ -82,11 +82,11 @@ export class Peers {
 
   recordMessage({ name, id }: Member, at: MonotonicMs): void {
     if (!this.#peerNames.has(name)) return;
-    const known = this.#contact({ name, id }) ?? { id, version: null, revision: null };
+    const known = this.#contact({ name, id }) ?? { id, version: null, protocolRevision: null };
     this.#contacts.set(name, { ...known, lastContactAt: at });
   }
 
-  recordHandshake({ name, id }: Member, build: Pick<Contact, "version" | "revision">, at: MonotonicMs): void {
+  recordHandshake({ name, id }: Member, build: Pick<Contact, "version" | "protocolRevision">, at: MonotonicMs): void {
     this.#contacts.set(name, { id, lastContactAt: at, ...build });
   }
 
@@ -105,8 +105,8 @@ export class Peers {
   }
 
   /** Whether the member implements the protocol revision. A member whose revision is unknown is assumed to. */
-  supportsRevision(revision: number, member: Member): boolean {
-    return (this.#contact(member)?.revision ?? revision) >= revision;
+  supports(protocolRevision: number, member: Member): boolean {
+    return (this.#contact(member)?.protocolRevision ?? protocolRevision) >= protocolRevision;
   }
 
   isConnected({ name, id }: Member): boolean {

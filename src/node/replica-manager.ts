@@ -176,6 +176,8 @@ export class ReplicaManager {
     await this.settled();
     const previous = this.#replica;
     const previousCore = previous?.core ?? null;
+    // Only the first group of a throwaway group lease is known to have no earlier grants (N5).
+    const isFirstGroup = this.#options.node.isThrowaway === true && predecessor === null && previous === null;
     const enter = async (): Promise<void> => {
       const { clock, storage, transport } = this.#options.node;
       if (previousCore !== null) await this.#resetIdentity();
@@ -196,8 +198,6 @@ export class ReplicaManager {
       const start = { index: logIndex(0), term: term(0), removed: [], lock: [] };
       const snapshot: Snapshot = { ...start, groupId, tokenBase, configuration, ...this.#initialJobs(predecessor) };
       await storage.saveSnapshot(snapshot);
-      // Only the first group of a throwaway group lease is known to have no earlier grants (N5).
-      const isFirstGroup = this.#options.node.isThrowaway === true && predecessor === null && previous === null;
       this.#enterGroup(snapshot, validity, { hardState, entries: [] }, waitUntil, isFirstGroup);
       this.#options.observe({ kind: "founded", groupId, tokenBase, ...(ticket !== null && { withTicket: true }) });
     };

@@ -46,31 +46,31 @@ export interface LocalPeer {
 }
 
 /** The first protocol revision that supports a group of two voters. */
-export const MIN_REVISION_TWO_VOTERS = 2;
+export const MIN_PROTOCOL_REVISION_TWO_VOTERS = 2;
 /** The first protocol revision that supports recovery tickets. */
-export const MIN_REVISION_TICKETS = 4;
+export const MIN_PROTOCOL_REVISION_TICKETS = 4;
 /** The first protocol revision that supports job records. */
-export const MIN_REVISION_JOBS = 4;
-export const MIN_REVISION_JOB_OUTCOMES = 5;
+export const MIN_PROTOCOL_REVISION_JOBS = 4;
+export const MIN_PROTOCOL_REVISION_JOB_OUTCOMES = 5;
 /** An older member would pass a stretched TTL on to its clients, which derive their stop time from it (L9). */
-export const MIN_REVISION_STRETCH = 5;
+export const MIN_PROTOCOL_REVISION_STRETCH = 5;
 /** The first protocol revision whose members make a pledge in response to a snapshot (R2). */
-export const MIN_REVISION_SNAPSHOT_PLEDGE = 7;
+export const MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE = 7;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore
  * unknown fields and kinds.
  */
-export const REVISION = 7;
+export const PROTOCOL_REVISION = 7;
 
 export interface TransportHandlers {
   /**
    * `groupId` is the group that both ends agreed on in the handshake, or null if either has none. Raft messages are
-   * delivered only with this node's own group ID. `revision` is the sender's protocol revision.
+   * delivered only with this node's own group ID.
    */
-  message(from: Member, message: PeerMessage, groupId: string | null, revision: number): void;
+  message(from: Member, message: PeerMessage, groupId: string | null, protocolRevision: number): void;
   /** The *outbound* connection to this peer is ready. */
-  connected(peer: Member, groupId: string | null, version: string, revision: number): void;
+  connected(peer: Member, groupId: string | null, version: string, protocolRevision: number): void;
   disconnected(name: string): void;
   /** An error that should be logged and counted. `peer` is a name or an address. */
   error(code: ErrorCode, peer: string, message: string): void;

@@ -1,6 +1,6 @@
 /**
- * The contract of src/ports/storage.ts, run against the disk and the in-memory fake. test/unit/adapters/storage covers the files
- * and their format.
+ * The contract of src/ports/storage.ts, run against the disk and the in-memory fake. test/unit/adapters/storage covers
+ * the files and their format.
  */
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * The contract of src/ports/transport.ts, run against real sockets and the simulated network. test/unit/adapters/transport
- * covers behavior that is specific to sockets.
+ * The contract of src/ports/transport.ts, run against real sockets and the simulated network.
+ * test/unit/adapters/transport covers behavior that is specific to sockets.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";

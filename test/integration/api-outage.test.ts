@@ -1,13 +1,13 @@
 /** Named locks across an API server outage that outlasts the group lease. */
 import { expect, it } from "vitest";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient, shareClient } from "./support/lock-clients.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 const PARTITIONS = 8;
 
 it("grants each partition once after the leader restarted while the group lease had expired", async () => {
-  const world = await NodeWorld.formed(3, { ...DEFAULTS, groupLeaseDurationMs: 30_000 });
+  const world = await FeatureWorld.formed(3, { ...DEFAULTS, groupLeaseDurationMs: 30_000 });
   const clients = world.ordinals().map((pod) => shareClient(world, pod, PARTITIONS));
   const work = async (durationMs: number): Promise<void> => {
     for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += 250) {
@@ -35,7 +35,7 @@ it("grants each partition once after the leader restarted while the group lease 
  * A share client leaves and returns while the leader cannot respond, so the table drops its set and creates another.
  */
 async function shareAgainDuringOutage(alsoByName: boolean) {
-  const world = await NodeWorld.formed(3, { ...DEFAULTS, groupLeaseDurationMs: 15_000 });
+  const world = await FeatureWorld.formed(3, { ...DEFAULTS, groupLeaseDurationMs: 15_000 });
   const [leader, first] = [world.leader(), world.follower()];
   const second = 3 - leader - first;
   const share = shareClient(world, first, PARTITIONS);

@@ -1,10 +1,10 @@
 /** Eligibility and shutdown belong to the pod: named locks follow them in and between groups. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 import { featuresOf } from "../simulation/features.ts";
+import { FeatureWorld } from "../simulation/node-world.ts";
 
 describe("a pod that is shutting down", () => {
   it("keeps draining and exits although its application reports that it is eligible", async () => {
@@ -26,7 +26,7 @@ describe("a pod that is shutting down", () => {
 
 describe("a pod that is made ineligible", () => {
   it("reports draining to a client that holds partitions, and ineligible to one that holds none", async () => {
-    const world = await NodeWorld.formed(1);
+    const world = await FeatureWorld.formed(1);
     const application = new NodeApplication(world.node(0));
     const locks = featuresOf(world.node(0)).locks;
     const poll = (client: string) => locks.requestShare(shareRequestFor(2, client)).response;
@@ -37,7 +37,7 @@ describe("a pod that is made ineligible", () => {
   });
 
   it("never renews a drained hold when it becomes eligible again, because the release may be in flight", async () => {
-    const world = await NodeWorld.formed(1, { drainTimeoutMs: 5 * D });
+    const world = await FeatureWorld.formed(1, { drainTimeoutMs: 5 * D });
     const application = new NodeApplication(world.node(0));
     const locks = featuresOf(world.node(0)).locks;
     const lock = () => locks.requestLock({ name: "report", client: "a", wants: "lock" }).response;
@@ -59,7 +59,7 @@ describe("a pod that is made ineligible", () => {
 describe("a change of eligibility while the pod is in no group", () => {
   /** A sixth pod is evicted by a network partition and rejoins; its eligibility is set to `eligible` in between. */
   async function rejoin(eligible: boolean): Promise<LockPods> {
-    const world = await NodeWorld.formed(5);
+    const world = await FeatureWorld.formed(5);
     await world.add(5);
     const node = world.node(5);
     const application = new NodeApplication(node);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { Candidate } from "./support/candidates.ts";
 import { JobPods } from "./support/job-pods.ts";
@@ -13,7 +13,7 @@ const JOB = { ...DEFAULTS, locksOnly: true };
 
 /** The pods join in the order of their ordinals, so pod 0 leads and the last is the newest. */
 async function joinedInOrder(size: number, options: PodOptions = DEFAULTS): Promise<NodeWorld> {
-  const world = await NodeWorld.formed(1, options);
+  const world = await FeatureWorld.formed(1, options);
   for (let pod = 1; pod < size; pod++) {
     await world.add(pod, options);
     await world.run(2_500, 50);

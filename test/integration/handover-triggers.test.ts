@@ -5,7 +5,7 @@ import type { FencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { HANDOVER_CAUSES, type HandoverCause as AnyCause } from "../../src/core/raft/message.ts";
-import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULT_TIMING } from "../simulation/scenario.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
@@ -217,7 +217,7 @@ describe.each(DRAINING)("a drain for %s", (first) => {
 describe("a pod whose application has failed as the leader", () => {
   /** Ends the leader's application in the given way and restarts it, and returns the successive leaders. */
   async function leadersAfter(end: (candidate: Candidate) => void, priorities: readonly number[]) {
-    const world = await NodeWorld.formed(priorities.length, OPTIONS);
+    const world = await FeatureWorld.formed(priorities.length, OPTIONS);
     if (world.leader() !== 0) await world.moveTo(0);
     const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
     for (const [pod, { api }] of candidates.entries()) api.setPriority(priorities[pod] ?? 0);

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { forgetJob } from "../../src/features/jobs/forget.ts";
 import { countJobs, listJobs } from "../../src/features/jobs/listing.ts";
 import type { SessionEvent } from "../../src/features/locks/session/api.ts";
-import { REVISION } from "../../src/ports/transport.ts";
+import { PROTOCOL_REVISION } from "../../src/ports/transport.ts";
 import { D } from "../support/timing.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
 import { downgradeMessage } from "../support/codec.ts";
@@ -345,7 +345,7 @@ describe("forgetting a job", () => {
     const { transport } = world.node(sender).options;
     const send = transport.send.bind(transport);
     vi.spyOn(transport, "send").mockImplementation((to, message) => {
-      const known = downgradeMessage(to.name === `app-${next}` ? revision : REVISION, message);
+      const known = downgradeMessage(to.name === `app-${next}` ? revision : PROTOCOL_REVISION, message);
       return send(to, known?.kind === "jobRequest" ? known : message);
     });
     const lostReplies = vi.spyOn(jobs, "onReply").mockReturnValue();

@@ -1,7 +1,7 @@
 /** Tables whose reports to a new leader take longer than a TTL (N12), and the limit of a mixed group. */
 import { expect, it } from "vitest";
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../src/base/limits.ts";
-import { MIN_REVISION_LARGE_TABLES } from "../../src/features/locks/protocol/message.ts";
+import { MIN_PROTOCOL_REVISION_LARGE_TABLES } from "../../src/features/locks/protocol/message.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -59,12 +59,12 @@ it("a group keeps the limit of 0.6.0 for as long as a member runs that version",
   const { world } = pods;
   const [leader = 0, follower = 0] = pods.byRole;
   const { peers } = world.node(leader);
-  const supportsRevision = peers.supportsRevision.bind(peers);
+  const supports = peers.supports.bind(peers);
   let isUpgraded = false;
-  peers.supportsRevision = (revision, member) =>
+  peers.supports = (revision, member) =>
     !isUpgraded && member.name === `app-${follower}`
-      ? revision < MIN_REVISION_LARGE_TABLES
-      : supportsRevision(revision, member);
+      ? revision < MIN_PROTOCOL_REVISION_LARGE_TABLES
+      : supports(revision, member);
   await world.run(D);
   const client = new SessionClient(pods, leader, "shop");
   acquireAll(client, MAX_LOCKS_IN_MIXED_GROUP + 1);

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { parseDuration } from "../../src/base/duration.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
 import { starve } from "./support/starvation.ts";
@@ -40,7 +40,7 @@ describe("with the low-latency preset", () => {
   });
 
   it("a starved group keeps its leader, and is as fast as before once it has calmed down", async () => {
-    const world = await NodeWorld.formed(3, { timing });
+    const world = await FeatureWorld.formed(3, { timing });
     const applications = startLibraryLeaders(world);
     await world.run(3_000);
     expect(await starve(world, { durationMs: 60_000, longestStallMs: 1_000, onsetMs: 5_000, seed: 1 })).toBe(0);

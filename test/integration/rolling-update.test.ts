@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, it } from "vitest";
 import { TenureNode } from "../../src/node/node.ts";
-import { MIN_REVISION_TICKETS } from "../../src/ports/transport.ts";
+import { MIN_PROTOCOL_REVISION_TICKETS } from "../../src/ports/transport.ts";
 import { addOutcome, newTotals } from "../simulation/campaign.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { UPGRADE_COUNTERS } from "../simulation/swarm.ts";
@@ -30,7 +30,7 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
   const sizes = new Set<number>();
   const failures: string[] = [];
   // Only versions without tickets record a pair.
-  const impossible = release.revision < MIN_REVISION_TICKETS ? [] : ["upgradeWithPair"];
+  const impossible = release.revision < MIN_PROTOCOL_REVISION_TICKETS ? [] : ["upgradeWithPair"];
   const missing = (): string[] =>
     [...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0);
 
@@ -95,6 +95,6 @@ it.each(RELEASES)(
       world.directory.size += 1;
       return [hadTickets, startPods()];
     });
-    expect({ before, after }).toEqual({ before: true, after: release.revision >= MIN_REVISION_TICKETS });
+    expect({ before, after }).toEqual({ before: true, after: release.revision >= MIN_PROTOCOL_REVISION_TICKETS });
   },
 );

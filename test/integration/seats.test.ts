@@ -6,7 +6,7 @@ import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { ticketOwners } from "../simulation/liveness.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { D, H } from "../support/timing.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
@@ -143,7 +143,7 @@ describe("a learner", () => {
   });
 
   it.each(["the leader's API", "an operator command"])("becomes the leader through %s", async (route) => {
-    const world = await NodeWorld.formed(5);
+    const world = await FeatureWorld.formed(5);
     await world.run(D);
     await join(world, 5);
     await world.run(D);
@@ -181,7 +181,7 @@ describe("a locks-only pod", () => {
   }
 
   it("refuses leadership at once and logs that once, even before it has a group", async () => {
-    const world = new NodeWorld();
+    const world = new FeatureWorld();
     await world.add(0, JOB);
     const application = new NodeApplication(world.node(0));
     expect(application.leader("app")).toMatchObject({ isLeader: false, reason: "locks-only" });
@@ -198,7 +198,7 @@ describe("a locks-only pod", () => {
   });
 
   it("keeps its lock while it runs alone, other pods come and go, and it runs alone again", async () => {
-    const pods = new LockPods(new NodeWorld());
+    const pods = new LockPods(new FeatureWorld());
     const { world } = pods;
     await world.add(0, JOB);
     const expectHeld = await hold(pods, 0, "migration");
@@ -216,7 +216,7 @@ describe("a locks-only pod", () => {
   });
 
   it("hands the group to another such pod, and then to an ineligible pod", async () => {
-    const pods = new LockPods(new NodeWorld());
+    const pods = new LockPods(new FeatureWorld());
     const { world } = pods;
     await world.add(0, JOB);
     await pods.acquire(0, "first", null);
@@ -260,7 +260,7 @@ describe("a locks-only pod", () => {
 });
 
 it("no pod names a holder of a lock once the group lease has expired", async () => {
-  const pods = new LockPods(await NodeWorld.formed(3, { groupLeaseDurationMs: 15_000 }));
+  const pods = new LockPods(await FeatureWorld.formed(3, { groupLeaseDurationMs: 15_000 }));
   const { world } = pods;
   const [leader = 0, holder = 0, waiter = 0] = pods.byRole;
   await pods.holdAll(holder, ["orders"]);

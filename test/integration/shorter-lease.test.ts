@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { DEFAULTS, lockClient, withLease } from "./support/lock-clients.ts";
 
 const LONG_LEASE_MS = 60_000;
@@ -13,7 +13,7 @@ const SHORT = { ...DEFAULTS, groupLeaseDurationMs: 15_000 };
 
 /** Leaves a group of pods 2 and 3, of which only pod 2 has ever followed a leader with the long lease. */
 async function rollOut() {
-  const world = new NodeWorld();
+  const world = new FeatureWorld();
   for (const [pod, options] of [LONG, LONG, SHORT].entries()) {
     await world.add(pod, options);
     await world.run(30_000);

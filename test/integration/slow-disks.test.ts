@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { lockClient } from "./support/lock-clients.ts";
 
 it.each([3, 5])(
@@ -69,7 +69,7 @@ describe("at the default timing", () => {
   const timing = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400, maxLeaseStretch: 4 };
 
   async function settled(size: number): Promise<NodeWorld> {
-    const world = await NodeWorld.formed(size, { timing });
+    const world = await FeatureWorld.formed(size, { timing });
     await world.run(5_000);
     return world;
   }

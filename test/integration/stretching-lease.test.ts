@@ -5,7 +5,7 @@ import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 import { listJobs } from "../../src/features/jobs/listing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
@@ -18,7 +18,7 @@ const TIMING: LeaseTiming = { leaseDurationMs: D, clockDrift: 0.1, heartbeatInte
 const STARVATION = { durationMs: 60_000, longestStallMs: 1_000, onsetMs: 3_000, seed: 1 };
 
 async function settled(size: number, timing = TIMING): Promise<NodeWorld> {
-  const world = await NodeWorld.formed(size, { timing });
+  const world = await FeatureWorld.formed(size, { timing });
   await world.run(3 * D);
   return world;
 }

@@ -1,7 +1,7 @@
 /** The newest member succeeds the leader, so that a rollout rarely moves leadership. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 
@@ -48,7 +48,7 @@ class Workload {
 }
 
 async function workloadOf(size: number, elects: boolean): Promise<Workload> {
-  const workload = new Workload(await NodeWorld.formed(size, DEFAULTS), elects);
+  const workload = new Workload(await FeatureWorld.formed(size, DEFAULTS), elects);
   await workload.world.run(2_000);
   return workload;
 }

@@ -4,7 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
 import type { GroupRecord } from "../../src/ports/group-lease.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 import { featuresOf } from "../simulation/features.ts";
 
@@ -35,7 +35,7 @@ async function cycle(world: NodeWorld, durationMs: number): Promise<readonly num
 
 describe("fencing tokens", () => {
   it("rise across two-pod failovers and a reinstall that loses the Lease", async () => {
-    const world = await NodeWorld.formed(2, DEFAULTS);
+    const world = await FeatureWorld.formed(2, DEFAULTS);
     let token = await leaderToken(world);
     for (const next of [2, 3, 4]) {
       await world.run(5_000);
@@ -53,14 +53,14 @@ describe("fencing tokens", () => {
   });
 
   it("continue past the first ceiling, also if only the followers reach the API server", async () => {
-    const world = await NodeWorld.formed(3, SMALL);
+    const world = await FeatureWorld.formed(3, SMALL);
     await world.run(6_000);
     world.setApiTiming(world.leader(), UNREACHABLE);
     expect((await cycle(world, 20_000)).length).toBeGreaterThan(3 * HEADROOM);
   });
 
   it("stop at the ceiling during an API server outage, and resume after it", async () => {
-    const world = await NodeWorld.formed(3, SMALL);
+    const world = await FeatureWorld.formed(3, SMALL);
     await world.run(6_000);
     for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
     const ceiling = present(recordOf(world).tokenCeiling, "the Lease has a ceiling");
@@ -76,7 +76,7 @@ describe("fencing tokens", () => {
   });
 
   it("start above a ceiling that an operator has raised", async () => {
-    const world = await NodeWorld.formed(1, DEFAULTS);
+    const world = await FeatureWorld.formed(1, DEFAULTS);
     const seenByStore = (await leaderToken(world)) + 2 ** 40;
     world.groupLease.put({ ...recordOf(world), tokenCeiling: seenByStore });
     await world.run(60_000);
@@ -86,7 +86,7 @@ describe("fencing tokens", () => {
   });
 
   it("keep the fixed range reserved once an older version has written the Lease", async () => {
-    const world = await NodeWorld.formed(1, DEFAULTS);
+    const world = await FeatureWorld.formed(1, DEFAULTS);
     const { tokenCeiling: _, ...legacy } = recordOf(world);
     world.groupLease.put(legacy);
     await world.run(60_000);

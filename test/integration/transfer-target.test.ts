@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { messageOf } from "../../src/base/errors.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, FeatureWorld } from "../simulation/node-world.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 import { operatorOf } from "../simulation/features.ts";
@@ -11,7 +11,7 @@ const SLOW_SYNC_MS = 1_500;
 
 describe.each(["the leader's pod", "another pod"])("a transfer that is requested in %s", (route) => {
   async function start(targetRole: "learners" | "voters", syncMs: number) {
-    const world = await NodeWorld.formed(4, { ...DEFAULTS, drainTimeoutMs: 10_000 });
+    const world = await FeatureWorld.formed(4, { ...DEFAULTS, drainTimeoutMs: 10_000 });
     const candidates = world.ordinals().map((pod) => new Candidate(world, pod));
     const operators = world.ordinals().map((pod) => operatorOf(world.node(pod)));
     await world.run(3_000);

@@ -1,7 +1,7 @@
 /** Either of two voters can continue alone with its ticket (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it, vi } from "vitest";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
 import { DEFAULTS, lockClient, shareClient } from "./support/lock-clients.ts";
 
@@ -14,7 +14,7 @@ function isPair(world: NodeWorld): boolean {
 }
 
 async function paired(options: PodOptions = {}): Promise<{ world: NodeWorld; holder: number; other: number }> {
-  const world = await NodeWorld.formed(2, options);
+  const world = await FeatureWorld.formed(2, options);
   await world.until("the Lease has both tickets", () => isPair(world), 20_000);
   const [holder = -1] = world.holders();
   return { world, holder, other: 1 - holder };

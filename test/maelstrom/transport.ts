@@ -1,14 +1,14 @@
 /** The transport under Maelstrom. Its network has no connections, so each message carries the sender's identity. */
 import type { MemberId } from "../../src/base/types.ts";
 import {
-  MIN_REVISION_TWO_VOTERS,
+  MIN_PROTOCOL_REVISION_TWO_VOTERS,
   type ProbeResult,
   type LocalPeer,
   type PeerMessage,
   type Transport,
   type TransportHandlers,
 } from "../../src/ports/transport.ts";
-import { MIN_REVISION_SHARES } from "../../src/features/locks/protocol/message.ts";
+import { MIN_PROTOCOL_REVISION_SHARES } from "../../src/features/locks/protocol/message.ts";
 import type { Member } from "../../src/core/raft/entry.ts";
 import type { Body, Network } from "./network.ts";
 
@@ -83,10 +83,10 @@ export class MaelstromTransport implements Transport {
     const isNew = before?.self.id !== sender.self.id || before.groupId !== sender.groupId;
     if (isNew && this.#wanted.includes(from)) {
       this.#connected.set(from, sender);
-      this.#handlers?.connected(sender.self, this.#agreed(sender), sender.version, MIN_REVISION_SHARES);
+      this.#handlers?.connected(sender.self, this.#agreed(sender), sender.version, MIN_PROTOCOL_REVISION_SHARES);
     }
     if (message === undefined || to !== this.#local?.self.id) return;
-    this.#handlers?.message(sender.self, message, this.#agreed(sender), MIN_REVISION_TWO_VOTERS);
+    this.#handlers?.message(sender.self, message, this.#agreed(sender), MIN_PROTOCOL_REVISION_TWO_VOTERS);
   }
 
   #greet(): void {

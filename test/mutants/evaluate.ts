@@ -40,14 +40,15 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
     "rollouts",
   ].map((name) => `test/integration/${name}`),
   "src/adapters/storage/": ["test/unit/adapters/storage"],
-  "src/adapters/transport/": ["test/unit/features/locks/retained-locks"],
   "src/features/locks/protocol/": [
     "test/unit/features/locks/protocol",
     "test/integration/lock-",
     "test/integration/stretching-lease",
   ],
+  "src/features/rollouts/": ["test/unit/features/rollouts", "test/integration/rollouts", "test/simulation/rollouts"],
+  "src/features/": ["test/unit/features", "test/contract/api-locks", "test/simulation/slow-episodes"],
   "src/node/": ["test/unit/node", "test/simulation/slow-episodes", "test/simulation/rollouts"],
-  "src/cli/": ["test/unit/cli", "test/integration/total-loss"],
+  "src/cli/": ["test/unit/cli/recover", "test/unit/cli/status", "test/integration/total-loss"],
   "src/adapters/api/": ["test/contract/api-locks"],
   "src/adapters/group-lease-store/": [
     "test/contract/group-lease",
@@ -56,7 +57,12 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 /** A mutant survives only if these tests pass too. */
-const FALLBACK_TESTS = ["test/unit/node", "test/unit/adapters/transport/backpressure", "test/integration"] as const;
+const FALLBACK_TESTS = [
+  "test/unit/node",
+  "test/unit/features",
+  "test/unit/adapters/transport/backpressure",
+  "test/integration",
+] as const;
 /** The CPU time limit of one seed, several times that of the slowest. */
 const SEED_CPU_SECONDS = 120;
 /** The CPU time limit of Vitest and its workers, several times their normal usage. */

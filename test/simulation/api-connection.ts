@@ -1,6 +1,7 @@
 /**
- * A client's connection to the lock API of its sidecar. Requests run through the shipped handlers of src/adapters/api, so long
- * polls, try-locks, timeouts and disconnects behave as in production. Only HTTP parsing and the socket are simulated.
+ * A client's connection to the lock API of its sidecar. Requests run through the shipped handlers of src/adapters/api,
+ * so long polls, try-locks, timeouts and disconnects behave as in production. Only HTTP parsing and the socket are
+ * simulated.
  */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";

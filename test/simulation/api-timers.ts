@@ -1,6 +1,6 @@
 /**
- * Runs the request handlers of src/adapters/api in simulated time. They use the global timer functions, and the node uses
- * `queueMicrotask`, so those globals are replaced while a seed runs. A seed runs synchronously, so no other code
+ * Runs the request handlers of src/adapters/api in simulated time. They use the global timer functions, and the node
+ * uses `queueMicrotask`, so those globals are replaced while a seed runs. A seed runs synchronously, so no other code
  * observes the replacement.
  */
 import { present } from "../../src/base/assert.ts";

@@ -11,7 +11,7 @@ import type { NodeOperator } from "../../src/features/operator/service.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import { capacityLimits } from "../../src/node/options.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
-import { type PeerMessage, REVISION } from "../../src/ports/transport.ts";
+import { type PeerMessage, PROTOCOL_REVISION } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/core/raft/core.ts";
 import type { Effects, Input } from "../../src/core/raft/effect.ts";
 import type { CoreView } from "../../src/core/raft/view.ts";
@@ -49,7 +49,7 @@ const CORE_EVENTS: ReadonlySet<NodeEvent["kind"]> = new Set([
 ]);
 
 export class NodeProcess {
-  readonly revision = REVISION;
+  readonly revision = PROTOCOL_REVISION;
   readonly machine: Machine;
   readonly clock: SimulatedClock;
   readonly storage: SimulatedStorage;

@@ -1,6 +1,6 @@
 /**
- * A peer that sends arbitrary frames or bytes, valid or not. It shares no code with src/adapters/transport, so that a bug there
- * cannot mask itself.
+ * A peer that sends arbitrary frames or bytes, valid or not. It shares no code with src/adapters/transport, so that a
+ * bug there cannot mask itself.
  */
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Socket } from "node:net";

@@ -64,7 +64,7 @@ const PRODUCED_BY: Readonly<Record<string, readonly ErrorCode[]>> = {
   "unit/cli/run-command.test.ts": ["sidecar_unreachable"],
   "unit/compat/commands.test.ts": ["init_refused", "rescue_refused"],
   // The exceptions. This test sees them in the transport's error handler, from which the node logs every peer error.
-  "unit/transport/outbound-connection.test.ts": ["peer_incarnation", "peer_overflow"],
+  "unit/adapters/transport/outbound-connection.test.ts": ["peer_incarnation", "peer_overflow"],
 };
 
 describe("error codes", () => {

@@ -3,76 +3,76 @@
  * specifier. The rules for packages and import cycles are in .oxlintrc.json.
  */
 import { describe, expect, it } from "vitest";
-import { importsOf, resolveFrom } from "./support/imports.ts";
+import { importsOf, reachableFrom, resolveFrom } from "./support/imports.ts";
 import { type Finding, type Tree, at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
+
+const ADAPTERS = ["storage", "group-lease-store", "transport", "discovery", "clock", "api", "ops"];
 
 /** The modules of each layer, from the bottom up. Modules in the same layer must not import each other. */
 const LAYERS: readonly (readonly string[])[] = [
-  ["src/base"],
-  ["src/lease", "src/job-records"],
-  ["src/raft"],
-  ["src/lock-protocol", "src/succession"],
-  ["src/ports"],
-  ["src/net", "src/schemas"],
-  ["src/kubernetes"],
-  [
-    "src/node",
-    "src/storage",
-    "src/group-lease-store",
-    "src/transport",
-    "src/discovery",
-    "src/clock",
-    "src/api",
-    "src/ops",
-  ],
-  ["src/config"],
-  ["src/cli"],
-  ["src/compat", "src/inject"],
-  ["src/page"],
-  ["src/main.ts", "src/make-certificates.ts"],
-];
+  ["base"],
+  ["core/lease", "core/job-records"],
+  ["core/raft"],
+  ["core/succession"],
+  ["ports"],
+  ["adapters/net", "adapters/schemas"],
+  ["adapters/kubernetes"],
+  ["node", ...ADAPTERS.map((name) => `adapters/${name}`)],
+  ["config"],
+  ["feature.ts"],
+  ["features/jobs", "features/programs"],
+  ["features/locks", "features/rollouts"],
+  ["features/operator"],
+  ["features/index.ts"],
+  ["cli"],
+  ["compat", "cli/inject", "cli/page"],
+  ["sidecar.ts"],
+  ["main.ts", "make-certificates.ts"],
+].map((modules) => modules.map((name) => `src/${name}`));
 
 /** The files and directories of src/node, from the bottom up, under the same rules. */
 const NODE_LAYERS: readonly (readonly string[])[] = [
   ["write-queue.ts", "held-messages.ts", "connection-pacer.ts", "unsent-messages.ts"],
   [
     "options.ts",
-    "revision.ts",
+    "pod-name.ts",
     "event.ts",
     "timers.ts",
     "runner.ts",
     "peers.ts",
     "client-liveness.ts",
     "holder-watch.ts",
-    "program-runs.ts",
-    "workloads.ts",
   ],
-  ["cluster-view.ts", "snapshot-transfer.ts", "rollout"],
+  ["cluster-view.ts", "snapshot-transfer.ts"],
   ["group-lease"],
   ["membership"],
-  ["jobs"],
-  ["locks"],
   ["pod-state.ts"],
   ["default-lock"],
   ["shutdown.ts"],
   ["replica.ts"],
-  ["replica-manager.ts", "group-health.ts", "leader-wait.ts"],
+  ["replica-manager.ts", "leader-wait.ts"],
   ["node.ts"],
-  ["session", "operator"],
   ["services"],
 ];
 
-const PRIVATE_FILES = /^src\/node\/locks\/(?:driver|requests|notifications|keep-time)\.ts$/u;
+const PRIVATE_FILES = /^src\/features\/locks\/pod\/(?:driver|requests|notifications|keep-time)\.ts$/u;
+/** The pure part of a feature, which imports only itself and the layers below the ports. */
+const PURE = /^src\/features\/(?:locks\/protocol|rollouts\/rules)\//u;
 
-const moduleOf = (path: string): string => path.split("/", 2).join("/");
+const moduleOf = (path: string): string =>
+  /^src\/(?:(?:core|adapters|features)\/[^/]+|cli\/(?:inject|page)(?=\/)|[^/]+)/u.exec(path)?.[0] ?? path;
 const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));
 const isInNode = (path: string): boolean => moduleOf(path) === "src/node";
 const nodePartOf = (path: string): string => path.split("/")[2] ?? "";
 const nodeLayerOf = (path: string): number => NODE_LAYERS.findIndex((parts) => parts.includes(nodePartOf(path)));
 
+/** The sidecar is the election with its adapters. Type imports and indirect imports count too. */
+export function featuresInElection(tree: Tree): readonly string[] {
+  return [...reachableFrom(tree, "src/sidecar.ts")].filter((path) => path.startsWith("src/features/"));
+}
+
 function problemWithinNode(path: string, target: string): string | null {
   if (nodePartOf(target) === nodePartOf(path)) return null;
-  if (PRIVATE_FILES.test(target)) return "is private to LocalLocks";
   if (nodeLayerOf(target) < nodeLayerOf(path)) return null;
   return `is in ${nodeLayerOf(target) === nodeLayerOf(path) ? "the same" : "a higher"} layer of src/node`;
 }
@@ -80,6 +80,8 @@ function problemWithinNode(path: string, target: string): string | null {
 function problemWithImport(tree: Tree, path: string, target: string): string | null {
   if (!tree.has(target)) return "does not exist";
   if (isInNode(path) && isInNode(target)) return problemWithinNode(path, target);
+  if (PRIVATE_FILES.test(target) && /^src\/(?!features\/locks\/pod\/)/u.test(path)) return "is private to LocalLocks";
+  if (PURE.test(path) && !PURE.test(target) && !/^src\/(?:base|core)\//u.test(target)) return "is not pure";
   if (!path.startsWith("src/") || moduleOf(target) === moduleOf(path)) return null;
   if (layerOf(target) < 0) return "is outside the layers of src";
   if (layerOf(target) > layerOf(path)) return "is in a higher layer";
@@ -107,22 +109,45 @@ describe("imports", () => {
     expect(findImportProblems(readTree())).toEqual([]);
   });
 
+  it("do not lead from the election to a feature", () => {
+    expect(featuresInElection(readTree())).toEqual([]);
+    const example = treeOf({
+      "src/sidecar.ts": 'import "./compat/a.ts";',
+      "src/compat/a.ts": 'import type { B } from "../features/jobs/b.ts";',
+      "src/features/jobs/b.ts": "",
+    });
+    expect(featuresInElection(example)).toEqual(["src/features/jobs/b.ts"]);
+  });
+
   it.each([
-    ["from a higher layer", "src/raft/a.ts", 'import type { B } from "../ports/b.ts";', "higher layer"],
-    ["between adapters", "src/storage/a.ts", 'import { b } from "../transport/b.ts";', "same layer"],
-    ["of the node by an adapter", "src/api/a.ts", 'import { b } from "../node/node.ts";', "same layer"],
-    ["of test code", "src/ops/a.ts", 'import { b } from "../../test/b.ts";', "outside the layers"],
+    ["from a higher layer", "src/core/raft/a.ts", 'import type { B } from "../../ports/b.ts";', "higher layer"],
+    ["between adapters", "src/adapters/storage/a.ts", 'import { b } from "../transport/b.ts";', "same layer"],
+    ["of the node by an adapter", "src/adapters/api/a.ts", 'import { b } from "../../node/node.ts";', "same layer"],
+    ["of test code", "src/config/a.ts", 'import { b } from "../../test/b.ts";', "outside the layers"],
     ["of a missing file", "src/node/peers.ts", 'import { b } from "./b";', "does not exist"],
     ["in a module without a layer", "src/util/a.ts", "", "has no layer"],
     ["from a higher part of the node", "src/node/membership/a.ts", 'import "../node.ts";', "higher layer of src/node"],
     ["between independent parts of the node", "src/node/peers.ts", 'import "./timers.ts";', "same layer of src/node"],
-    ["past LocalLocks", "src/node/session/a.ts", 'import "../locks/requests.ts";', "private to LocalLocks"],
+    ["past LocalLocks", "src/features/locks/a.ts", 'import "./pod/requests.ts";', "private to LocalLocks"],
+    ["of a feature by the node", "src/node/peers.ts", 'import "../features/jobs/b.ts";', "higher layer"],
+    [
+      "of a port by a feature's pure part",
+      "src/features/locks/protocol/a.ts",
+      'import "../../../ports/b.ts";',
+      "not pure",
+    ],
     ["in a part of the node without a layer", "src/node/util.ts", "", "has no layer in src/node"],
   ])("%s are rejected", (_, path, text, expected) => {
-    const others = { "src/ports/b.ts": "", "src/transport/b.ts": "", "src/node/node.ts": "", "test/b.ts": "" };
+    const others = { "src/ports/b.ts": "", "src/adapters/transport/b.ts": "", "src/node/node.ts": "", "test/b.ts": "" };
     expect(
       findImportProblems(
-        treeOf({ ...others, "src/node/timers.ts": "", "src/node/locks/requests.ts": "", [path]: text }),
+        treeOf({
+          ...others,
+          "src/node/timers.ts": "",
+          "src/features/locks/pod/requests.ts": "",
+          "src/features/jobs/b.ts": "",
+          [path]: text,
+        }),
       ),
     ).toEqual([expect.stringContaining(expected)]);
   });
@@ -130,11 +155,11 @@ describe("imports", () => {
   it("from a lower layer, within a module or outside src are allowed", () => {
     const tree = treeOf({
       "src/base/a.ts": "",
-      "src/raft/b.ts": 'import { a } from "../base/a.ts";',
-      "src/raft/c.ts": 'import { b } from "./b.ts";',
+      "src/core/raft/b.ts": 'import { a } from "../../base/a.ts";',
+      "src/core/raft/c.ts": 'import { b } from "./b.ts";',
       "src/node/node.ts": "",
       "src/node/services/e.ts": 'import "../node.ts";',
-      "src/main.ts": 'import { c } from "./raft/c.ts";',
+      "src/main.ts": 'import { c } from "./core/raft/c.ts";',
       "scripts/d.ts": 'import "../src/main.ts";',
     });
     expect(findImportProblems(tree)).toEqual([]);

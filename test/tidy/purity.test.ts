@@ -7,13 +7,7 @@ import { type LintErrors, lintExamples } from "./support/lint.ts";
 import { mask } from "./support/mask.ts";
 import { filesOf, readTree } from "./support/tree.ts";
 
-const CORE = [
-  "src/core/lease",
-  "src/core/job-records",
-  "src/core/raft",
-  "src/features/locks/protocol",
-  "src/core/succession",
-];
+const CORE = ["src/core", "src/features/locks/protocol", "src/features/rollouts/rules"];
 
 const GLOBALS = "eslint(no-restricted-globals)";
 const PROPERTIES = "eslint(no-restricted-properties)";

@@ -25,7 +25,7 @@ export interface Dialect {
   /** Prepares the session. Resolves with false if a transaction is in progress, and leaves that transaction alone. */
   enter(): Promise<boolean>;
   /** Raises the stored token, in a transaction of its own that the server commits without waiting for the client. */
-  claim(row: FenceRow): Promise<void>;
+  claimRow(row: FenceRow): Promise<void>;
   /** Begins a transaction and locks the row in shared mode. Resolves with the stored token, if there is one. */
   begin(row: FenceRow, isolation: Isolation | undefined): Promise<number | undefined>;
   /** Resolves with false if the transaction that `begin` started had already failed or ended. */

@@ -26,7 +26,7 @@ export interface MySqlPool<Connection = MySqlConnection> {
   getConnection(): Promise<Connection>;
 }
 
-const CLAIM =
+const CLAIM_ROW =
   "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
   "ON DUPLICATE KEY UPDATE token = GREATEST(token, CAST(? AS SIGNED))";
 const CHECK =
@@ -72,9 +72,9 @@ export class MySqlDialect implements Dialect {
     return (status & STATUS_IN_TRANSACTION) === 0;
   }
 
-  async claim(row: FenceRow): Promise<void> {
+  async claimRow(row: FenceRow): Promise<void> {
     await this.#setAutocommit(true);
-    await this.#execute(CLAIM, row, String(row.token), String(row.token));
+    await this.#execute(CLAIM_ROW, row, String(row.token), String(row.token));
   }
 
   async begin(row: FenceRow, isolation: Isolation | undefined): Promise<number | undefined> {

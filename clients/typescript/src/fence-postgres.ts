@@ -20,7 +20,7 @@ export interface PostgresPool<Connection = PostgresConnection> {
 }
 
 /** Unlike an upsert, this does not wait for the holder's own transactions if the token is already stored. */
-const CLAIM =
+const CLAIM_ROW =
   "WITH raised AS (UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
   "INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
   "WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING";
@@ -71,8 +71,8 @@ export class PostgresDialect implements Dialect {
     return this.#isKnownIdle() || (await this.#returnsRow(PROBE));
   }
 
-  async claim({ scope, resource, token }: FenceRow): Promise<void> {
-    await this.connection.query(CLAIM, [scope, resource, String(token)]);
+  async claimRow({ scope, resource, token }: FenceRow): Promise<void> {
+    await this.connection.query(CLAIM_ROW, [scope, resource, String(token)]);
   }
 
   async begin({ scope, resource }: FenceRow, isolation: Isolation | undefined): Promise<number | undefined> {

@@ -14,7 +14,7 @@ const MAX_SCOPE_BYTES = 255;
 const MAX_RESOURCE_BYTES = 1_024;
 const MAX_ATTEMPTS = 10;
 /** Bounds the memory of a long hold. A resource that was forgotten is claimed again. */
-const MAX_CLAIMS_PER_HOLD = 10_000;
+const MAX_ROW_CLAIMS_PER_HOLD = 10_000;
 /** This is not an error, because a function may have no queries, or receive the connection in a rest parameter. */
 const UNUSED_CONNECTION =
   "fence.transaction was given a pool and a function without a parameter. Only queries on the connection that the " +
@@ -44,7 +44,7 @@ export class Fence {
   readonly #scope: string;
   readonly #idleTimeoutMs: number;
   /** The latest claim of each resource, which concurrent transactions share. These promises never reject. */
-  readonly #claims = new WeakMap<Hold, Map<string, Promise<void>>>();
+  readonly #rowClaims = new WeakMap<Hold, Map<string, Promise<void>>>();
 
   /** @param scope separates groups that share a database. Use the same name in every pod of a group. */
   constructor(scope: string, options: FenceOptions = {}) {
@@ -93,16 +93,16 @@ export class Fence {
 
   /** Resolves in a transaction that has a shared lock on the hold's token. */
   async #begin(dialect: Dialect, hold: Hold, row: FenceRow, isolation: Isolation | undefined): Promise<void> {
-    let staleClaim: Promise<void> | undefined;
+    let staleRowClaim: Promise<void> | undefined;
     let conflict: unknown;
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       checkNotOver(hold);
       try {
-        const claims = this.#claimsOf(hold);
-        const latest = claims.get(row.resource);
-        const claiming = latest === undefined || latest === staleClaim ? claim(dialect, row, claims) : latest;
-        staleClaim = claims.get(row.resource);
-        await claiming;
+        const rowClaims = this.#rowClaimsOf(hold);
+        const latest = rowClaims.get(row.resource);
+        const rowClaim = latest === undefined || latest === staleRowClaim ? claimRow(dialect, row, rowClaims) : latest;
+        staleRowClaim = rowClaims.get(row.resource);
+        await rowClaim;
         const stored = await dialect.begin(row, isolation);
         if (stored === row.token) return;
         if (stored !== undefined && stored > row.token) throw explainHigherToken(hold, row, stored);
@@ -122,20 +122,20 @@ export class Fence {
     );
   }
 
-  #claimsOf(hold: Hold): Map<string, Promise<void>> {
-    const claims = this.#claims.get(hold) ?? new Map<string, Promise<void>>();
-    if (claims.size > MAX_CLAIMS_PER_HOLD) claims.clear();
-    this.#claims.set(hold, claims);
-    return claims;
+  #rowClaimsOf(hold: Hold): Map<string, Promise<void>> {
+    const rowClaims = this.#rowClaims.get(hold) ?? new Map<string, Promise<void>>();
+    if (rowClaims.size > MAX_ROW_CLAIMS_PER_HOLD) rowClaims.clear();
+    this.#rowClaims.set(hold, rowClaims);
+    return rowClaims;
   }
 }
 
 /** Only the caller sees a failure. The transactions that waited for this claim find the token missing, and retry. */
-function claim(dialect: Dialect, row: FenceRow, claims: Map<string, Promise<void>>): Promise<void> {
-  const claiming = dialect.claim(row);
-  const finished = claiming.catch(() => {});
-  claims.set(row.resource, finished);
-  return claiming;
+function claimRow(dialect: Dialect, row: FenceRow, rowClaims: Map<string, Promise<void>>): Promise<void> {
+  const rowClaim = dialect.claimRow(row);
+  const finished = rowClaim.catch(() => {});
+  rowClaims.set(row.resource, finished);
+  return rowClaim;
 }
 
 /** The overlapping transactions of a former holder could otherwise keep its successor from claiming the row. */

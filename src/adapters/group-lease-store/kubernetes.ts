@@ -5,8 +5,15 @@
 import * as v from "valibot";
 import { messageOf, TenureError } from "../../base/errors.ts";
 import { MAX_LEASE_DURATION_MS, MAX_LEASE_JOBS_BYTES, MAX_TOKEN_BASE } from "../../base/limits.ts";
-import { connectToKubernetes } from "../kubernetes/api.ts";
-import type { Fields, KubernetesApi, V1Lease, V1LeaseSpec, V1ObjectMeta, Wire } from "../kubernetes/api.ts";
+import {
+  connectToKubernetes,
+  type Fields,
+  type KubernetesApi,
+  type V1Lease,
+  type V1LeaseSpec,
+  type V1ObjectMeta,
+  type Wire,
+} from "../kubernetes/api.ts";
 import { ceilingOf } from "../../core/lease/token.ts";
 import {
   type GroupLeaseStore,

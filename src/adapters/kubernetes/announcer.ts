@@ -8,7 +8,7 @@ import { connectToKubernetes, type KubernetesApi } from "./api.ts";
 import { ElectionEvents, type ElectionEventsOptions } from "./election-events.ts";
 import { LeaderMarks, type MarkSettings } from "./leader-marks.ts";
 import { updateLeaderService } from "./leader-service.ts";
-import { type PodWarning, ProgramEvents } from "./pod-warnings.ts";
+import { type PodWarning, PodWarnings } from "./pod-warnings.ts";
 import { startReconcileLoop } from "./reconcile-loop.ts";
 
 export interface AnnouncerOptions extends Omit<ElectionEventsOptions, "api" | "lease"> {
@@ -75,7 +75,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     const events = new ElectionEvents({ ...options, api, lease });
     loops.push(startLoop(`Events of Lease ${lease}`, () => events.update()));
   }
-  const problems = lease === null ? null : new ProgramEvents({ ...options, api, lease });
+  const problems = lease === null ? null : new PodWarnings({ ...options, api, lease });
   const problemsLoop = problems === null ? null : startLoop("Events of the leader's program", () => problems.update());
   const marks = options.marks === undefined ? null : new LeaderMarks({ ...options, ...options.marks, api });
   const marksLoop = marks === null ? null : startLoop("the leader's label and deletion cost", () => marks.update());

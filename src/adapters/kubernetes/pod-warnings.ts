@@ -8,7 +8,7 @@ export interface PodWarning extends Pick<NewEvent, "reason" | "message"> {
   readonly series: string;
 }
 
-export interface ProgramEventsOptions {
+export interface PodWarningsOptions {
   readonly api: () => Promise<KubernetesApi>;
   readonly lease: string;
   readonly pod: string;
@@ -16,12 +16,12 @@ export interface ProgramEventsOptions {
   readonly podUid?: string | null | undefined;
 }
 
-export class ProgramEvents {
-  readonly #options: ProgramEventsOptions;
+export class PodWarnings {
+  readonly #options: PodWarningsOptions;
   /** The latest problem of each series, until it has been announced. */
   readonly #pending = new Map<string, Pick<NewEvent, "reason" | "message">>();
 
-  constructor(options: ProgramEventsOptions) {
+  constructor(options: PodWarningsOptions) {
     this.#options = options;
   }
 

@@ -7,7 +7,12 @@
 import { isUtf8 } from "node:buffer";
 import * as v from "valibot";
 import { TenureError } from "../../base/errors.ts";
-import { type ElectionMessage, type FeatureMessage, type PeerMessage, REVISION } from "../../ports/transport.ts";
+import {
+  type ElectionMessage,
+  type FeatureMessage,
+  type PeerMessage,
+  PROTOCOL_REVISION,
+} from "../../ports/transport.ts";
 import type { Schema } from "../schemas/state.ts";
 import { downgradeMessage } from "./downgrade.ts";
 import { frameOf } from "./frame.ts";
@@ -35,7 +40,7 @@ export interface MessageFormat {
   readonly schemas: Readonly<Record<string, Schema<FeatureMessage>>>;
   readonly wireNames?: MessageNames;
   /** Removes what a peer of this protocol revision does not support. Null if it does not support the kind. */
-  downgrade(revision: number, message: FeatureMessage): FeatureMessage | null;
+  downgrade(protocolRevision: number, message: FeatureMessage): FeatureMessage | null;
   /** Whether a congested connection may drop the message. */
   yieldsToBackpressure?(message: FeatureMessage): boolean;
 }
@@ -73,22 +78,22 @@ export class MessageCodec {
   }
 
   /** Returns null if a peer of this protocol revision does not support the kind. */
-  downgrade(revision: number, message: PeerMessage): PeerMessage | null {
-    if (revision >= REVISION) return message;
-    if (isElectionMessage(message)) return downgradeMessage(revision, message);
-    return this.#formats.get(message.kind)?.downgrade(revision, message) ?? null;
+  downgrade(protocolRevision: number, message: PeerMessage): PeerMessage | null {
+    if (protocolRevision >= PROTOCOL_REVISION) return message;
+    if (this.#isOfElection(message)) return downgradeMessage(protocolRevision, message);
+    return this.#formats.get(message.kind)?.downgrade(protocolRevision, message) ?? null;
   }
 
   yieldsToBackpressure(message: PeerMessage): boolean {
-    return !isElectionMessage(message) && this.#formats.get(message.kind)?.yieldsToBackpressure?.(message) === true;
+    return !this.#isOfElection(message) && this.#formats.get(message.kind)?.yieldsToBackpressure?.(message) === true;
+  }
+
+  #isOfElection(message: PeerMessage): message is ElectionMessage {
+    return !this.#formats.has(message.kind);
   }
 }
 
-function isElectionMessage(message: PeerMessage): message is ElectionMessage {
-  return Object.hasOwn(MESSAGE_SCHEMAS, message.kind);
-}
-
-/** Serializes a frame of the transport itself, with its length prefix. Throws `frame_too_large` above MAX_FRAME_BYTES. */
+/** Serializes a frame of the transport itself. Throws `frame_too_large` above MAX_FRAME_BYTES. */
 export function encode(frame: Exclude<WireFrame, PeerMessage>): Buffer {
   return frameOf(JSON.stringify(frame));
 }

@@ -3,16 +3,16 @@ import { withoutDetails } from "../../core/job-records/table.ts";
 import { type SnapshotMessage, withJobs } from "../../ports/snapshot-parts.ts";
 import {
   type ElectionMessage,
-  MIN_REVISION_JOB_OUTCOMES,
-  MIN_REVISION_JOBS,
-  MIN_REVISION_SNAPSHOT_PLEDGE,
-  MIN_REVISION_TICKETS,
+  MIN_PROTOCOL_REVISION_JOB_OUTCOMES,
+  MIN_PROTOCOL_REVISION_JOBS,
+  MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE,
+  MIN_PROTOCOL_REVISION_TICKETS,
 } from "../../ports/transport.ts";
 import type { Configuration, Entry } from "../../core/raft/entry.ts";
 import type { InstallSnapshot } from "../../core/raft/message.ts";
 
 /** Optional fields of Raft messages, with the revision that introduced each. */
-const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
+const FIELD_PROTOCOL_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["hasClientId", 1],
   ["ineligible", 3],
   ["longGrantsMs", 4],
@@ -31,14 +31,15 @@ const FIELD_REVISIONS: ReadonlyMap<string, number> = new Map([
 ]);
 
 /** Returns null if the peer does not support the kind. */
-export function downgradeMessage(revision: number, message: ElectionMessage): ElectionMessage | null {
+export function downgradeMessage(protocolRevision: number, message: ElectionMessage): ElectionMessage | null {
   const isPart = message.kind === "snapshotPart" || message.kind === "snapshotPartAck";
-  if (revision < MIN_REVISION_JOBS && isPart) return null;
-  const unpledged = revision < MIN_REVISION_SNAPSHOT_PLEDGE ? withoutSnapshotPledge(message) : message;
-  const known = revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unpledged) : unpledged;
-  const supported = revision < MIN_REVISION_JOBS ? withoutJobs(known) : known;
-  const downgraded = { ...(revision < MIN_REVISION_TICKETS ? withoutTickets(supported) : supported) };
-  for (const [field, since] of FIELD_REVISIONS) if (revision < since) Reflect.deleteProperty(downgraded, field);
+  if (protocolRevision < MIN_PROTOCOL_REVISION_JOBS && isPart) return null;
+  const unpledged = protocolRevision < MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE ? withoutSnapshotPledge(message) : message;
+  const known = protocolRevision < MIN_PROTOCOL_REVISION_JOB_OUTCOMES ? withoutOutcomes(unpledged) : unpledged;
+  const supported = protocolRevision < MIN_PROTOCOL_REVISION_JOBS ? withoutJobs(known) : known;
+  const downgraded = { ...(protocolRevision < MIN_PROTOCOL_REVISION_TICKETS ? withoutTickets(supported) : supported) };
+  for (const [field, since] of FIELD_PROTOCOL_REVISIONS)
+    if (protocolRevision < since) Reflect.deleteProperty(downgraded, field);
   return downgraded;
 }
 

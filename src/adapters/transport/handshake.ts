@@ -4,7 +4,7 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import { MAX_VERSION_LENGTH } from "../../base/limits.ts";
-import { type LocalPeer, REVISION } from "../../ports/transport.ts";
+import { type LocalPeer, PROTOCOL_REVISION } from "../../ports/transport.ts";
 import type { Member } from "../../core/raft/entry.ts";
 import { MAGIC, PROTOCOL, REFUSAL_CODES, type Hello, type Refusal, type Welcome } from "./wire.ts";
 
@@ -16,7 +16,7 @@ export interface LocalIdentity extends LocalPeer {
 }
 
 /** The revision is sent as a suffix of `version`, because that is the only free-form field that revision 0 accepts. */
-const REVISION_SUFFIX = / r(\d{1,6})$/;
+const PROTOCOL_REVISION_SUFFIX = / r(\d{1,6})$/;
 
 /** The identity that a peer presents in the handshake. */
 export interface PeerIdentity {
@@ -31,21 +31,21 @@ export interface InboundPeer extends PeerIdentity {
   readonly host: string;
 }
 
-/** Extracts the protocol revision from the `version` of a hello or welcome. See REVISION in ports/transport.ts. */
-export function revisionOf(version: string): number {
-  return Number(REVISION_SUFFIX.exec(version)?.[1] ?? 0);
+/** Extracts the protocol revision from the `version` of a hello or welcome. See PROTOCOL_REVISION. */
+export function protocolRevisionOf(version: string): number {
+  return Number(PROTOCOL_REVISION_SUFFIX.exec(version)?.[1] ?? 0);
 }
 
 /** Extracts the release number from the `version` of a hello or welcome, for display. */
 export function releaseOf(version: string): string {
-  return version.replace(REVISION_SUFFIX, "");
+  return version.replace(PROTOCOL_REVISION_SUFFIX, "");
 }
 
 /** Builds the response to a hello. Omits `waitMs` for revision 0, which rejects unknown fields. */
 export function createWelcome({ from, version }: Hello, local: LocalIdentity): Welcome {
   const welcome = createHandshake("welcome", local, from.name);
   const { waitMs = 0 } = local;
-  return revisionOf(version) < 1 || waitMs === 0 ? welcome : { ...welcome, waitMs };
+  return protocolRevisionOf(version) < 1 || waitMs === 0 ? welcome : { ...welcome, waitMs };
 }
 
 /** Builds a hello or a welcome. */
@@ -54,8 +54,8 @@ export function createHandshake<Kind extends "hello" | "welcome", To extends str
   { version, group, groupId, self }: LocalIdentity,
   to: To,
 ): Omit<Hello, "kind" | "to"> & { readonly kind: Kind; readonly to: To } {
-  const revision = ` r${REVISION}`;
-  const advertised = version.slice(0, MAX_VERSION_LENGTH - revision.length) + revision;
+  const protocolRevision = ` r${PROTOCOL_REVISION}`;
+  const advertised = version.slice(0, MAX_VERSION_LENGTH - protocolRevision.length) + protocolRevision;
   return { kind, magic: MAGIC, protocol: PROTOCOL, version: advertised, group, groupId, from: self, to };
 }
 

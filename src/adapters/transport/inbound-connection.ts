@@ -23,7 +23,7 @@ import {
   isSelf,
   validateHandshake,
   createRefusal,
-  revisionOf,
+  protocolRevisionOf,
   createWelcome,
   type LocalIdentity,
 } from "./handshake.ts";
@@ -34,7 +34,7 @@ export interface InboundEvents {
   admit(member: Required<Member>, groupId: string | null): TenureError | null;
   /** Called instead of `admit` for a verified probe, which is answered and then closed. */
   probed(member: Required<Member>, groupId: string | null): void;
-  message(from: Member, message: PeerMessage, groupId: string | null, revision: number): void;
+  message(from: Member, message: PeerMessage, groupId: string | null, protocolRevision: number): void;
   /** `error` is null if there is nothing to report. `name` is the name in the hello, or null if none was received. */
   closed(error: TenureError | null, name: string | null): void;
 }
@@ -68,7 +68,7 @@ export class InboundConnection {
   #name: string | null = null;
   #member: Member | null = null;
   #groupId: string | null = null;
-  #revision = 0;
+  #protocolRevision = 0;
 
   constructor(options: InboundOptions) {
     this.#options = options;
@@ -137,7 +137,7 @@ export class InboundConnection {
     }
     this.#member = hello.from;
     this.#groupId = agreedGroupId(local, hello);
-    this.#revision = revisionOf(hello.version);
+    this.#protocolRevision = protocolRevisionOf(hello.version);
     this.#connection.setLimit(MAX_FRAME_BYTES);
     this.#connection.write(encode(createWelcome(hello, local)));
   }
@@ -157,7 +157,7 @@ export class InboundConnection {
     const isAgreed = this.#groupId !== null && this.#groupId === this.#options.local().groupId;
     // Only Raft messages have a term.
     if ("term" in message && !isAgreed) return;
-    this.#options.events.message(this.#member, message, this.#groupId, this.#revision);
+    this.#options.events.message(this.#member, message, this.#groupId, this.#protocolRevision);
   }
 
   #refuse(error: TenureError): void {

@@ -30,7 +30,7 @@ import {
   validateHandshake,
   releaseOf,
   createRefusal,
-  revisionOf,
+  protocolRevisionOf,
   type PeerIdentity,
   type LocalIdentity,
 } from "./handshake.ts";
@@ -49,7 +49,7 @@ export interface PeerTls {
 export interface OutboundPeer extends PeerIdentity {
   readonly agreedGroupId: string | null;
   readonly version: string;
-  readonly revision: number;
+  readonly protocolRevision: number;
   /** See `TransportHandlers.waitMs`. */
   readonly waitMs: number | undefined;
 }
@@ -253,7 +253,7 @@ export class OutboundConnection {
     const agreed = {
       agreedGroupId: agreedGroupId(local, welcome),
       version: releaseOf(version),
-      revision: revisionOf(version),
+      protocolRevision: protocolRevisionOf(version),
     };
     const peer = { member, groupId, ...agreed, waitMs };
     const pings = new Pings(connection, (durationMs) => events.roundTrip(durationMs));

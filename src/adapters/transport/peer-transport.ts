@@ -234,9 +234,9 @@ export class PeerTransport implements Transport {
       addresses: () => this.#addressBook.addressesOf(name, this.#members),
       random: this.#options.random,
       events: {
-        connected: ({ member, agreedGroupId, version, revision }, address) => {
+        connected: ({ member, agreedGroupId, version, protocolRevision }, address) => {
           this.#addressBook.record(member, address);
-          this.#activeHandlers()?.connected(member, agreedGroupId, version, revision);
+          this.#activeHandlers()?.connected(member, agreedGroupId, version, protocolRevision);
         },
         disconnected: () => this.#activeHandlers()?.disconnected(name),
         failed: ({ code, message }, where) =>
@@ -266,9 +266,9 @@ export class PeerTransport implements Transport {
   #write(name: string, message: PeerMessage): boolean {
     try {
       const dialler = this.#diallers.get(name);
-      const revision = dialler?.peer?.revision ?? null;
-      if (dialler === undefined || revision === null) return false;
-      const downgraded = this.#codec.downgrade(revision, message);
+      const protocolRevision = dialler?.peer?.protocolRevision ?? null;
+      if (dialler === undefined || protocolRevision === null) return false;
+      const downgraded = this.#codec.downgrade(protocolRevision, message);
       const isCongested = dialler.queuedBytes > LOCK_BACKPRESSURE_BYTES;
       if (downgraded === null || (isCongested && this.#codec.yieldsToBackpressure(message))) return false;
       return dialler.send(this.#codec.encode(downgraded));

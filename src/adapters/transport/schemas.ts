@@ -1,6 +1,7 @@
 /**
- * The schemas of the election's messages. Beyond field types, the schemas enforce the structural rules of Raft: the entries of
- * an append are contiguous, and their terms never decrease. State shared with the disk format is in src/adapters/schemas.
+ * The schemas of the election's messages. Beyond field types, the schemas enforce the structural rules of Raft: the
+ * entries of an append are contiguous, and their terms never decrease. State shared with the disk format is in
+ * src/adapters/schemas.
  */
 import * as v from "valibot";
 import {

@@ -117,7 +117,7 @@ export const Service = v.object({
 });
 export type ServicePort = NonNullable<v.InferInput<typeof Service>["spec"]["ports"]>[number];
 
-export const Claim = v.object({ spec: v.object({ accessModes: list(v.string()) }) });
+export const VolumeClaim = v.object({ spec: v.object({ accessModes: list(v.string()) }) });
 
 export const DisruptionBudget = v.object({
   spec: v.object({ selector: v.nullish(SelectorSchema), unhealthyPodEvictionPolicy: text }),

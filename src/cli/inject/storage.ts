@@ -2,7 +2,7 @@
 import { normalize } from "node:path/posix";
 import { fieldOf } from "./document.ts";
 import type { Report } from "./report.ts";
-import { Claim, type Container, type Volume } from "./schemas.ts";
+import { VolumeClaim, type Container, type Volume } from "./schemas.ts";
 import { allContainers, neighborsOfKind, runningContainers, type Workload } from "./workload.ts";
 
 /** Volume types whose contents Kubernetes provides. */
@@ -40,10 +40,10 @@ function isUsed({ pod }: Workload, name: string | null | undefined): boolean {
   return uses.some((use) => use.name === name);
 }
 
-function checkClaim(workload: Workload, name: string, report: Report): void {
-  const claim = neighborsOfKind(workload, "/PersistentVolumeClaim").find((each) => each.name === name);
-  const modes = claim?.as(Claim).spec.accessModes ?? [];
-  if (claim === undefined) {
+function checkVolumeClaim(workload: Workload, name: string, report: Report): void {
+  const volumeClaim = neighborsOfKind(workload, "/PersistentVolumeClaim").find((each) => each.name === name);
+  const modes = volumeClaim?.as(VolumeClaim).spec.accessModes ?? [];
+  if (volumeClaim === undefined) {
     const message = `The claim ${name} is not in the input. Check that it is ReadWriteMany.`;
     report.found("unknown-claim", workload.title, message);
   } else if (!modes.includes("ReadWriteMany") && modes.some((mode) => mode.startsWith("ReadWriteOnce"))) {
@@ -87,7 +87,7 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
     ({ name }) => isUsed(workload, name) && !templates.includes(name),
   )) {
     const type = typeOf(volume);
-    if (volume.persistentVolumeClaim) checkClaim(workload, volume.persistentVolumeClaim.claimName, report);
+    if (volume.persistentVolumeClaim) checkVolumeClaim(workload, volume.persistentVolumeClaim.claimName, report);
     if (DISKS.has(type)) {
       report.found("read-write-once", title, `The ${type} volume ${volume.name} attaches to one node. ${REMEDY}`);
     }

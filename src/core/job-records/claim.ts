@@ -11,10 +11,12 @@ import { stateOf, withState } from "./outcome.ts";
 import { isRunning, type JobRecord, type RunState } from "./table.ts";
 
 /** Returns null if the run may start. */
-export function denialOf(record: JobRecord, claim: JobClaim, groupMs: number): Denial | null {
-  if (isRepeated(record, claim)) return null;
-  const { dueAt } = claim;
-  return dueAt === null ? denialByKeep(record, claim, groupMs) : denialByOccurrence(record, claim, dueAt, groupMs);
+export function denialOf(record: JobRecord, jobClaim: JobClaim, groupMs: number): Denial | null {
+  if (isRepeated(record, jobClaim)) return null;
+  const { dueAt } = jobClaim;
+  return dueAt === null
+    ? denialByKeep(record, jobClaim, groupMs)
+    : denialByOccurrence(record, jobClaim, dueAt, groupMs);
 }
 
 /** Whether the record already contains this claim. A claim that has been withdrawn must be recorded again. */
@@ -32,21 +34,26 @@ export function isAhead({ startedAt, dueAt }: JobClaim, groupMs: number): boolea
 }
 
 /** The claim must not have been denied. */
-export function afterClaim(current: JobRecord | undefined, claim: JobClaim, pod: string, groupMs: number): JobRecord {
-  const { name, run, calledAt, startedAt, keepMs, dueAt } = claim;
-  if (current !== undefined && isRepeated(current, claim)) {
+export function afterClaim(
+  current: JobRecord | undefined,
+  jobClaim: JobClaim,
+  pod: string,
+  groupMs: number,
+): JobRecord {
+  const { name, run, calledAt, startedAt, keepMs, dueAt } = jobClaim;
+  if (current !== undefined && isRepeated(current, jobClaim)) {
     // The client was disconnected for so long that its run was given up (J11).
     const isGivenUp = stateOf(current, run) === "interrupted";
-    return isGivenUp ? withState(current, run, initialState(claim, claim.retryFailed === true)) : current;
+    return isGivenUp ? withState(current, run, initialState(jobClaim, jobClaim.retryFailed === true)) : current;
   }
-  const history = current === undefined ? NO_HISTORY : credibleHistory(current, claim, groupMs);
+  const history = current === undefined ? NO_HISTORY : credibleHistory(current, jobClaim, groupMs);
   const isRetry =
     dueAt === null
-      ? current !== undefined && retriesLastRun(current, claim)
+      ? current !== undefined && retriesLastRun(current, jobClaim)
       : history.runs.some((each) => each.dueAt === dueAt && each.state === "failed");
-  const state = initialState(claim, isRetry);
-  const earlierKeepUntil = current === undefined ? 0 : earlierKeepEnd(current, claim, groupMs);
-  const period = periodOf(current, claim, groupMs) ?? current?.period;
+  const state = initialState(jobClaim, isRetry);
+  const earlierKeepUntil = current === undefined ? 0 : earlierKeepEnd(current, jobClaim, groupMs);
+  const period = periodOf(current, jobClaim, groupMs) ?? current?.period;
   const replacedRun = current && replacedRunOf(current);
   const record = {
     name,
@@ -75,13 +82,13 @@ function initialState({ reportsEnd }: JobClaim, isRetry: boolean): RunState {
 }
 
 /** J2, J10 and J12. */
-function denialByOccurrence(record: JobRecord, claim: JobClaim, dueAt: number, groupMs: number): Denial | null {
-  const { runs, floor } = credibleHistory(record, claim, groupMs);
-  if (followsShorterPeriod(record, claim, runs.at(-1)?.dueAt ?? 0) && periodOf(record, claim, groupMs) !== null)
+function denialByOccurrence(record: JobRecord, jobClaim: JobClaim, dueAt: number, groupMs: number): Denial | null {
+  const { runs, floor } = credibleHistory(record, jobClaim, groupMs);
+  if (followsShorterPeriod(record, jobClaim, runs.at(-1)?.dueAt ?? 0) && periodOf(record, jobClaim, groupMs) !== null)
     return null;
   const listed = runs.find((each) => each.dueAt === dueAt);
   if (listed !== undefined) {
-    if (listed.state === "failed" && claim.retryFailed === true) return null;
+    if (listed.state === "failed" && jobClaim.retryFailed === true) return null;
     return { cause: listed.run === record.run ? "lastRun" : "earlierRun", state: listed.state };
   }
   if (floor === null || dueAt > floor) return null;
@@ -89,8 +96,8 @@ function denialByOccurrence(record: JobRecord, claim: JobClaim, dueAt: number, g
 }
 
 /** Whether the latest occurrence falls into the claim's period, but belongs to another schedule (J12). */
-function followsShorterPeriod({ period }: JobRecord, claim: JobClaim, latest: number): boolean {
-  const { periodMs, dueAt, calledAt } = claim;
+function followsShorterPeriod({ period }: JobRecord, jobClaim: JobClaim, latest: number): boolean {
+  const { periodMs, dueAt, calledAt } = jobClaim;
   if (periodMs === undefined || dueAt === null) return false;
   // The claim's own schedule has no occurrence inside its period.
   if (latest !== dueAt) return latest > dueAt && latest < dueAt + periodMs;
@@ -102,21 +109,26 @@ function followsShorterPeriod({ period }: JobRecord, claim: JobClaim, latest: nu
  * Returns the record's `period` after the claim, or null if the claim does not change it. A shorter period does not
  * replace one that is still in progress, so two schedules can alternate during a rolling update (J12).
  */
-function periodOf(record: JobRecord | undefined, claim: JobClaim, groupMs: number): readonly [number, number] | null {
-  const { periodMs, dueAt } = claim;
+function periodOf(
+  record: JobRecord | undefined,
+  jobClaim: JobClaim,
+  groupMs: number,
+): readonly [number, number] | null {
+  const { periodMs, dueAt } = jobClaim;
   if (periodMs === undefined || dueAt === null) return null;
   const [knownMs, knownAt] = record?.period ?? [0, 0];
   const isLater = periodMs === knownMs ? dueAt > knownAt : periodMs > knownMs || dueAt >= knownAt + knownMs;
-  const isWrong = knownAt > Math.max(dueAt, horizonOf(claim, groupMs));
+  const isWrong = knownAt > Math.max(dueAt, horizonOf(jobClaim, groupMs));
   return isLater || isWrong ? [periodMs, dueAt] : null;
 }
 
 /** J3 and J10. */
-function denialByKeep(record: JobRecord, claim: JobClaim, groupMs: number): Denial | null {
-  if (retriesLastRun(record, claim)) return null;
-  const { calledAt, translatedAt = Infinity } = claim;
-  const keepEnd = keepEndFor(record, claim);
-  const isKept = calledAt < Math.max(keepEnd, earlierKeepEndFor(record, claim)) && isCredible(record, claim, groupMs);
+function denialByKeep(record: JobRecord, jobClaim: JobClaim, groupMs: number): Denial | null {
+  if (retriesLastRun(record, jobClaim)) return null;
+  const { calledAt, translatedAt = Infinity } = jobClaim;
+  const keepEnd = keepEndFor(record, jobClaim);
+  const isKept =
+    calledAt < Math.max(keepEnd, earlierKeepEndFor(record, jobClaim)) && isCredible(record, jobClaim, groupMs);
   // An offset between two schedulers' clocks would cancel much of a short keep time.
   const isShort = keepEnd - record.startedAt <= MAX_RETAINED_KEEP_MS;
   if (!isKept && !(isShort && keepEnd > 0 && translatedAt < keepEnd)) return null;
@@ -130,24 +142,24 @@ function retriesLastRun({ state, dueAt }: JobRecord, { retryFailed }: JobClaim):
 }
 
 /** A claim with a shorter keep time than the last run's comes from a changed schedule, and its own applies (J12). */
-function keepEndFor({ keepUntil, keepMs = 0 }: JobRecord, claim: JobClaim): number {
-  return claim.keepMs === 0 ? keepUntil : Math.max(0, keepUntil - Math.max(0, keepMs - claim.keepMs));
+function keepEndFor({ keepUntil, keepMs = 0 }: JobRecord, jobClaim: JobClaim): number {
+  return jobClaim.keepMs === 0 ? keepUntil : Math.max(0, keepUntil - Math.max(0, keepMs - jobClaim.keepMs));
 }
 
 /** A shorter keep time also applies to the earlier runs, which started before the last one. */
-function earlierKeepEndFor({ earlierKeepUntil = 0, startedAt, keepMs = 0 }: JobRecord, claim: JobClaim): number {
-  const isShorter = claim.keepMs > 0 && claim.keepMs < keepMs;
-  return isShorter ? Math.min(earlierKeepUntil, startedAt + claim.keepMs) : earlierKeepUntil;
+function earlierKeepEndFor({ earlierKeepUntil = 0, startedAt, keepMs = 0 }: JobRecord, jobClaim: JobClaim): number {
+  const isShorter = jobClaim.keepMs > 0 && jobClaim.keepMs < keepMs;
+  return isShorter ? Math.min(earlierKeepUntil, startedAt + jobClaim.keepMs) : earlierKeepUntil;
 }
 
 /**
  * Returns the end of the keep times before the claim, or 0. One that is still running is bounded, because the record
  * no longer has its length and a changed schedule could not shorten it.
  */
-function earlierKeepEnd(record: JobRecord, claim: JobClaim, groupMs: number): number {
-  if (!isCredible(record, claim, groupMs)) return 0;
-  const end = Math.max(keepEndFor(record, claim), record.earlierKeepUntil ?? 0);
-  return Math.min(end, claim.calledAt + Math.max(claim.keepMs, MAX_RETAINED_KEEP_MS));
+function earlierKeepEnd(record: JobRecord, jobClaim: JobClaim, groupMs: number): number {
+  if (!isCredible(record, jobClaim, groupMs)) return 0;
+  const end = Math.max(keepEndFor(record, jobClaim), record.earlierKeepUntil ?? 0);
+  return Math.min(end, jobClaim.calledAt + Math.max(jobClaim.keepMs, MAX_RETAINED_KEEP_MS));
 }
 
 /** Whatever is dated later is far ahead of both the claim's clock and the group's (J6). */
@@ -156,15 +168,15 @@ function horizonOf({ startedAt }: JobClaim, groupMs: number): number {
 }
 
 /** One pod whose clock is far ahead must not block a job until the other clocks have caught up (J6). */
-function isCredible({ startedAt }: JobRecord, claim: JobClaim, groupMs: number): boolean {
-  return startedAt <= Math.min(horizonOf(claim, groupMs), claim.calledAt + MAX_JOB_CLOCK_ERROR_MS);
+function isCredible({ startedAt }: JobRecord, jobClaim: JobClaim, groupMs: number): boolean {
+  return startedAt <= Math.min(horizonOf(jobClaim, groupMs), jobClaim.calledAt + MAX_JOB_CLOCK_ERROR_MS);
 }
 
 /** The same rule for occurrences. Those that a correct clock has claimed in advance stay while there is room. */
-function credibleHistory(record: JobRecord, claim: JobClaim, groupMs: number): History {
+function credibleHistory(record: JobRecord, jobClaim: JobClaim, groupMs: number): History {
   const { runs, floor } = historyOf(record);
-  const { calledAt, dueAt } = claim;
-  const [near, far] = [horizonOf(claim, groupMs), Math.max(calledAt, dueAt ?? 0) + MAX_JOB_CLOCK_ERROR_MS];
+  const { calledAt, dueAt } = jobClaim;
+  const [near, far] = [horizonOf(jobClaim, groupMs), Math.max(calledAt, dueAt ?? 0) + MAX_JOB_CLOCK_ERROR_MS];
   const isInTheWay = runs.length === MAX_JOB_OCCURRENCES || Math.max(floor ?? 0, record.startedAt) > near;
   const horizon = dueAt !== null && dueAt <= near && isInTheWay ? Math.min(near, far) : far;
   // The floor may also have covered occurrences that started on time, so it is lowered only as far as necessary.

@@ -9,8 +9,8 @@
  * that duration, grants made under the longer one may still be valid, possibly on a pod that no member can reach. This
  * class keeps an upper bound on their expiry, which leaders pass on to every follower (N10).
  *
- * Only the longest lease duration is persisted (by src/core/raft). A restart derives both the promise and the bound from it
- * (L4), and a successor group inherits it. It always covers the bound, and decreases as the bound runs down.
+ * Only the longest lease duration is persisted (by src/core/raft). A restart derives both the promise and the bound
+ * from it (L4), and a successor group inherits it. It always covers the bound, and decreases as the bound runs down.
  */
 import { assert } from "../../base/assert.ts";
 import { MAX_LEASE_DURATION_MS } from "../../base/limits.ts";

@@ -346,13 +346,13 @@ export class Core {
   }
 
   #receive(input: PeerInput, now: Now, out: Outbox): void {
-    const { from, message, isLegacy = false, supportsStretch = false, assumedRevision = null } = input;
+    const { from, message, isLegacy = false, supportsStretch = false, assumedPodRevision = null } = input;
     const state = this.#state;
     const progress = state.leadership?.progress.get(from.id);
     if (progress !== undefined) {
       progress.isLegacy = isLegacy;
       progress.supportsStretch = supportsStretch;
-      progress.revision ??= assumedRevision;
+      progress.revision ??= assumedPodRevision;
     }
     if (state.voters.length === 2 && state.isVoter(from.id)) state.tickets.otherVoterContactAt = now.monotonicMs;
     switch (message.kind) {

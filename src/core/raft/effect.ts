@@ -96,7 +96,7 @@ export interface PeerInput {
   /** The sender runs 0.7.0 or later. */
   readonly supportsStretch?: boolean;
   /** The sender's revision, as far as the node can tell without a report from the sender. */
-  readonly assumedRevision?: string | null;
+  readonly assumedPodRevision?: string | null;
 }
 
 /** Operations on job records from one pod. They are ignored unless the given leadership is still current. */

@@ -1,5 +1,6 @@
 /**
- * The Raft messages. A field that is renamed here must keep its name on the wire (src/adapters/transport/wire-names.ts).
+ * The Raft messages. A field that is renamed here must keep its name on the wire
+ * (src/adapters/transport/wire-names.ts).
  *
  * Every message carries a term. Clocks of different nodes are never compared, so messages carry durations rather than
  * times; rounds and origin timestamps are only echoed back to the node that created them. Messages do not name their

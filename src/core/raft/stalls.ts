@@ -1,4 +1,4 @@
-/** Detects stalls, and stretches the leader's lease in response (L9). src/core/lease/stretch.ts determines by how much. */
+/** Detects stalls, and stretches the leader's lease in response (L9). src/core/lease/stretch.ts says by how much. */
 import { type HolderMs, type LogIndex, logIndex, type MemberId, type Now } from "../../base/types.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound } from "./replication.ts";

@@ -40,9 +40,9 @@ export class ClockOffsets {
   }
 
   /** Adds the time of the call on the clock of the last run's scheduler, if that clock is known (J3). */
-  translate(claim: JobClaim, recordOf: (name: string) => JobRecord | undefined, monotonicMs: number): JobClaim {
-    const scheduler = this.#schedulers.get(claim.name);
-    if (scheduler === undefined || scheduler.run !== recordOf(claim.name)?.run) return claim;
-    return { ...claim, translatedAt: monotonicMs - (claim.startedAt - claim.calledAt) + scheduler.offsetMs };
+  translate(jobClaim: JobClaim, recordOf: (name: string) => JobRecord | undefined, monotonicMs: number): JobClaim {
+    const scheduler = this.#schedulers.get(jobClaim.name);
+    if (scheduler === undefined || scheduler.run !== recordOf(jobClaim.name)?.run) return jobClaim;
+    return { ...jobClaim, translatedAt: monotonicMs - (jobClaim.startedAt - jobClaim.calledAt) + scheduler.offsetMs };
   }
 }

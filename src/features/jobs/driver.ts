@@ -1,8 +1,8 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
 import type { Member, Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { type JobReply, type JobRequest, MIN_REVISION_NAMED_FORGET } from "./api.ts";
-import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS } from "../../ports/transport.ts";
+import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
+import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Effects, Input } from "../../core/raft/effect.ts";
 import type { JobRecord } from "../../core/job-records/table.ts";
@@ -20,7 +20,7 @@ export interface JobDriverOptions {
   readonly operations: JobOperations;
   readonly leaseDurationMs: number;
   /** Whether the peer implements this revision of the protocol. A peer of unknown version is assumed to. */
-  readonly supportsRevision: (revision: number, peer: Member) => boolean;
+  readonly supports: (protocolRevision: number, peer: Member) => boolean;
   readonly send: (to: Member, message: JobRequest | JobReply) => void;
   /** Submits an input to the Raft core. */
   readonly offer: (input: Input) => boolean;
@@ -54,15 +54,15 @@ export class JobDriver implements JobReplica {
   }
 
   supportsJobs(member: Member): boolean {
-    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOBS, member);
+    return member.id === this.#options.self.id || this.#options.supports(MIN_PROTOCOL_REVISION_JOBS, member);
   }
 
   supportsOutcomes(member: Member): boolean {
-    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_JOB_OUTCOMES, member);
+    return member.id === this.#options.self.id || this.#options.supports(MIN_PROTOCOL_REVISION_JOB_OUTCOMES, member);
   }
 
   supportsNamedForget(member: Member): boolean {
-    return member.id === this.#options.self.id || this.#options.supportsRevision(MIN_REVISION_NAMED_FORGET, member);
+    return member.id === this.#options.self.id || this.#options.supports(MIN_PROTOCOL_REVISION_NAMED_FORGET, member);
   }
 
   leadership(): LeadershipView {

@@ -111,7 +111,7 @@ interface Attempt {
 export class PendingJob {
   readonly #host: JobClaims;
   readonly #lock: string;
-  readonly #claim: JobClaim;
+  readonly #jobClaim: JobClaim;
   readonly #validationError: TenureError | null;
   readonly #receivedAt: MonotonicMs;
   readonly #unwatch: () => void;
@@ -130,7 +130,7 @@ export class PendingJob {
     const times = { calledAt, startedAt: calledAt, keepMs: Math.ceil(run.keepMs), dueAt };
     this.#host = host;
     this.#lock = lock;
-    this.#claim = {
+    this.#jobClaim = {
       kind: "claim",
       name: run.name ?? lock,
       run: hashOf(run.run),
@@ -139,10 +139,10 @@ export class PendingJob {
       ...(run.periodMs !== undefined && { periodMs: Math.min(Math.ceil(run.periodMs), MAX_JOB_TIME_MS) }),
       ...(run.retryFailed === true && { retryFailed: true }),
     };
-    this.#validationError = validate(this.#claim);
+    this.#validationError = validate(this.#jobClaim);
     this.#receivedAt = now.monotonicMs;
     this.#onChange = onChange;
-    this.#unwatch = host.jobs.watch(this.#claim.name, () => {
+    this.#unwatch = host.jobs.watch(this.#jobClaim.name, () => {
       if (this.#attempt !== null) this.#attempt.isOutdated = true;
       this.#onChange?.();
     });
@@ -165,9 +165,9 @@ export class PendingJob {
     const attempt: Attempt = { token, outcome: null, isOutdated: false };
     this.#attempt = attempt;
     const { jobs, requests } = this.#host;
-    jobs.trackRun(this.#claim.run, () => this.#onChange !== null || requests.holdOf(this.#lock)?.token === token);
+    jobs.trackRun(this.#jobClaim.run, () => this.#onChange !== null || requests.holdOf(this.#lock)?.token === token);
     jobs.submit(
-      () => ({ ...this.#claim, startedAt: this.#clientWallMs() }),
+      () => ({ ...this.#jobClaim, startedAt: this.#clientWallMs() }),
       (outcome) => {
         attempt.outcome = outcome;
         this.#onChange?.();
@@ -180,11 +180,11 @@ export class PendingJob {
   refusal(): Obstacle<DrainCause | "already-ran"> | TenureError | null {
     if (this.#validationError !== null) return this.#validationError;
     const { requests, clock } = this.#host;
-    const { name, calledAt, keepMs } = this.#claim;
+    const { name, calledAt, keepMs } = this.#jobClaim;
     const outcome = this.#attempt?.outcome ?? null;
     if (outcome?.kind === "full") return tableIsFull(name);
     const duplicate = this.#knownDuplicate();
-    if (duplicate?.cause === "tooOld") return occurrenceIsTooOld(this.#claim);
+    if (duplicate?.cause === "tooOld") return occurrenceIsTooOld(this.#jobClaim);
     if (duplicate !== null && !this.#awaitsOutcome(duplicate)) return { holder: duplicate.pod, reason: "already-ran" };
     if (requests.drainCause !== null) return { holder: null, reason: requests.drainCause };
     // A run in an older pod leaves no record, and the keep time of its lock may have ended by now (J9).
@@ -220,11 +220,11 @@ export class PendingJob {
   deny<Reason extends string>(obstacle: Obstacle<Reason>): Obstacle<Reason | "already-ran"> & JobSkip {
     const found = this.#knownDuplicate() ?? this.#duplicateIn(this.#latest);
     const duplicate = found?.cause === "tooOld" ? null : found;
-    const skip = duplicate ? skipOfDuplicate(duplicate, this.#claim, this.#host.podName) : skipOfObstacle(obstacle);
+    const skip = duplicate ? skipOfDuplicate(duplicate, this.#jobClaim, this.#host.podName) : skipOfObstacle(obstacle);
     this.#observe(duplicate !== null || obstacle.reason === "kept" ? "duplicate" : "busy", skip);
     if (obstacle.reason === "already-ran") this.detach();
     else this.cancel();
-    if (duplicate === null || this.#claim.dueAt === null)
+    if (duplicate === null || this.#jobClaim.dueAt === null)
       return { holder: obstacle.holder, reason: obstacle.reason, ...skip };
     return { holder: duplicate.pod, reason: "already-ran", ...skip };
   }
@@ -239,7 +239,7 @@ export class PendingJob {
   /** The job has not started and will not. */
   cancel(): void {
     this.detach();
-    if (this.#mayBeClaimed) this.#host.jobs.amend(this.#claim.name, this.#claim.run, 0);
+    if (this.#mayBeClaimed) this.#host.jobs.amend(this.#jobClaim.name, this.#jobClaim.run, 0);
   }
 
   /** Stops waiting but leaves any claim in place, because the client may repeat the request on a new connection. */
@@ -263,7 +263,7 @@ export class PendingJob {
     { keepMs, outcome }: { readonly keepMs?: number; readonly outcome?: ReportedOutcome },
   ): void {
     const { jobs, clock } = this.#host;
-    const { name, run, calledAt, dueAt } = this.#claim;
+    const { name, run, calledAt, dueAt } = this.#jobClaim;
     const wallMs = this.#clientWallMs();
     const isWithdrawn = keepMs === 0 && outcome === undefined;
     // A 0.6.0 leader may only have confirmed a claim that its predecessor recorded as running (J13).
@@ -275,20 +275,20 @@ export class PendingJob {
     if (keepMs !== undefined) jobs.amend(name, run, isWithdrawn ? 0 : Math.ceil(wallMs + keepMs));
     const isMixed = this.#attempt?.outcome?.isMixed === true || jobs.driver?.isMixed === true;
     const comparesWallClocks = dueAt === null && !this.recordsOutcome;
-    const isRetained = needsRetention({ keepMs: keepMs ?? this.#claim.keepMs, comparesWallClocks, isMixed });
-    const retainMs = Math.min(keepMs ?? calledAt + this.#claim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
+    const isRetained = needsRetention({ keepMs: keepMs ?? this.#jobClaim.keepMs, comparesWallClocks, isMixed });
+    const retainMs = Math.min(keepMs ?? calledAt + this.#jobClaim.keepMs - wallMs, MAX_LOCK_KEEP_MS);
     if (hold !== null) this.#host.requests.release(hold, isRetained ? retainMs : 0);
   }
 
   get #latest(): JobRecord | undefined {
-    return this.#host.jobs.driver?.latest(this.#claim.name);
+    return this.#host.jobs.driver?.latest(this.#jobClaim.name);
   }
 
   /** Whether this request has claimed the run, or the same request on an earlier connection has. */
   get #mayBeClaimed(): boolean {
     if (this.#attempt !== null) return true;
     const record = this.#latest;
-    return record !== undefined && isRepeated(record, this.#claim);
+    return record !== undefined && isRepeated(record, this.#jobClaim);
   }
 
   /** How long the request waits for a lock that one pod holds. */
@@ -302,21 +302,21 @@ export class PendingJob {
     const duplicate = this.#duplicateIn(record);
     if (duplicate !== null && this.#awaitsOutcome(duplicate)) return IN_FLIGHT_MS;
     // The holder may have crashed before it claimed the occurrence (J2).
-    if (this.#claim.dueAt !== null) return jobWaitMs;
+    if (this.#jobClaim.dueAt !== null) return jobWaitMs;
     // The holder may be about to claim the same run, which would make this skip a routine one.
     const mayBeUnclaimed = duplicate === null && !isRunning(record?.state);
-    return mayBeUnclaimed && this.#claim.keepMs > IN_FLIGHT_MS ? IN_FLIGHT_MS : 0;
+    return mayBeUnclaimed && this.#jobClaim.keepMs > IN_FLIGHT_MS ? IN_FLIGHT_MS : 0;
   }
 
   /** A run that the record shows as in progress may have just failed, so a retry is not denied at once. */
   #awaitsOutcome({ state }: Duplicate): boolean {
-    return this.#claim.retryFailed === true && isRunning(state);
+    return this.#jobClaim.retryFailed === true && isRunning(state);
   }
 
   /** Returns the leader's denial, or that of this pod's replica if it is conclusive. */
   #knownDuplicate(): Duplicate | null {
     const { jobs } = this.#host;
-    const { name, dueAt } = this.#claim;
+    const { name, dueAt } = this.#jobClaim;
     const outcome = this.#attempt?.outcome;
     if (outcome?.kind === "duplicate") return { ...(outcome.denial ?? this.#denialOfOldLeader()), pod: outcome.pod };
     const committed = this.#duplicateIn(jobs.driver?.committed(name));
@@ -335,18 +335,18 @@ export class PendingJob {
   }
 
   #duplicateIn(record: JobRecord | undefined): Duplicate | null {
-    const denial = record && denialOf(record, this.#claim, unixMs(this.#host.clock));
+    const denial = record && denialOf(record, this.#jobClaim, unixMs(this.#host.clock));
     return denial ? { ...denial, pod: record.pod } : null;
   }
 
   #observe(outcome: JobRequestOutcome, skip?: JobSkip): void {
     const details = skip && { reason: skip.message, routine: skip.routine };
-    const { name, dueAt } = this.#claim;
+    const { name, dueAt } = this.#jobClaim;
     this.#host.observe({ kind: "jobRequested", name, dueAt, outcome, ...details });
   }
 
   #clientWallMs(): number {
-    return this.#claim.calledAt + Math.floor(this.#host.clock.monotonic() - this.#receivedAt);
+    return this.#jobClaim.calledAt + Math.floor(this.#host.clock.monotonic() - this.#receivedAt);
   }
 }
 

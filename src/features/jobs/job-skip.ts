@@ -20,16 +20,16 @@ const STATES: Readonly<Record<RunState, string>> = {
 };
 
 /** @param ownPod a run without a due time in the same pod is more likely an earlier run than the same one */
-export function skipOfDuplicate({ cause, state, pod }: Duplicate, claim: JobClaim, ownPod: string): JobSkip {
-  const isRetry = claim.retryFailed === true;
+export function skipOfDuplicate({ cause, state, pod }: Duplicate, jobClaim: JobClaim, ownPod: string): JobSkip {
+  const isRetry = jobClaim.retryFailed === true;
   if (cause === "keep") {
     const remedy =
-      claim.dueAt === null
+      jobClaim.dueAt === null
         ? "repeat it later, or pass a shorter keep time"
         : "a Raft leader older than 0.7.0 applies it to occurrences too";
     return { routine: false, message: `the call is within the keep time of the last run, in ${pod}; ${remedy}` };
   }
-  const subject = claim.dueAt === null ? "the call is within the keep time of a run that" : "this occurrence";
+  const subject = jobClaim.dueAt === null ? "the call is within the keep time of a run that" : "this occurrence";
   const message = `${subject} ${STATES[state]}${cause === "lastRun" ? ` in ${pod}` : ""}`;
   if (state === "failed" && !isRetry) {
     return { routine: false, message: `${message}; set the option to retry failed runs to run it again` };
@@ -38,7 +38,7 @@ export function skipOfDuplicate({ cause, state, pod }: Duplicate, claim: JobClai
     return { routine: false, message: `${message}, and cannot be retried because its outcome was not recorded` };
   }
   const isHealthy = isRunning(state) || state === "succeeded" || state === "unknown";
-  return { routine: isHealthy && (claim.dueAt !== null || pod !== ownPod), message };
+  return { routine: isHealthy && (jobClaim.dueAt !== null || pod !== ownPod), message };
 }
 
 export function skipOfObstacle({ holder, reason }: Obstacle): JobSkip {

@@ -13,10 +13,10 @@ import {
   nameSchema,
   type Schema,
 } from "../../adapters/schemas/state.ts";
-import { MIN_REVISION_JOB_OUTCOMES, MIN_REVISION_JOBS } from "../../ports/transport.ts";
+import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { integer } from "../../adapters/transport/schemas.ts";
-import { type JobReply, type JobRequest, MIN_REVISION_NAMED_FORGET } from "./api.ts";
+import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
 
 const wholeMsUpTo = (maxMs: number): Schema<number> => v.pipe(count, v.maxValue(maxMs));
 
@@ -78,10 +78,10 @@ const jobReply: Schema<JobReply> = v.object({
 
 export const JOB_MESSAGES: MessageFormat = {
   schemas: { jobRequest, jobReply },
-  downgrade(revision, message: JobRequest | JobReply) {
-    if (revision < MIN_REVISION_JOBS) return null;
-    const unnamed = revision < MIN_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
-    return revision < MIN_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
+  downgrade(protocolRevision, message: JobRequest | JobReply) {
+    if (protocolRevision < MIN_PROTOCOL_REVISION_JOBS) return null;
+    const unnamed = protocolRevision < MIN_PROTOCOL_REVISION_NAMED_FORGET ? withoutLastRuns(message) : message;
+    return protocolRevision < MIN_PROTOCOL_REVISION_JOB_OUTCOMES ? withoutOutcomes(unnamed) : unnamed;
   },
 };
 

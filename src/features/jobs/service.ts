@@ -41,7 +41,7 @@ export class NodeJobs implements Hooks {
       maxJobs: this.#maxJobs,
       operations: this.operations,
       leaseDurationMs: options.timing.leaseDurationMs,
-      supportsRevision: (revision, peer) => peers.supportsRevision(revision, peer),
+      supports: (protocolRevision, peer) => peers.supports(protocolRevision, peer),
       send: (to, message) => void options.transport.send(to, message),
     });
     this.operations.attach(this.#driver);

@@ -4,13 +4,13 @@ import type { TenureNode } from "../../node/node.ts";
 import type { Group, Hooks } from "../../ports/hooks.ts";
 import type { JobOperations } from "../jobs/operations.ts";
 import type { LocalLocks } from "./pod/local-locks.ts";
-import { isLockMessage, MIN_REVISION_LARGE_TABLES } from "./protocol/message.ts";
+import { isLockMessage, MIN_PROTOCOL_REVISION_LARGE_TABLES } from "./protocol/message.ts";
 
 /** How long to wait for the Raft leader to acknowledge the release of named locks. Failing that, they expire. */
 const RELEASE_ACK_TIMEOUT_MS = 1_000;
 
 export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: JobOperations): Hooks {
-  const isOlder = (member: Member): boolean => !peers.supportsRevision(MIN_REVISION_LARGE_TABLES, member);
+  const isOlder = (member: Member): boolean => !peers.supports(MIN_PROTOCOL_REVISION_LARGE_TABLES, member);
   let core: Group["core"] | null = null;
   /** When this member reported the release of its locks, during its shutdown. */
   let releaseReportedAt: MonotonicMs | null = null;

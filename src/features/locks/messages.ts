@@ -27,10 +27,10 @@ import {
   type PermitUpdateRow,
   type ShareReportRow,
   type ShareUpdateRow,
-  MIN_REVISION_FAIRNESS,
-  MIN_REVISION_LOCKS,
-  MIN_REVISION_SHARES,
-  withoutRevision5,
+  MIN_PROTOCOL_REVISION_FAIRNESS,
+  MIN_PROTOCOL_REVISION_LOCKS,
+  MIN_PROTOCOL_REVISION_SHARES,
+  withoutProtocolRevision5,
   withoutShares,
   yieldsToBackpressure,
 } from "./protocol/message.ts";
@@ -219,10 +219,10 @@ export const LOCK_MESSAGES: MessageFormat = {
     lockTable: lockTableChunkSchema,
   } satisfies SchemasOf<LockMessage>,
   wireNames: WIRE_NAMES,
-  downgrade(revision, message: LockMessage) {
-    if (revision < MIN_REVISION_LOCKS) return null;
-    const supported = revision < MIN_REVISION_FAIRNESS ? withoutRevision5(message) : message;
-    return revision < MIN_REVISION_SHARES ? withoutShares(supported) : supported;
+  downgrade(protocolRevision, message: LockMessage) {
+    if (protocolRevision < MIN_PROTOCOL_REVISION_LOCKS) return null;
+    const supported = protocolRevision < MIN_PROTOCOL_REVISION_FAIRNESS ? withoutProtocolRevision5(message) : message;
+    return protocolRevision < MIN_PROTOCOL_REVISION_SHARES ? withoutShares(supported) : supported;
   },
   yieldsToBackpressure,
 };

@@ -5,7 +5,7 @@ import { isLockName } from "../../base/lock-name.ts";
 import {
   type LockDetails,
   LOCKS_PER_PAGE,
-  MIN_REVISION_OPERATOR,
+  MIN_PROTOCOL_REVISION_OPERATOR,
   type OperatorRequest,
   type OperatorResponse,
 } from "./api.ts";
@@ -58,5 +58,5 @@ const operatorResponse: Schema<OperatorResponse> = v.object({
 
 export const OPERATOR_MESSAGES: MessageFormat = {
   schemas: { operatorRequest, operatorResponse },
-  downgrade: (revision, message) => (revision < MIN_REVISION_OPERATOR ? null : message),
+  downgrade: (protocolRevision, message) => (protocolRevision < MIN_PROTOCOL_REVISION_OPERATOR ? null : message),
 };

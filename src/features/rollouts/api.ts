@@ -45,9 +45,9 @@ export interface VerdictsMessage {
 }
 
 /** The first protocol revision that supports this message. */
-export const MIN_REVISION_VERDICTS = 6;
+export const MIN_PROTOCOL_REVISION_VERDICTS = 6;
 /** From this protocol revision on, a leader starts a trial even if no proven revision has pods. */
-export const MIN_REVISION_EVERY_TRIAL = 7;
+export const MIN_PROTOCOL_REVISION_EVERY_TRIAL = 7;
 
 /** Outlives the pod's membership in a group, unlike `Storage`. Errors are reported, but are not fatal. */
 export interface VerdictStore {

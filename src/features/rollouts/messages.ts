@@ -6,7 +6,7 @@ import { workloadName } from "../programs/messages.ts";
 import { count, list, nameSchema, type Schema } from "../../adapters/schemas/state.ts";
 import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { podRevision } from "../../adapters/transport/schemas.ts";
-import { MIN_REVISION_VERDICTS } from "./api.ts";
+import { MIN_PROTOCOL_REVISION_VERDICTS } from "./api.ts";
 
 const record: Schema<RevisionRecord> = v.object({
   revision: podRevision,
@@ -31,5 +31,5 @@ export const ROLLOUT_MESSAGES: MessageFormat = {
   schemas: {
     verdicts: v.object({ kind: v.literal("verdicts"), records: verdictList, view: v.exactOptional(rolloutView) }),
   },
-  downgrade: (revision, message) => (revision < MIN_REVISION_VERDICTS ? null : message),
+  downgrade: (protocolRevision, message) => (protocolRevision < MIN_PROTOCOL_REVISION_VERDICTS ? null : message),
 };

@@ -1,7 +1,7 @@
 /**
  * The handovers that the sidecar starts by itself: from an idle application to an active one, the takeovers of
- * src/core/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which compares
- * them.
+ * src/core/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which
+ * compares them.
  */
 import type { TenureError } from "../../base/errors.ts";
 import type { MonotonicMs, Now } from "../../base/types.ts";

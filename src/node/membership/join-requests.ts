@@ -112,7 +112,7 @@ export class JoinRequests {
       .filter(({ id }) => !core.isRemoved(id) && members.every((known) => known.id !== id));
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
-    const history = { addedAt: this.#addedAt, votersSince, claims: seats.update(view.peers, now) };
+    const history = { addedAt: this.#addedAt, votersSince, bids: seats.update(view.peers, now) };
     const wanted = nextChange({ view, self, timing, joiners, ...history, publishedTickets, now });
     if (wanted !== null) return this.#propose(wanted, view, now);
     if (core.mayChange(now)) this.#postponeNextCheck(view, now);

@@ -2,8 +2,8 @@
  * The membership policy: a pure function that selects the next member for the Raft leader to add, promote, demote or
  * remove. It uses single-server changes, and new members catch up as learners (Ongaro's dissertation, chapter 4).
  *
- * A wrong decision here can cost availability but never mutual exclusion, because src/core/raft/change.ts rejects unsafe
- * changes. The policy plans with the members that are responsive, and roll-call.ts confirms that they still are.
+ * A wrong decision here can cost availability but never mutual exclusion, because src/core/raft/change.ts rejects
+ * unsafe changes. The policy plans with the members that are responsive, and roll-call.ts confirms that they still are.
  */
 import { MAX_MEMBERS, MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
@@ -21,8 +21,8 @@ import { demandRank } from "../../core/raft/succession.ts";
 import { ownerOf } from "../../core/raft/tickets.ts";
 import type { CoreView, PeerView } from "../../core/raft/view.ts";
 
-/** The claims of members to a voter's seat, beyond their current status. */
-export interface SeatClaims {
+/** The bids of members for a voter's seat, beyond their current status. */
+export interface SeatBids {
   /** The member that the leader wants to hand over to. */
   readonly requested: MemberId | null;
   /** The highest `demandRank` that the member has reported lately. */
@@ -40,7 +40,7 @@ export interface MembershipInput {
   readonly addedAt: ReadonlyMap<MemberId, MonotonicMs>;
   /** When the number of voters last changed, as far as this leader knows. */
   readonly votersSince: MonotonicMs;
-  readonly claims: SeatClaims;
+  readonly bids: SeatBids;
   /** The recovery tickets that this node last saw in the Lease. */
   readonly publishedTickets: readonly string[];
   readonly now: Now;
@@ -182,15 +182,15 @@ function demoteLocksOnly({ view, voters }: Group): MemberChange | null {
 }
 
 /**
- * Gives a seat to a learner with a better claim than a voter. The promotion comes first, because an even number of
+ * Gives a seat to a learner with a better bid than a voter. The promotion comes first, because an even number of
  * voters tolerates as many failures as one voter fewer. With four voters, `demoteSurplus` completes the swap.
  */
 function swapVoter(group: Group): MemberChange | null {
   const { view, voters } = group;
-  const claimant = claimantOf(group);
-  if (voters.length + 1 <= MAX_VOTERS) return claimant === null ? null : { kind: "promote", id: claimant.member.id };
+  const bidder = bidderOf(group);
+  if (voters.length + 1 <= MAX_VOTERS) return bidder === null ? null : { kind: "promote", id: bidder.member.id };
   // A leader that is about to hand over may be leaving, which frees a seat.
-  const isDue = (mayHold(view) || claimant !== null) && !awaitsTicket(group);
+  const isDue = (mayHold(view) || bidder !== null) && !awaitsTicket(group);
   return isDue && !awaitsResponse(group) ? demoteLast(group) : null;
 }
 
@@ -199,7 +199,7 @@ function swapVoter(group: Group): MemberChange | null {
  * that one of those survives any failure that the group survives. Recent demand counts too, which keeps the seats from
  * following every pause of an application, unless no voter is left to hand over to.
  */
-function claimantOf(group: Group): PeerState | null {
+function bidderOf(group: Group): PeerState | null {
   const { view, voters, standbys } = group;
   const best = standbys.find((standby) => standby.isRequested || demandRank(standby) > 0);
   const last = voters.toSorted(byPreference).at(-1);
@@ -265,7 +265,7 @@ function demoteSurplus(group: Group): MemberChange | null {
   return demoteLast(group);
 }
 
-/** Spares a voter with more current demand than all others, because it would claim its seat again at once. */
+/** Spares a voter with more current demand than all others, because it would bid for its seat again at once. */
 function demoteLast({ view, voters }: Group): MemberChange | null {
   const rivals = [view, ...voters.filter(({ isResponsive, leaving }) => isResponsive && !leaving)];
   const isNeeded = (voter: PeerState): boolean =>
@@ -288,7 +288,7 @@ function hasResponsiveQuorum(voters: readonly PeerState[]): boolean {
   return 1 + voters.filter(({ isResponsive }) => isResponsive).length >= majoritySize(voters.length + 1);
 }
 
-/** Orders members by their claim to a seat, the best first. */
+/** Orders members by their bid for a seat, the best first. */
 function byPreference(a: PeerState, b: PeerState): number {
   return (
     Number(b.isResponsive) - Number(a.isResponsive) ||
@@ -325,7 +325,7 @@ function groupOf(input: MembershipInput): Group {
   return { ...input, others, voters, standbys, newestLearners };
 }
 
-function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, peer: PeerView): PeerState {
+function peerStateOf({ view, timing, now, addedAt, bids }: MembershipInput, peer: PeerView): PeerState {
   const { member, lastContactAt, ackedRoundSentAt, matchIndex } = peer;
   // For a member that has never responded, count from the election or from its addition, whichever is later.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
@@ -334,6 +334,6 @@ function peerStateOf({ view, timing, now, addedAt, claims }: MembershipInput, pe
   const isAwaited = !isResponsive && sinceContactMs <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
   const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || isKeepingUp(peer.lagMs, timing));
-  const [isRequested, recentDemand] = [claims.requested === member.id, claims.recentDemandOf(member.id)];
+  const [isRequested, recentDemand] = [bids.requested === member.id, bids.recentDemandOf(member.id)];
   return { ...peer, isVoter, sinceContactMs, isResponsive, isAwaited, isCaughtUp, isRequested, recentDemand };
 }

@@ -1,5 +1,5 @@
 /**
- * Tracks the claims of members to a voter's seat, as input to the membership policy: which applications have recently
+ * Tracks the bids of members for a voter's seat, as input to the membership policy: which applications have recently
  * requested leadership, and which learner the Raft leader wants to hand over to.
  */
 import { SEAT_RETENTION_MS } from "../../base/limits.ts";
@@ -8,7 +8,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Core } from "../../core/raft/core.ts";
 import { demandRank } from "../../core/raft/succession.ts";
 import type { PeerView } from "../../core/raft/view.ts";
-import type { SeatClaims } from "./policy.ts";
+import type { SeatBids } from "./policy.ts";
 
 export interface SeatRequestsOptions {
   readonly core: Core;
@@ -36,9 +36,9 @@ export class SeatRequests {
     return core.committedConfiguration.voters.every(({ id }) => id !== requested.id);
   }
 
-  /** Records the current demand of the members, and returns their claims. */
-  update(peers: readonly PeerView[], { monotonicMs: at }: Now): SeatClaims {
-    const isRecent = (claim: { readonly at: MonotonicMs }): boolean => at - claim.at <= SEAT_RETENTION_MS;
+  /** Records the current demand of the members, and returns their bids. */
+  update(peers: readonly PeerView[], { monotonicMs: at }: Now): SeatBids {
+    const isRecent = (bid: { readonly at: MonotonicMs }): boolean => at - bid.at <= SEAT_RETENTION_MS;
     this.#peaks = new Map(
       peers.map((peer) => {
         const [peak, demand] = [this.#peaks.get(peer.member.id), demandRank(peer)];

@@ -8,8 +8,8 @@ import { recorded } from "../../../scripts/release/history.ts";
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { ungroupedLegacyPeerOf } from "../../../src/adapters/transport/codec.ts";
-import { type PeerMessage, REVISION } from "../../../src/ports/transport.ts";
-import { createHandshake, revisionOf, createWelcome } from "../../../src/adapters/transport/handshake.ts";
+import { type PeerMessage, PROTOCOL_REVISION } from "../../../src/ports/transport.ts";
+import { createHandshake, protocolRevisionOf, createWelcome } from "../../../src/adapters/transport/handshake.ts";
 import type { Hello, WireFrame } from "../../../src/adapters/transport/wire.ts";
 import { DECODERS, type GoldenFrame, goldenFrames, messageOf, readFrames } from "../../support/golden-frames.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
@@ -90,10 +90,10 @@ describe("dfe0d0e", () => {
     const hello = frames.find(({ value }) => value.kind === "hello")?.value as unknown as Hello;
     const local = { group: "app", groupId: null, self: peerAt("app-1", 2), version: "0.2.0", waitMs: 5_000 };
     const ours = createHandshake("hello", local, "app-0");
-    expect([revisionOf(hello.version), revisionOf(ours.version)]).toEqual([0, REVISION]);
+    expect([protocolRevisionOf(hello.version), protocolRevisionOf(ours.version)]).toEqual([0, PROTOCOL_REVISION]);
     expect(fieldsOf(ours)).toEqual(fieldsOf(hello));
     expect(Object.keys(createWelcome(hello, local))).toEqual(Object.keys(hello));
-    expect(createWelcome(ours, local)).toMatchObject({ waitMs: 5_000, version: `0.2.0 r${REVISION}` });
+    expect(createWelcome(ours, local)).toMatchObject({ waitMs: 5_000, version: `0.2.0 r${PROTOCOL_REVISION}` });
   });
 });
 

@@ -1,4 +1,6 @@
-/** Group-wide invariants that must hold after every command. Per-member invariants are in src/core/raft/invariants.ts. */
+/**
+ * Group-wide invariants that must hold after every command. Per-member invariants are in src/core/raft/invariants.ts.
+ */
 import { assert } from "../../../src/base/assert.ts";
 import type { MemberId } from "../../../src/base/types.ts";
 import type { Entry } from "../../../src/core/raft/entry.ts";

@@ -1,6 +1,6 @@
 /**
- * Property test of src/core/raft under random commands: at most one holder, one leader of a term at a time, rising tokens,
- * no lost committed entry, and a holder after recovery.
+ * Property test of src/core/raft under random commands: at most one holder, one leader of a term at a time, rising
+ * tokens, no lost committed entry, and a holder after recovery.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

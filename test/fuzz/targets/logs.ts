@@ -1,5 +1,6 @@
 /**
- * Log files with arbitrary content and valid checksums (src/adapters/storage), as another version might have written them.
+ * Log files with arbitrary content and valid checksums (src/adapters/storage), as another version might have written
+ * them.
  *
  * An input is a JSON list with one value for each record after the file header. Invariant: an accepted log has no gaps,
  * its terms never decrease, and it round-trips.

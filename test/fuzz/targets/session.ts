@@ -1,5 +1,5 @@
 /**
- * The messages of a session (src/features/locks/session/codec.ts, src/features/locks/session), against a one-pod group in simulated time.
+ * The messages of a session (src/features/locks/session), against a one-pod group in simulated time.
  *
  * An input is a sequence of lines. A line with only a number lets that many milliseconds pass, and an empty line
  * reconnects. Invariants: nothing throws, a token of a lock is granted anew only once, and a closed session leaves no

@@ -5,7 +5,7 @@ import { unixMs } from "../../../src/ports/wall-clock.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { JobRecord } from "../../../src/core/job-records/table.ts";
 import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
-import { NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/node-world.ts";
+import { type NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
 
 /** The time for which the client libraries wait for a result. */
@@ -75,7 +75,7 @@ export class JobPods {
   /** Makes the other pods treat this one as a version with that revision of the peer protocol. */
   pretendRevision(old: number, oldRevision: number): void {
     for (const pod of this.world.ordinals()) {
-      vi.spyOn(this.world.node(pod).peers, "supportsRevision").mockImplementation(
+      vi.spyOn(this.world.node(pod).peers, "supports").mockImplementation(
         (revision, { name }) => revision <= oldRevision || name !== `app-${old}`,
       );
     }

@@ -1,5 +1,5 @@
 /** Applications that poll a simulated pod for a named lock or a share. */
-import { NodeLocks } from "../../../src/features/locks/service.ts";
+import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { LockResponse } from "../../../src/features/locks/api.ts";
 import type { NodeWorld, PodOptions } from "../../simulation/node-world.ts";
 import { shareRequestFor } from "./lock-pods.ts";

@@ -1,7 +1,7 @@
 /**
- * The send queue of one connection, with the limits of src/adapters/transport. As with a TLS socket, no write completes within
- * the event loop turn that made it: a message counts as queued until the link has carried it, and a link that is cut
- * or clogged carries nothing.
+ * The send queue of one connection, with the limits of src/adapters/transport. As with a TLS socket, no write completes
+ * within the event loop turn that made it: a message counts as queued until the link has carried it, and a link that is
+ * cut or clogged carries nothing.
  */
 import { LOCK_BACKPRESSURE_BYTES, MAX_PEER_QUEUE_BYTES } from "../../../src/base/limits.ts";
 import { yieldsToBackpressure } from "../../../src/features/locks/protocol/message.ts";

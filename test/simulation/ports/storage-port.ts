@@ -18,7 +18,9 @@ import { check } from "../violation.ts";
 
 const NO_STATE: HardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
 
-/** src/adapters/storage replaces its file to save an identity or a snapshot, and syncs both the file and the directory. */
+/**
+ * src/adapters/storage replaces its file to save an identity or a snapshot, and syncs both the file and the directory.
+ */
 const REWRITE_SYNCS = 2;
 
 /** The durable state, which is all that survives a restart. */

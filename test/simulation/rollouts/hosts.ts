@@ -5,7 +5,7 @@ import type { NodeApplication } from "../../../src/node/services/application.ts"
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { MachineClock } from "../clocks.ts";
 import { outsideMicrotasks } from "../microtasks.ts";
-import { NodeWorld, type PodOptions } from "../node-world.ts";
+import { type PodOptions, FeatureWorld } from "../node-world.ts";
 import type { Scheduler } from "../scheduler.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
@@ -40,7 +40,7 @@ export async function advance({ scheduler }: Hosts, durationMs: number): Promise
 }
 
 /** The current source, with all checks and faults of the main simulator. */
-export class CurrentHosts extends NodeWorld implements Hosts {
+export class CurrentHosts extends FeatureWorld implements Hosts {
   get slots(): number {
     return this.env.machines.length;
   }

@@ -17,7 +17,7 @@ import { NodeApplication } from "../../../src/node/services/application.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
 import type { LockRequest, LockResponse } from "../../../src/features/locks/api.ts";
-import { type LocalPeer, REVISION, type TransportHandlers } from "../../../src/ports/transport.ts";
+import { type LocalPeer, PROTOCOL_REVISION, type TransportHandlers } from "../../../src/ports/transport.ts";
 import { DiskStorage } from "../../../src/adapters/storage/disk-storage.ts";
 import { type Released, releasedPath } from "../../support/released.ts";
 import { decodeDiallerFrame, encode, downgradeMessage } from "../../support/codec.ts";
@@ -54,7 +54,7 @@ interface Program<L> extends Omit<Release, "version" | "createServices"> {
 
 export const CURRENT: Release = {
   version: "current",
-  revision: REVISION,
+  revision: PROTOCOL_REVISION,
   TenureError,
   DiskStorage,
   KubernetesGroupLease,

@@ -1,5 +1,5 @@
 /**
- * Runs the named-lock state machine (src/features/locks/protocol) for one replica: it supplies inputs and the time, carries out
+ * Runs the named-lock state machine for one replica: it supplies inputs and the time, carries out
  * the effects, and sets the timer for the next tick. Nothing here waits for a disk write.
  */
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../../base/limits.ts";

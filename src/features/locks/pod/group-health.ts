@@ -2,7 +2,7 @@
 import type { Member, Now } from "../../../base/types.ts";
 import { majoritySize } from "../../../core/lease/majority.ts";
 import type { CommonReason } from "../../../ports/application.ts";
-import { MIN_REVISION_LOCKS } from "../protocol/message.ts";
+import { MIN_PROTOCOL_REVISION_LOCKS } from "../protocol/message.ts";
 import type { GroupHealth } from "./status.ts";
 import type { Peers } from "../../../node/peers.ts";
 import type { Replica } from "../../../node/replica.ts";
@@ -21,13 +21,13 @@ export class NodeGroupHealth implements GroupHealth {
     this.#node = node;
   }
 
-  explainUnknown(revision: number, now: Now): CommonReason | "old-version" {
+  explainUnknown(protocolRevision: number, now: Now): CommonReason | "old-version" {
     const { replica, isOutsideGroup } = this.#node;
     if (replica === null) return isOutsideGroup ? "joining" : "starting";
     const { reason } = replica.lock.status(now);
     const isGroupHealthy = reason === "holder" || reason === "other-process" || reason === "follower";
     if (!isGroupHealthy) return reason;
-    return this.#isUnsupported(replica, revision, now) ? "old-version" : "waiting";
+    return this.#isUnsupported(replica, protocolRevision, now) ? "old-version" : "waiting";
   }
 
   isGroupLeaseExpired(now: Now): boolean {
@@ -35,15 +35,15 @@ export class NodeGroupHealth implements GroupHealth {
   }
 
   /** Whether the leader lacks the revision, or fewer than a quorum of the voters support named locks. */
-  #isUnsupported({ core }: Replica, revision: number, now: Now): boolean {
+  #isUnsupported({ core }: Replica, protocolRevision: number, now: Now): boolean {
     const { self, peers } = this.#node;
     const { voters } = core.configuration;
     // The usual case is cheap, because every request that has to wait is explained.
-    if (voters.every((voter) => voter.id === self?.id || peers.supportsRevision(revision, voter))) return false;
+    if (voters.every((voter) => voter.id === self?.id || peers.supports(protocolRevision, voter))) return false;
     const { leader } = core.lockView(now);
     const votersBelow = (minimum: number): readonly Member[] =>
-      voters.filter((voter) => voter.id !== self?.id && !peers.supportsRevision(minimum, voter));
-    const withLocks = voters.length - votersBelow(MIN_REVISION_LOCKS).length;
-    return withLocks < majoritySize(voters.length) || votersBelow(revision).some(({ id }) => id === leader);
+      voters.filter((voter) => voter.id !== self?.id && !peers.supports(minimum, voter));
+    const withLocks = voters.length - votersBelow(MIN_PROTOCOL_REVISION_LOCKS).length;
+    return withLocks < majoritySize(voters.length) || votersBelow(protocolRevision).some(({ id }) => id === leader);
   }
 }

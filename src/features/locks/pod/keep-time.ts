@@ -1,9 +1,9 @@
 /**
  * Every decision that this pod makes about a keep time (J3).
  *
- * The job record is the primary mechanism: it denies claims (src/core/job-records) and tries (`denialOf`), and delays grants
- * (src/features/locks/protocol/leader/recorded-keeps.ts). Where a record is not enough, the pod also retains the lock.
- * `needsRetention` alone decides that, for jobs and for plain locks.
+ * The job record is the primary mechanism: it denies claims (src/core/job-records) and tries (`denialOf`), and delays
+ * grants (src/features/locks/protocol/leader/recorded-keeps.ts). Where a record is not enough, the pod also retains the
+ * lock. `needsRetention` alone decides that, for jobs and for plain locks.
  */
 import { isKeptAt } from "../../../core/job-records/rules.ts";
 import type { LocalHold } from "../protocol/effect.ts";

@@ -22,9 +22,9 @@ import type { NodeEvent } from "../../../ports/observer.ts";
 import type { JobRun } from "../../jobs/api.ts";
 import {
   type LockMessage,
-  MIN_REVISION_LOCKS,
-  MIN_REVISION_PERMITS,
-  MIN_REVISION_SHARES,
+  MIN_PROTOCOL_REVISION_LOCKS,
+  MIN_PROTOCOL_REVISION_PERMITS,
+  MIN_PROTOCOL_REVISION_SHARES,
 } from "../protocol/message.ts";
 import type { Extension } from "../../../core/lease/issued-deadline.ts";
 import type { LeaseTiming } from "../../../core/lease/timing.ts";
@@ -140,7 +140,7 @@ export class LocalLocks {
   onGroupChange(now?: Now): void {
     if (this.#notifications.isEmpty) return;
     const { group, clock } = this.#options;
-    const reason = group.explainUnknown(MIN_REVISION_LOCKS, now ?? clock.now());
+    const reason = group.explainUnknown(MIN_PROTOCOL_REVISION_LOCKS, now ?? clock.now());
     if (reason === this.#unknownReason) return;
     this.#unknownReason = reason;
     this.#notify(this.#notifications.topics, "change");
@@ -286,7 +286,7 @@ export class LocalLocks {
     const { holder, reason: known } = status === undefined || this.#isStale(status, now) ? UNKNOWN_LOCK : status;
     if (known === "too-many-locks") return this.#refuse(interest);
     const isLocal = known === "follower" && holder === this.#options.podName;
-    const reason = isLocal ? "other-process" : this.#reasonOf(known, MIN_REVISION_PERMITS, now);
+    const reason = isLocal ? "other-process" : this.#reasonOf(known, MIN_PROTOCOL_REVISION_PERMITS, now);
     return { kind: "waiting", holder, client: null, reason, isAnswered: holder !== null, isTaken: holder !== null };
   }
 
@@ -407,7 +407,7 @@ export class LocalLocks {
     if (status.reason === "too-many-locks") return this.#refuse(interest);
     const { holder, client } = status;
     const isOwnKeep = status.reason === "follower" && this.#keepTimes.isOwnKeep(interest.name, holder);
-    const reason = isOwnKeep ? "kept" : this.#reasonOf(status.reason, MIN_REVISION_LOCKS, now);
+    const reason = isOwnKeep ? "kept" : this.#reasonOf(status.reason, MIN_PROTOCOL_REVISION_LOCKS, now);
     const isTaken = status.isAnswered && (holder !== null || reason === "kept");
     const isAnswered = status.isAnswered || LASTING_REASONS.has(reason);
     return { kind: "waiting", holder, client, reason, isAnswered, isTaken };
@@ -422,17 +422,17 @@ export class LocalLocks {
   #explainShare(share: ShareInterest, status: ShareStatus, now: Now): Assigned | Refused {
     if (status.reason === "too-many-locks" && this.holdsOf(share).length === 0) return this.#refuse(share);
     const known = status.reason === "too-many-locks" ? "unknown" : status.reason;
-    const reason = this.#reasonOf(known, MIN_REVISION_SHARES, now);
+    const reason = this.#reasonOf(known, MIN_PROTOCOL_REVISION_SHARES, now);
     return { ...status, kind: "assigned", reason, isAnswered: status.isAnswered || LASTING_REASONS.has(reason) };
   }
 
   /** Completes a reason of the lock protocol, which knows neither the state of the group nor the cause of a drain. */
   #reasonOf<Known extends string>(
     reason: Known | "unknown",
-    revision: number,
+    protocolRevision: number,
     now: Now,
   ): Known | ReturnType<GroupHealth["explainUnknown"]> {
-    if (reason === "unknown") return this.#options.group.explainUnknown(revision, now);
+    if (reason === "unknown") return this.#options.group.explainUnknown(protocolRevision, now);
     return reason === "ineligible" ? (this.#requests.drainCause ?? reason) : reason;
   }
 

@@ -7,8 +7,8 @@ import type { LockReason, ShareReason } from "../api.ts";
 
 /** Explains why the leader has not reported the status of a lock. */
 export interface GroupHealth {
-  /** @param revision the protocol revision that the leader needs for the request. */
-  explainUnknown(revision: number, now: Now): CommonReason | "old-version";
+  /** @param protocolRevision what the leader needs for the request. */
+  explainUnknown(protocolRevision: number, now: Now): CommonReason | "old-version";
   /** If so, no pod holds a lock, and the leader sends no updates that could correct an earlier one. */
   isGroupLeaseExpired(now: Now): boolean;
 }

@@ -241,7 +241,7 @@ export function rowCountOf({ rows, shares = [], permits = [] }: LockReport | Loc
 }
 
 /** Downgrades a message for a peer of revision 4 or earlier. */
-export function withoutRevision5(message: LockMessage): LockMessage {
+export function withoutProtocolRevision5(message: LockMessage): LockMessage {
   switch (message.kind) {
     case "lockReport": {
       const { permits: _, isPartial: __, firstRound: ___, ...known } = message;
@@ -298,11 +298,11 @@ export function isLockMessage(message: { readonly kind: string }): message is Lo
 }
 
 /** The first protocol revisions that support named locks and shares, respectively. */
-export const MIN_REVISION_LOCKS = 2;
-export const MIN_REVISION_SHARES = 3;
+export const MIN_PROTOCOL_REVISION_LOCKS = 2;
+export const MIN_PROTOCOL_REVISION_SHARES = 3;
 /** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
-export const MIN_REVISION_FAIRNESS = 5;
+export const MIN_PROTOCOL_REVISION_FAIRNESS = 5;
 /** The first protocol revision that supports requests for a permit of a semaphore. */
-export const MIN_REVISION_PERMITS = 5;
+export const MIN_PROTOCOL_REVISION_PERMITS = 5;
 /** The first protocol revision whose leaders renew holds before they know them by name (N12). */
-export const MIN_REVISION_LARGE_TABLES = 5;
+export const MIN_PROTOCOL_REVISION_LARGE_TABLES = 5;

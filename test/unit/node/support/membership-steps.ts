@@ -146,7 +146,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
     joiners: podsOf(joiners),
     addedAt: new Map(),
     votersSince: ago(votersStableMs),
-    claims: {
+    bids: {
       requested: scenario.requested === undefined ? null : pod(scenario.requested).id,
       recentDemandOf: (id) => {
         const peer = view.peers.find(({ member }) => member.id === id);

@@ -6,7 +6,7 @@ import {
   type LockMessage,
   type LockTableChunk,
   type LockUpdate,
-  withoutRevision5,
+  withoutProtocolRevision5,
 } from "../../../../../src/features/locks/protocol/message.ts";
 import { memberAt } from "../../../../support/cluster.ts";
 import { reportOf, LockFixture, SELF, TTL } from "./support/fixture.ts";
@@ -120,7 +120,7 @@ describe("a successor", () => {
 
   it.each([
     ["for as long as the predecessor would have", tableOf(), TTL - 40],
-    ["for one TTL if the table does not state their expiry", tableOf().map(withoutRevision5), TTL],
+    ["for one TTL if the table does not state their expiry", tableOf().map(withoutProtocolRevision5), TTL],
   ])("waits for the predecessor's grants %s (N4)", (_, table, endMs) => {
     const fixture = successor(table);
     fixture.receive(endMs - 1, TWO, reportOf(endMs - 1, { waitedMs: 0, isSubscribed: true }, { round: 9 }));
