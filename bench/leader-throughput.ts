@@ -11,7 +11,7 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { FLAGS } from "../test/support/sidecar.ts";
+import { FLAGS, MAIN } from "../test/support/sidecar.ts";
 import { cpuMs, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
 import { median, renderTable, type Row, scalarRow } from "./statistics.ts";
@@ -32,36 +32,64 @@ interface Server {
   readonly port: number;
 }
 
-/** Measures the leader of a real group. Each round takes about 2 s. */
-export async function measureLeaderCost(rounds: number): Promise<readonly Row[]> {
+/**
+ * Measures the leader of a real group. Each round takes about 2 s.
+ *
+ * @param baseline The bundle of another version, whose leader takes turns too.
+ */
+export async function measureLeaderCost(rounds: number, baseline?: string): Promise<readonly Row[]> {
   const child = spawn(process.execPath, [...FLAGS, "-e", BARE], { stdio: ["ignore", "pipe", "inherit"] });
   try {
     const bare = { pid: pidOf(child), port: Number(await once(child.stdout, "data")) };
-    return await withGroup(async (group) => {
-      const holder = await group.holder();
-      return compare({ pid: pidOf(holder.child), port: holder.ports.api }, bare, rounds);
-    });
+    return await withLeader(MAIN, (own) =>
+      baseline === undefined
+        ? compare([["", own]], bare, rounds)
+        : withLeader(baseline, (other) =>
+            compare(
+              [
+                ["", own],
+                [" on the baseline", other],
+              ],
+              bare,
+              rounds,
+            ),
+          ),
+    );
   } finally {
     child.kill();
   }
 }
 
+function withLeader<T>(main: string, run: (leader: Server) => Promise<T>): Promise<T> {
+  return withGroup(
+    async (group) => {
+      const holder = await group.holder();
+      return run({ pid: pidOf(holder.child), port: holder.ports.api });
+    },
+    { main },
+  );
+}
+
 /** Reports the median of the per-round ratios. */
-async function compare(sidecar: Server, bare: Server, rounds: number): Promise<readonly Row[]> {
-  const measure = async (durationMs: number): Promise<Record<"poll" | "longPoll" | "bare", number>> => ({
-    poll: await cpuUsPerRequest(sidecar, POLL, durationMs),
-    bare: await cpuUsPerRequest(bare, POLL, durationMs),
-    longPoll: await cpuUsPerRequest(sidecar, LONG_POLL, durationMs),
-  });
-  const results = [await measure(WARM_UP_MS)];
-  for (let round = 0; round < rounds; round += 1) results[round] = await measure(ROUND_MS);
-  const rowOf = (label: string, kind: "poll" | "longPoll"): Row => {
-    const ratio = median(results.map((each) => each[kind] / each.bare)).toFixed(2);
-    const [ownUs, bareUs] = [median(results.map((each) => each[kind])), median(results.map((each) => each.bare))];
-    const value = `${ratio} x (${ownUs.toFixed(0)} vs. ${bareUs.toFixed(0)} µs)`;
+async function compare(
+  leaders: readonly (readonly [suffix: string, Server])[],
+  bare: Server,
+  rounds: number,
+): Promise<readonly Row[]> {
+  const cases = leaders.flatMap(([suffix, server]) => [
+    { label: `GET /leader with a client ID${suffix}`, server, path: POLL, us: [] as number[] },
+    { label: `the same as a long poll${suffix}`, server, path: LONG_POLL, us: [] as number[] },
+  ]);
+  const floor = { server: bare, path: POLL, us: [] as number[] };
+  for (const { server, path } of [floor, ...cases]) await cpuUsPerRequest(server, path, WARM_UP_MS);
+  for (let round = 0; round < rounds; round += 1) {
+    for (const { server, path, us } of [floor, ...cases]) us.push(await cpuUsPerRequest(server, path, ROUND_MS));
+  }
+  return cases.map(({ label, us }) => {
+    const ratio = median(us.map((each, round) => each / (floor.us[round] ?? Number.NaN))).toFixed(2);
+    const value = `${ratio} x (${median(us).toFixed(0)} vs. ${median(floor.us).toFixed(0)} µs)`;
     return scalarRow(`CPU time of ${label}, vs. bare node:http`, value, "2 x", rounds);
-  };
-  return [rowOf("GET /leader with a client ID", "poll"), rowOf("the same as a long poll", "longPoll")];
+  });
 }
 
 async function cpuUsPerRequest({ pid, port }: Server, path: string, durationMs: number): Promise<number> {

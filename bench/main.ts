@@ -34,7 +34,7 @@ installed.
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30)
   --baseline FILE
-                the dist/main.js of another version, which then takes turns in the benchmark "locks"
+                the dist/main.js of another version, which then takes turns in the benchmarks "leader" and "locks"
   --help        print this help
 `;
 
@@ -91,7 +91,7 @@ async function etcd(): Promise<readonly Row[]> {
 
 function leader(): Promise<readonly Row[]> {
   log("GET /leader with keep-alive, alternating with a bare node:http server …");
-  return measureLeaderCost(quick ? 5 : 15);
+  return measureLeaderCost(quick ? 5 : 15, values.baseline);
 }
 
 async function footprint(): Promise<readonly Row[]> {

@@ -1,10 +1,12 @@
 /**
  * Applies the same faults to tenure and to client-go's leader election at the same time, and prints one Markdown table
- * row per fault. The arguments select rows by name; the default is all rows. run.sh prepares the cluster.
+ * row per fault. The arguments select rows by name; the default is all rows. `--runs N` repeats the row `api-outage`
+ * and those of LANES. run.sh prepares the cluster.
  */
 import { existsSync } from "node:fs";
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import { cpuMs, residentMiB } from "../footprint.ts";
 import { ApiProxy } from "./api-proxy.ts";
 import { outcomeOf } from "./beats.ts";
@@ -96,7 +98,12 @@ const ROWS = [
   "api-outage",
   "api-replaced",
 ];
-const selected = process.argv.length > 2 ? process.argv.slice(2) : ROWS;
+const { values, positionals } = parseArgs({
+  options: { runs: { type: "string", default: "1" } },
+  allowPositionals: true,
+});
+const runs = Array.from({ length: Number(values.runs) }, (_, each) => each);
+const selected = positionals.length > 0 ? positionals : ROWS;
 const isSelected = ([row]: readonly [string, unknown]): boolean => selected.includes(row);
 
 async function freeze(processes: readonly number[]): Promise<void> {
@@ -163,14 +170,25 @@ async function runLane(lane: Readonly<Record<string, PodFault>>, index: number):
   const faults = Object.entries(lane).filter(isSelected);
   const measuresIdle = index === 0 && selected.includes("idle");
   if (faults.length === 0 && !measuresIdle) return;
-  const elections = await install(`lane${index}`);
+  const runOnce = async (elections: readonly Election[]): Promise<void> => {
+    if (measuresIdle) printRow("idle", await Promise.all(elections.map(measureIdle)));
+    for (const [row, fault] of faults) {
+      const turnMs = row.endsWith("-all") ? TURN_MS : 0;
+      const cells = elections.map((each, at) => applyPodFault(each, fault, (LANES.length * at + index) * turnMs));
+      printRow(row, await Promise.all(cells));
+    }
+  };
+  // The first lane repeats its short rows on the same pods. In the others, each run has its own pods and its own turns.
+  const sets: (readonly Election[])[] = [];
+  for (const each of index === 0 ? [0] : runs) sets.push(await install(`lane${index}-${each}`));
   await delay(WARM_UP_MS);
-  if (measuresIdle) printRow("idle", await Promise.all(elections.map(measureIdle)));
-  for (const [row, fault] of faults) {
-    const turnMs = row.endsWith("-all") ? TURN_MS : 0;
-    const cells = elections.map((election, at) => applyPodFault(election, fault, (LANES.length * at + index) * turnMs));
-    printRow(row, await Promise.all(cells));
-  }
+  const turnsMs = LANES.length * SYSTEMS.length * TURN_MS;
+  await Promise.all(
+    sets.map(async (elections, at) => {
+      await delay(at * turnsMs);
+      for (const _ of index === 0 ? runs : [0]) await runOnce(elections);
+    }),
+  );
 }
 
 /** Whether force-deleted pods release their group is a race, so `force-delete-all` shows only one of two outcomes. */
@@ -226,10 +244,13 @@ async function runSlowFaults(): Promise<void> {
 async function runApiOutage(): Promise<void> {
   if (!selected.includes("api-outage")) return;
   const elections = await install("outage");
-  await delay(SETTLE_MS);
-  const startMs = nowMs();
-  await interruptApiServer(OUTAGE_MS);
-  printRow("api-outage", await Promise.all(elections.map((election) => measure(election, startMs))));
+  for (const _ of runs) {
+    await Promise.all(elections.map((election) => election.waitUntilHealthy()));
+    await delay(SETTLE_MS);
+    const startMs = nowMs();
+    await interruptApiServer(OUTAGE_MS);
+    printRow("api-outage", await Promise.all(elections.map((election) => measure(election, startMs))));
+  }
 }
 
 /** Observes the longest lease in full, because a leader that cannot renew it continues until nearly its end. */
@@ -281,6 +302,7 @@ async function runNodeFailure(): Promise<void> {
 
 const unknown = selected.filter((row) => !ROWS.includes(row));
 if (unknown.length > 0) throw new Error(`unknown rows: ${unknown.join(", ")}; expected any of ${ROWS.join(", ")}`);
+if (runs.length === 0) throw new Error(`invalid --runs ${values.runs}: expected 1 or more`);
 await run("kubectl", ["create", "namespace", NAMESPACE]);
 console.log("| Row | tenure | tenure, spot preset | client-go, default | client-go, tuned | Load average |");
 console.log("| --- | --- | --- | --- | --- | --- |");

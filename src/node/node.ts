@@ -1,6 +1,7 @@
 /**
- * One pod's part in the election. It joins a group or bootstraps one, passes peer messages to its replica, keeps the
- * group lease renewed, reports changes to the application, and finally leaves.
+ * One pod's part in the election. It finds its peers (`PeerSearch`) and joins their group or bootstraps one
+ * (`ReplicaManager`). As a member, its `Replica` elects a leader and renews the leader lease, while `GroupLeaseManager`
+ * renews the group lease. services/application.ts answers `GET /leader` from that state, until the pod leaves.
  *
  * When the group ends or removes the pod, it starts again under a new incarnation (docs/internals/group-lease.md).
  *
@@ -226,6 +227,38 @@ export class TenureNode {
     return transport.connectedId(to.name) === to.id && transport.sendTo(to.name, message);
   }
 
+  /** Whether the Lease names an unreleased group while this pod is not in any. */
+  get isOutsideGroup(): boolean {
+    const record = this.#leaseManager.observed?.object?.record ?? null;
+    return this.replicas.current === null && record !== null && !record.isReleased;
+  }
+
+  get bootstrapWait(): BootstrapWait | null {
+    const { observed, lastError } = this.#leaseManager;
+    const now = this.options.clock.now();
+    if (lastError !== null || this.awaitsIncompatiblePeers) return null;
+    const wait = bootstrapWaitOf(observed, this.#leaseManager.bootstrapPlan(now), now);
+    if (wait === null || (this.replica?.localGroup(now).role ?? "leaderless") !== "leaderless") return null;
+    const connected = this.replica?.core.members.filter((member) => this.peers.isConnected(member)) ?? [];
+    return { ...wait, ...this.#search.survivorsOf(observed?.object?.record?.groupId, connected, now) };
+  }
+
+  /**
+   * Whether this pod is outside a group that appears to be lost, rather than unable to reach it. Either the group's
+   * renewal is overdue, or this pod has never seen a renewal and all pods of the Service are waiting too.
+   */
+  get awaitsLostGroup(): boolean {
+    const [wait, record] = [this.bootstrapWait, this.#leaseManager.observed?.object?.record ?? null];
+    if (wait === null || record === null || !this.#needsGroup || this.#search.lastError !== null) return false;
+    const hasSeenRenewal = this.#leaseManager.validityOf(record.groupId) !== null;
+    return wait.overdueInMs === 0 || (!hasSeenRenewal && this.#search.isEveryPodWaiting);
+  }
+
+  /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */
+  get awaitsIncompatiblePeers(): boolean {
+    return this.replicas.current === null && this.#search.incompatiblePeers.isAnyKnown(this.options.clock.monotonic());
+  }
+
   // Electing a leader: peer messages go to the replica, and each batch of its core comes back
 
   #handlers(): TransportHandlers {
@@ -310,12 +343,8 @@ export class TenureNode {
     if (eventKinds.includes("removed")) return this.#onRemoved();
     if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
     replica.reconcileMembership(now);
-    const manager = this.#leaseManager;
-    replica.triggers.tick(now, manager.observed?.lastResponseAt ?? null);
-    const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
-    replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
-    const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);
-    if (isPlanDue || replica.mayNeedGroupLeaseWrite(eventKinds, now)) manager.wakeDebounced();
+    replica.triggers.tick(now, this.#leaseManager.observed?.lastResponseAt ?? null);
+    this.#updateGroupLease(replica, eventKinds, now);
   }
 
   #onReplicaEvent(event: NodeEvent): void {
@@ -329,6 +358,14 @@ export class TenureNode {
   /** The Lease as last observed, and the last error in accessing it. */
   get groupLease(): Pick<GroupLeaseManager, "observed" | "lastError" | "failingMs"> {
     return this.#leaseManager;
+  }
+
+  #updateGroupLease(replica: Replica, eventKinds: readonly string[], now: Now): void {
+    const manager = this.#leaseManager;
+    const isStoreUnavailable = manager.isStoreUnavailable(replica.recoveryTiming.slowRequestMs, now);
+    replica.updateTicketPolicy(isStoreUnavailable, manager.isTicketInUse);
+    const isPlanDue = needsTicketWrite(replica.core.ticketPlan(now), manager.observed?.object?.record ?? null);
+    if (isPlanDue || replica.mayNeedGroupLeaseWrite(eventKinds, now)) manager.wakeDebounced();
   }
 
   #localState(now: Now): LocalState {
@@ -373,7 +410,7 @@ export class TenureNode {
     }
   }
 
-  // Answering the application and the operator, through src/node/services
+  // Answering: the services learn of every change that may affect `/leader`
 
   onChange(listener: (now?: Now) => void): () => void {
     this.#listeners.add(listener);
@@ -389,38 +426,6 @@ export class TenureNode {
 
   observe(event: NodeEvent): void {
     this.options.observer.observe(event);
-  }
-
-  /** Whether the Lease names an unreleased group while this pod is not in any. */
-  get isOutsideGroup(): boolean {
-    const record = this.#leaseManager.observed?.object?.record ?? null;
-    return this.replicas.current === null && record !== null && !record.isReleased;
-  }
-
-  get bootstrapWait(): BootstrapWait | null {
-    const { observed, lastError } = this.#leaseManager;
-    const now = this.options.clock.now();
-    if (lastError !== null || this.awaitsIncompatiblePeers) return null;
-    const wait = bootstrapWaitOf(observed, this.#leaseManager.bootstrapPlan(now), now);
-    if (wait === null || (this.replica?.localGroup(now).role ?? "leaderless") !== "leaderless") return null;
-    const connected = this.replica?.core.members.filter((member) => this.peers.isConnected(member)) ?? [];
-    return { ...wait, ...this.#search.survivorsOf(observed?.object?.record?.groupId, connected, now) };
-  }
-
-  /**
-   * Whether this pod is outside a group that appears to be lost, rather than unable to reach it. Either the group's
-   * renewal is overdue, or this pod has never seen a renewal and all pods of the Service are waiting too.
-   */
-  get awaitsLostGroup(): boolean {
-    const [wait, record] = [this.bootstrapWait, this.#leaseManager.observed?.object?.record ?? null];
-    if (wait === null || record === null || !this.#needsGroup || this.#search.lastError !== null) return false;
-    const hasSeenRenewal = this.#leaseManager.validityOf(record.groupId) !== null;
-    return wait.overdueInMs === 0 || (!hasSeenRenewal && this.#search.isEveryPodWaiting);
-  }
-
-  /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */
-  get awaitsIncompatiblePeers(): boolean {
-    return this.replicas.current === null && this.#search.incompatiblePeers.isAnyKnown(this.options.clock.monotonic());
   }
 
   // Leaving

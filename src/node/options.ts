@@ -1,4 +1,4 @@
-/** The ports and settings that a node is constructed from. main.ts supplies the real adapters. */
+/** The ports and settings that a node is constructed from. sidecar.ts supplies the real adapters. */
 import { MAX_INPUT_QUEUE, SNAPSHOT_PART_RECORDS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../core/lease/timing.ts";

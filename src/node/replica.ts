@@ -192,6 +192,7 @@ export class Replica {
         // Grants can outlive their replica (N11), but its incarnation must not send anything more.
         if (!this.#isStopped) this.#unsent.send(to, message, isRetained);
       },
+      setHandoverPolicy: (policy) => void (this.triggers.policy = policy),
     };
     this.#runner.start();
     for (const feature of features) feature.enterGroup?.(group);
@@ -209,6 +210,10 @@ export class Replica {
   reconcileMembership(now: Now): void {
     const change = this.joinRequests.reconcile(now, this.#options.publishedTickets());
     if (change !== null) this.offer({ kind: "change", change });
+    this.#probeDiskIfDue(now);
+  }
+
+  #probeDiskIfDue(now: Now): void {
     const { voters, learners } = this.core.configuration;
     if (voters.length > 1 || learners.length === 0 || now.monotonicMs < this.#nextDiskProbeAtMs) return;
     const { timing } = this.#options.node;

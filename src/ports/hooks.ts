@@ -2,10 +2,12 @@
  * The calls that the node makes to each optional feature, in the order of the features. The election works without any.
  * src/feature.ts has the other parts of a feature, which concern the adapters.
  */
+import type { TenureError } from "../base/errors.ts";
 import type { FencingToken, Member, Now } from "../base/types.ts";
 import type { JobRecord } from "../core/job-records/table.ts";
 import type { Core } from "../core/raft/core.ts";
 import type { Effects, Input } from "../core/raft/effect.ts";
+import type { Intent } from "../core/succession/causes.ts";
 import type { ClusterResponse, PastTenure } from "./application.ts";
 import type { FeatureMessage } from "./transport.ts";
 
@@ -27,13 +29,31 @@ export interface Group extends Arrival {
   readonly offer: (input: Input) => boolean;
   /** Does nothing once the pod has left this group. A retained message is sent as soon as its recipient connects. */
   readonly send: (to: Member, message: FeatureMessage, isRetained: boolean) => void;
+  /** At most one feature may call this. */
+  readonly setHandoverPolicy: (policy: HandoverPolicy) => void;
+}
+
+/** A feature's influence on who leads. It cannot affect mutual exclusion. */
+export interface HandoverPolicy {
+  /** The handover that is due, if any. It takes precedence over the others. */
+  readonly intent: Intent | null;
+  /** Whether this pod should rank below all others. */
+  readonly isLastResort: boolean;
+  /** Whether anonymous requests count as demand even without an application timeout. */
+  readonly countsEveryRequest: boolean;
+  tick(now: Now): void;
+  /** Whether a working leader may hand over to this pod on its own initiative. */
+  permits(target: string | null): boolean;
+  /** Called while the application is being drained for an intent of any origin. */
+  onDraining(intent: Intent, nowMs: number): void;
+  onSettled(error: TenureError | null, nowMs: number): void;
 }
 
 export interface Hooks {
   /** Called before the node reads its disk. Null if the feature has stored nothing. */
   load?(): Promise<void> | null;
   enterGroup?(group: Group): void;
-  /** Called after each batch of the core, once its messages have been sent. */
+  /** Called after each batch of the core from `enterGroup` on, once its messages have been sent. */
   afterBatch?(batch: readonly Effects[], now: Now): void;
   onConnected?(peer: Member): void;
   /** Receives the messages of all features, from the members of the current group. */
@@ -44,7 +64,7 @@ export interface Hooks {
   onDrain?(cause: DrainCause | null, timeoutMs: number): void;
   /** A pod that is shutting down remains a member until every feature agrees. */
   mayLeave?(now: Now): boolean;
-  /** @param keepsHolds Grants stay valid in the next group (N11). If there is none, another call follows with false. */
+  /** Must be idempotent. With `keepsHolds`, grants stay valid until the next call of this or `enterGroup` (N11). */
   leaveGroup?(keepsHolds: boolean): void;
   /** For how long grants may outlast the promises of the group. A release and an older member wait for that (N13). */
   overhangMs?(now: Now): number;

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { Candidate } from "./support/candidates.ts";
 import { JobPods } from "./support/job-pods.ts";
@@ -132,7 +132,7 @@ describe("while jobs keep the log busy", () => {
     { syncMs: 700, intervalMs: 500 },
     { syncMs: 100, intervalMs: 10 },
   ])("a locks-only leader yields to a pod with syncs of $syncMs ms at a job per $intervalMs ms", async (load) => {
-    const world = new NodeWorld();
+    const world = new FeatureWorld();
     await world.add(0, JOB);
     await world.run(15_000, 50);
     runJobs(world, 0, load.intervalMs);

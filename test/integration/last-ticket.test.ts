@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { ProbeResult } from "../../src/ports/transport.ts";
-import type { NodeWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 import { leaderlessMs, loseAllBut, setApi, settled } from "./support/tickets.ts";
@@ -76,7 +76,7 @@ describe("a survivor that is terminated before it has recovered", () => {
 
 describe("a partitioned voter that is terminated", () => {
   it("releases the group only when the others' locks have expired, if they cannot revoke its ticket", async () => {
-    const world = await settled(3);
+    const world = await settled(3, {}, FeatureWorld);
     const [leader, voter] = [world.leader(), world.follower()];
     const lock = lockClient(world, leader);
     await world.until("the leader holds a named lock", () => lock().isLeader);

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { parseDuration } from "../../src/base/duration.ts";
-import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
 import { starve } from "./support/starvation.ts";
@@ -33,7 +33,7 @@ async function freeLockAfterCrashMs(world: NodeWorld): Promise<number> {
 describe("with the low-latency preset", () => {
   it.each([3, 5])("free locks return within 1.5 s after the leader of %i pods crashes", async (size) => {
     for (const agedMs of [0, 20, 40]) {
-      const world = await NodeWorld.formed(size, { timing });
+      const world = await FeatureWorld.formed(size, { timing });
       await world.run(3_000 + agedMs);
       expect(await freeLockAfterCrashMs(world)).toBeLessThan(1_500);
     }

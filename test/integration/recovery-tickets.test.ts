@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 import { leaderlessMs, loseAllBut, published, setApi, settled } from "./support/tickets.ts";
@@ -12,7 +12,7 @@ const TYPICAL: RequestTiming = { requestMs: 25, responseMs: 25, timeoutMs: 20_00
 
 describe.each([3, 5])("a group of %i pods", (size) => {
   it.each(["leader", "follower"] as const)("recovers if only a %s survives", async (role) => {
-    const world = await settled(size);
+    const world = await settled(size, {}, FeatureWorld);
     setApi(world, TYPICAL);
     const survivor = world[role]();
     const [lostAtMs, lock] = [world.clock.nowMs, lockClient(world, survivor)];
@@ -63,7 +63,7 @@ it.each([
 ])("a minority takes over the locks of the lost pods within 12 s and 17 s: %j", async (minority) => {
   // The pods are lost at several points of the heartbeat interval and of the 5 s between two renewals of the Lease.
   for (const offsetMs of [0, 1_700, 3_400, 4_950]) {
-    const world = await settled(minority.size);
+    const world = await settled(minority.size, {}, FeatureWorld);
     setApi(world, TYPICAL);
     const leader = world.leader();
     const followers = world.ordinals().filter((pod) => pod !== leader);
@@ -138,7 +138,7 @@ describe("a partitioned voter", () => {
 
   /** Returns once the voter's bootstrap write has succeeded. The response arrives 5 s later. */
   async function bootstrapWithLateResponse(): Promise<{ world: NodeWorld; voter: number }> {
-    const world = await settled(3);
+    const world = await settled(3, {}, FeatureWorld);
     const [voter, { groupId }] = [world.follower(), world.node(0)];
     setApi(world, UNREACHABLE);
     world.isolate(voter);

@@ -21,7 +21,7 @@ import {
 import { findRecord, type RevisionRecord } from "./rules/verdicts.ts";
 import type { NodeOptions } from "../../node/options.ts";
 import type { Failure, PodState } from "../../node/pod-state.ts";
-import type { HandoverPolicy } from "../../node/default-lock/handover-triggers.ts";
+import type { HandoverPolicy } from "../../ports/hooks.ts";
 import type { ProgramRuns } from "../programs/runs.ts";
 import type { RolloutSettings } from "./api.ts";
 import type { Revisions } from "./revisions.ts";

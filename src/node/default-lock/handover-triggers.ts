@@ -3,13 +3,13 @@
  * src/core/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which
  * compares them.
  */
-import type { TenureError } from "../../base/errors.ts";
 import type { MonotonicMs, Now } from "../../base/types.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Input } from "../../core/raft/effect.ts";
 import type { Intent } from "../../core/succession/causes.ts";
 import { activeSuccessor } from "../../core/succession/successor.ts";
 import { API_LOSS_TIMEOUT_MS, type Preference, TakeoverPolicy } from "../../core/succession/takeover.ts";
+import type { HandoverPolicy } from "../../ports/hooks.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import type { DefaultLock } from "./default-lock.ts";
@@ -30,22 +30,6 @@ interface Demand {
   readonly hasClientId: boolean;
 }
 
-/** A feature's influence on who leads. It cannot affect mutual exclusion. */
-export interface HandoverPolicy {
-  /** The handover that is due, if any. It takes precedence over the others. */
-  readonly intent: Intent | null;
-  /** Whether this pod should rank below all others. */
-  readonly isLastResort: boolean;
-  /** Whether anonymous requests count as demand even without an application timeout. */
-  readonly countsEveryRequest: boolean;
-  tick(now: Now): void;
-  /** Whether a working leader may hand over to this pod on its own initiative. */
-  permits(target: string | null): boolean;
-  /** Called while the application is being drained for an intent of any origin. */
-  onDraining(intent: Intent, nowMs: number): void;
-  onSettled(error: TenureError | null, nowMs: number): void;
-}
-
 export interface HandoverTriggersOptions {
   readonly node: Pick<NodeOptions, "clock" | "timing" | Settings>;
   readonly pod: PodState;
@@ -56,7 +40,7 @@ export interface HandoverTriggersOptions {
 }
 
 export class HandoverTriggers {
-  /** A feature may set this when the pod enters the group. */
+  /** Null unless a feature has supplied one. */
   policy: HandoverPolicy | null = null;
   readonly #options: HandoverTriggersOptions;
   #demand: Demand = { wantsLock: false, hasClientId: false };

@@ -11,8 +11,8 @@ export function setApi(world: NodeWorld, timing: RequestTiming, pods = world.ord
 }
 
 /** A group whose tickets have been published. */
-export async function settled(size: number, options: PodOptions = {}): Promise<NodeWorld> {
-  const world = await NodeWorld.formed(size, { timing: TIMING, ...options });
+export async function settled(size: number, options: PodOptions = {}, World = NodeWorld): Promise<NodeWorld> {
+  const world = await World.formed(size, { timing: TIMING, ...options });
   await world.run(15_000);
   return world;
 }

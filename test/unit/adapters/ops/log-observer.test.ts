@@ -16,7 +16,7 @@ import {
   type LogObserver,
   type LogObserverOptions,
 } from "../../../../src/adapters/ops/log-observer.ts";
-import type { NodeEvent } from "../../../../src/ports/observer.ts";
+import type { ElectionEvent, NodeEvent } from "../../../../src/ports/observer.ts";
 import { jobLogLine } from "../../../../src/features/jobs/log-lines.ts";
 import { lockLogLine } from "../../../../src/features/locks/log-lines.ts";
 import { programLogLine } from "../../../../src/features/programs/log-lines.ts";
@@ -60,6 +60,28 @@ const fault = (where: string, code: "peer_group" | "peer_timeout" | "discovery_f
 });
 
 describe("log lines", () => {
+  it("exist for every event of a feature", () => {
+    // The type makes the compiler reject a missing kind.
+    const kinds: Record<Exclude<NodeEvent["kind"], ElectionEvent["kind"]>, null> = {
+      jobRequested: null,
+      jobEnded: null,
+      jobAhead: null,
+      jobForgotten: null,
+      lockHeld: null,
+      lockGivenBack: null,
+      locksLapsed: null,
+      partitionCountDiffers: null,
+      lockRevoked: null,
+      programChanged: null,
+      revisionJudged: null,
+      revisionUnknown: null,
+    };
+    const { log, lines } = start("trace");
+    for (const kind of Object.keys(kinds)) log.observe({ kind } as NodeEvent);
+    expect(lines().map(({ event }) => event)).toEqual(Object.keys(kinds));
+    expect(lines().filter(({ event, message }) => event === message)).toEqual([]);
+  });
+
   it("are JSON with the time, level, event, message and the event's fields", () => {
     const { log, texts, lines } = start();
     log.observe({ kind: "holding", term: T, token: TOKEN });
