@@ -2,6 +2,7 @@
 FROM debian:12-slim
 RUN apt-get update && apt-get install --yes --no-install-recommends curl jq postgresql-client \
   && rm -r /var/lib/apt/lists
-COPY poller.sh write.sh /app/
+# The chart does not run the application as root, so set the mode regardless of the clone's umask.
+COPY --chmod=755 poller.sh write.sh /app/
 ENV PGHOST=postgres PGUSER=postgres
 CMD ["/app/poller.sh", "/app/write.sh"]
