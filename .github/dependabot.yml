@@ -5,8 +5,14 @@ updates:
   - package-ecosystem: npm
     directory: /
     schedule: { interval: monthly }
+    # Keeps an exact version exact.
+    versioning-strategy: increase
     groups:
-      production: { dependency-type: production, update-types: [minor, patch] }
+      production:
+        dependency-type: production
+        update-types: [minor, patch]
+        # Reviewed on its own, because the sidecar imports one of its internal files.
+        exclude-patterns: ["@kubernetes/client-node"]
       development: { dependency-type: development, update-types: [minor, patch] }
     ignore:
       # These follow the Node.js version of the image.

@@ -67,6 +67,11 @@ describe("package.json and its lock file", () => {
     expect(findManifestProblems(readTree())).toEqual([]);
   });
 
+  it("pin the Kubernetes client, because the sidecar imports one of its internal files", () => {
+    const dependencies = objectAt(parse(readTree(), "package.json"), "dependencies");
+    expect(dependencies["@kubernetes/client-node"]).toMatch(/^\d+\.\d+\.\d+$/u);
+  });
+
   it("are reported when they are inconsistent", () => {
     const dependencies = Object.fromEntries(RUNTIME.slice(1).map((name) => [name, "^1.0.0"]));
     const example = treeOf({
