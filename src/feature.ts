@@ -8,9 +8,9 @@ import type { CreateRoutes } from "./adapters/api/routes.ts";
 import type { PodWarning } from "./adapters/kubernetes/pod-warnings.ts";
 import type { LogLine } from "./adapters/ops/log-lines.ts";
 import type { ExtraMetrics } from "./adapters/ops/metrics.ts";
+import type { MessageFormat } from "./adapters/transport/codec.ts";
 import type { Hooks } from "./ports/hooks.ts";
 import type { NodeEvent } from "./ports/observer.ts";
-import type { MessageFormat } from "./adapters/transport/codec.ts";
 
 export interface Feature {
   readonly hooks: Hooks;

@@ -4,14 +4,14 @@
  * The exit status is 0 after a graceful shutdown, 1 after a fatal error and 2 for an invalid configuration.
  */
 import { hostname } from "node:os";
+import { createLogObserver } from "./adapters/ops/log-observer.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { VERSION } from "./base/version.ts";
-import type * as Cli from "./cli/run-command.ts";
 import { platformProblem } from "./config/platform.ts";
 import { readSettings } from "./config/read-settings.ts";
 import { createFeatures } from "./features/index.ts";
-import { createLogObserver } from "./adapters/ops/log-observer.ts";
 import { EXIT_FAILURE, runSidecar, startSidecar } from "./sidecar.ts";
+import type * as Cli from "./cli/run-command.ts";
 
 const EXIT_CONFIGURATION = 2;
 

@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { messageOf, TenureError } from "./base/errors.ts";
-import { SECRET_PROPAGATION_MS } from "./base/limits.ts";
 import { connectToKubernetes } from "./adapters/kubernetes/api.ts";
 import { ensurePeerSecret, rotatePeerSecret } from "./adapters/kubernetes/peer-secret.ts";
+import { messageOf, TenureError } from "./base/errors.ts";
+import { SECRET_PROPAGATION_MS } from "./base/limits.ts";
 
 const USAGE = "make-certificates.js --secret NAME --service SERVICE.NAMESPACE.svc.DOMAIN [--rotate]";
 

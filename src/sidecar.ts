@@ -5,32 +5,32 @@
  */
 import { randomBytes } from "node:crypto";
 import { type LockApi, startLockApi } from "./adapters/api/server.ts";
-import { messageOf, TenureError } from "./base/errors.ts";
-import { memberId } from "./base/types.ts";
-import { VERSION } from "./base/version.ts";
 import { SystemClock } from "./adapters/clock/system-clock.ts";
-import type { LegacyOptions } from "./compat/invocation.ts";
-import { legacyMetrics } from "./compat/metrics.ts";
-import { podRevisionOf } from "./config/environment.ts";
-import type { Settings } from "./config/variables.ts";
 import { createDnsDiscovery } from "./adapters/discovery/dns-discovery.ts";
-import type { Feature } from "./feature.ts";
 import { openGroupLease } from "./adapters/group-lease-store/open.ts";
 import type { Announcer } from "./adapters/kubernetes/announcer.ts";
 import type { OnFault } from "./adapters/net/http-port.ts";
-import { TenureNode } from "./node/node.ts";
-import type { Entropy } from "./node/options.ts";
-import { NodeApplication } from "./node/services/application.ts";
-import { NodeOverview } from "./node/services/overview.ts";
 import { combineObservers } from "./adapters/ops/combine.ts";
 import { createLogObserver, type LogObserver as Log } from "./adapters/ops/log-observer.ts";
 import { createMetrics, type Metrics } from "./adapters/ops/metrics.ts";
 import { createPeerFaults } from "./adapters/ops/peer-faults.ts";
 import { type OpsServer, startOpsServer } from "./adapters/ops/server.ts";
-import type { Observer } from "./ports/observer.ts";
-import type { Storage } from "./ports/storage.ts";
 import { openDiskStorage } from "./adapters/storage/disk-storage.ts";
 import { PeerTransport } from "./adapters/transport/peer-transport.ts";
+import { messageOf, TenureError } from "./base/errors.ts";
+import { memberId } from "./base/types.ts";
+import { VERSION } from "./base/version.ts";
+import type { LegacyOptions } from "./compat/invocation.ts";
+import { legacyMetrics } from "./compat/metrics.ts";
+import { podRevisionOf } from "./config/environment.ts";
+import type { Settings } from "./config/variables.ts";
+import type { Feature } from "./feature.ts";
+import { TenureNode } from "./node/node.ts";
+import type { Entropy } from "./node/options.ts";
+import { NodeApplication } from "./node/services/application.ts";
+import { NodeOverview } from "./node/services/overview.ts";
+import type { Observer } from "./ports/observer.ts";
+import type { Storage } from "./ports/storage.ts";
 
 export const EXIT_FAILURE = 1;
 

@@ -5,13 +5,13 @@
  */
 import type { Member, MonotonicMs, Now } from "../base/types.ts";
 import { majoritySize } from "../core/lease/majority.ts";
-import type { ClusterMember, PastTenure } from "../ports/application.ts";
-import type { GroupRecord } from "../ports/group-lease.ts";
 import type { Configuration } from "../core/raft/entry.ts";
 import { ownerOf } from "../core/raft/tickets.ts";
 import type { CoreView, PeerView } from "../core/raft/view.ts";
-import type { HolderWatch } from "./holder-watch.ts";
+import type { ClusterMember, PastTenure } from "../ports/application.ts";
+import type { GroupRecord } from "../ports/group-lease.ts";
 import type { ApplicationActivity } from "./client-liveness.ts";
+import type { HolderWatch } from "./holder-watch.ts";
 import type { Peers } from "./peers.ts";
 
 const MS_PER_SECOND = 1_000;

@@ -5,9 +5,9 @@
  */
 import { unreachable } from "../base/assert.ts";
 import type { FencingToken, MemberId } from "../base/types.ts";
-import type { NodeEvent } from "../ports/observer.ts";
 import type { Core } from "../core/raft/core.ts";
 import type { CoreEvent } from "../core/raft/effect.ts";
+import type { NodeEvent } from "../ports/observer.ts";
 
 /** Returns null for events that are reported elsewhere. */
 export function toNodeEvent(

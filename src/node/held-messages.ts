@@ -3,10 +3,10 @@
  * write is held, and its durable part is sent ahead of it, so that a slow disk does not interrupt the heartbeats.
  */
 import { type Member, type MemberId, monotonicMs } from "../base/types.ts";
-import type { Clock } from "../ports/clock.ts";
 import { supersede } from "../core/raft/durability.ts";
 import type { Outgoing } from "../core/raft/effect.ts";
 import type { Message } from "../core/raft/message.ts";
+import type { Clock } from "../ports/clock.ts";
 
 export interface HeldMessagesOptions {
   readonly clock: Clock;

@@ -5,8 +5,8 @@
  */
 import type { FencingToken, LogIndex, MonotonicMs, Now } from "../base/types.ts";
 import type { Tenure } from "../core/lease/register.ts";
-import type { ChangeCause } from "../ports/application.ts";
 import type { Core } from "../core/raft/core.ts";
+import type { ChangeCause } from "../ports/application.ts";
 
 export interface TenureSeen {
   readonly holder: string;

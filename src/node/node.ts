@@ -9,10 +9,15 @@
  */
 import { MAX_JOB_RECORDS } from "../base/limits.ts";
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
+import { unexpired } from "../core/job-records/rules.ts";
+import type { Effects } from "../core/raft/effect.ts";
+import { isMemberOf } from "../core/raft/entry.ts";
+import { isRaftMessage, type Message } from "../core/raft/message.ts";
+import { API_PROBE_INTERVAL_MS } from "../core/succession/takeover.ts";
 import type { BootstrapWait } from "../ports/application.ts";
 import { type Hooks, overhangOf } from "../ports/hooks.ts";
-import type { SnapshotPart, SnapshotPartAck } from "../ports/snapshot-parts.ts";
 import type { NodeEvent } from "../ports/observer.ts";
+import type { SnapshotPart, SnapshotPartAck } from "../ports/snapshot-parts.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import {
   MIN_PROTOCOL_REVISION_JOBS,
@@ -23,25 +28,20 @@ import {
   type PeerMessage,
   type TransportHandlers,
 } from "../ports/transport.ts";
-import type { Effects } from "../core/raft/effect.ts";
-import { isMemberOf } from "../core/raft/entry.ts";
-import { isRaftMessage, type Message } from "../core/raft/message.ts";
-import { unexpired } from "../core/job-records/rules.ts";
-import { API_PROBE_INTERVAL_MS } from "../core/succession/takeover.ts";
-import { PodState } from "./pod-state.ts";
+import { unixMs } from "../ports/wall-clock.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
 import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
-import { SnapshotTransfer } from "./snapshot-transfer.ts";
-import { unixMs } from "../ports/wall-clock.ts";
 import { LeaderWaitMonitor } from "./leader-wait.ts";
 import { PeerSearch } from "./membership/peer-search.ts";
-import type { Replica } from "./replica.ts";
-import { ReplicaManager } from "./replica-manager.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 import { revisionInName } from "./pod-name.ts";
+import { PodState } from "./pod-state.ts";
+import { ReplicaManager } from "./replica-manager.ts";
+import type { Replica } from "./replica.ts";
+import { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */

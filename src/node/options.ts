@@ -2,13 +2,13 @@
 import { MAX_INPUT_QUEUE, SNAPSHOT_PART_RECORDS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
 import type { LeaseTiming } from "../core/lease/timing.ts";
+import { CORE_LIMITS, type CoreLimits } from "../core/raft/limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PeerAddress } from "../ports/discovery.ts";
 import type { GroupLeaseStore } from "../ports/group-lease.ts";
 import type { Observer } from "../ports/observer.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
-import { CORE_LIMITS, type CoreLimits } from "../core/raft/limits.ts";
 
 /** Long enough to detect an API server outage and to waive the tickets, with one write every 5 s (R5). */
 const MIN_PLEDGE_MS = 10_000;

@@ -8,8 +8,8 @@
 import { parseHostPort } from "../base/host-port.ts";
 import { MAX_MEMBERS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
-import type { Transport } from "../ports/transport.ts";
 import type { Configuration } from "../core/raft/entry.ts";
+import type { Transport } from "../ports/transport.ts";
 import { ConnectionPacer } from "./connection-pacer.ts";
 
 /** How long a transient connection is kept: long enough to respond to a peer, admit it or notify it of its removal. */

@@ -5,9 +5,9 @@
  * This is the only owner of eligibility and shutdown. The features drain exactly while `mayHold` is false.
  */
 import type { FencingToken, MonotonicMs } from "../base/types.ts";
+import { Backoff } from "../core/succession/backoff.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Hooks } from "../ports/hooks.ts";
-import { Backoff } from "../core/succession/backoff.ts";
 import { ApplicationActivity } from "./client-liveness.ts";
 import type { NodeOptions } from "./options.ts";
 import { revisionInName } from "./pod-name.ts";

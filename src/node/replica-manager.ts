@@ -8,20 +8,20 @@ import { present } from "../base/assert.ts";
 import { TenureError } from "../base/errors.ts";
 import { MAX_LEASE_DURATION_MS } from "../base/limits.ts";
 import { logIndex, type Member, type MonotonicMs, type Now, term } from "../base/types.ts";
+import type { JobRecord } from "../core/job-records/table.ts";
 import { tokenBaseAfter } from "../core/lease/token.ts";
+import type { Effects } from "../core/raft/effect.ts";
 import type { GroupRecord, Release } from "../ports/group-lease.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer, MembershipMessage } from "../ports/transport.ts";
-import type { Effects } from "../core/raft/effect.ts";
-import type { JobRecord } from "../core/job-records/table.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./group-lease/duration.ts";
 import type { Bootstrap } from "./group-lease/manager.ts";
 import type { Validity } from "./group-lease/tracker.ts";
-import { Replica, type ReplicaOptions } from "./replica.ts";
-import type { PodState } from "./pod-state.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
+import type { PodState } from "./pod-state.ts";
+import { Replica, type ReplicaOptions } from "./replica.ts";
 
 type LogState = Pick<StoredState, "hardState" | "entries">;
 

@@ -7,15 +7,15 @@
  */
 import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
 import { usableLeaseMs } from "../core/lease/timing.ts";
+import { Core } from "../core/raft/core.ts";
+import type { Effects, Input } from "../core/raft/effect.ts";
+import type { TicketPolicy } from "../core/raft/ticket-state.ts";
 import type { ChangeCause, PastTenure } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Arrival, type Group, type Hooks, overhangOf } from "../ports/hooks.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { Snapshot, Storage, StoredState } from "../ports/storage.ts";
 import type { MembershipMessage, Transport } from "../ports/transport.ts";
-import { Core } from "../core/raft/core.ts";
-import type { Effects, Input } from "../core/raft/effect.ts";
-import type { TicketPolicy } from "../core/raft/ticket-state.ts";
 import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { HandoverDriver } from "./default-lock/handover-driver.ts";
@@ -25,7 +25,6 @@ import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
 import { recoveryTimingOf, type RecoveryTiming } from "./group-lease/recovery-timing.ts";
 import { causeOfChange, HolderWatch } from "./holder-watch.ts";
-import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { checkIntervalMs, JoinRequests } from "./membership/join-requests.ts";
 import { needsDiskProbe } from "./membership/policy.ts";
 import { SeatRequests } from "./membership/seat-requests.ts";
@@ -33,6 +32,7 @@ import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options
 import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
 import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
+import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 import { DeadlineTimer, Debouncer } from "./timers.ts";
 import { UnsentMessages } from "./unsent-messages.ts";
 

@@ -10,13 +10,13 @@
 import { MAX_SLEEP_MS } from "../base/limits.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { LeaseTiming } from "../core/lease/timing.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Storage } from "../ports/storage.ts";
 import type { Core } from "../core/raft/core.ts";
 import { blocksMessages, durablePart } from "../core/raft/durability.ts";
 import type { Effects, Input } from "../core/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../core/raft/entry.ts";
 import type { Message } from "../core/raft/message.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Storage } from "../ports/storage.ts";
 import { HeldMessages, withFreshOrigin } from "./held-messages.ts";
 import { WriteQueue } from "./write-queue.ts";
 

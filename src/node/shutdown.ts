@@ -4,11 +4,11 @@
  * The member keeps voting until the others no longer need it for a quorum, so that a shutdown does not cause an outage.
  */
 import type { Now } from "../base/types.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Hooks } from "../ports/hooks.ts";
 import type { Core } from "../core/raft/core.ts";
 import type { Input } from "../core/raft/effect.ts";
 import { allMembers } from "../core/raft/entry.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Hooks } from "../ports/hooks.ts";
 import type { DefaultLock } from "./default-lock/default-lock.ts";
 import type { HandoverDriver } from "./default-lock/handover-driver.ts";
 import type { TicketOutlook } from "./group-lease/last-ticket.ts";

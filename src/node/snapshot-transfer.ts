@@ -7,9 +7,9 @@
  */
 import { MAX_JOB_RECORDS, SNAPSHOT_STALL_MS } from "../base/limits.ts";
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
+import type { JobRecord } from "../core/job-records/table.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type SnapshotMessage, type SnapshotPart, type SnapshotPartAck, withJobs } from "../ports/snapshot-parts.ts";
-import type { JobRecord } from "../core/job-records/table.ts";
 
 export interface SnapshotTransferOptions {
   readonly clock: Pick<Clock, "monotonic">;

@@ -4,9 +4,9 @@
  * network delay.
  */
 import type { Member, MemberId, MonotonicMs } from "../base/types.ts";
+import type { Message } from "../core/raft/message.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { FeatureMessage, Transport } from "../ports/transport.ts";
-import type { Message } from "../core/raft/message.ts";
 
 type Sendable = Message | FeatureMessage;
 

@@ -3,11 +3,11 @@
  * sync share the next one (group commit).
  */
 import { logIndex, type MonotonicMs } from "../base/types.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Append, HardState, Storage } from "../ports/storage.ts";
 import type { Writes } from "../core/raft/durability.ts";
 import type { Effects } from "../core/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../core/raft/entry.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Append, HardState, Storage } from "../ports/storage.ts";
 
 export interface WriteQueueOptions {
   readonly clock: Clock;

@@ -3,8 +3,8 @@
  * bypasses express, and responds synchronously to a request without a body.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { OnFault } from "../net/http-port.ts";
 import type { Application } from "../../ports/application.ts";
+import type { OnFault } from "../net/http-port.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleLeaderPoll } from "./long-poll.ts";
 import { PARAMETERS, readParameters } from "./parameters.ts";

@@ -4,8 +4,8 @@ import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
 import { AssertionError } from "../../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../../base/errors.ts";
-import type { OnFault } from "../net/http-port.ts";
 import type { LeaderResponse } from "../../ports/application.ts";
+import type { OnFault } from "../net/http-port.ts";
 
 /**
  * Responds to an error thrown by a handler. An error whose code has an HTTP status is sent as it is; any other error is

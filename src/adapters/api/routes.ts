@@ -5,14 +5,14 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../../base/errors.ts";
-import type { OnFault, Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../../ports/application.ts";
+import type { OnFault, Upgrader } from "../net/http-port.ts";
 import { parseEligibility, parseExtension, parsePriority, parseResignation, parseTarget } from "./body.ts";
-import { PARAMETERS, readParameters } from "./parameters.ts";
-import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll } from "./request.ts";
-import { sendFailure, sendJson, sendMethodNotAllowed, sendStatusPage } from "./reply.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleHolderRequest } from "./long-poll.ts";
+import { PARAMETERS, readParameters } from "./parameters.ts";
+import { sendFailure, sendJson, sendMethodNotAllowed, sendStatusPage } from "./reply.ts";
+import { type ClientTracker, hasDisconnected, parseFlag, parseLongPoll } from "./request.ts";
 import type { Waiters } from "./waiters.ts";
 import { watch, type WatchLimits } from "./watch.ts";
 

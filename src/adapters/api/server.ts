@@ -16,8 +16,8 @@ import {
   MAX_WATCH_QUEUE_BYTES,
   WATCH_COMMENT_INTERVAL_MS,
 } from "../../base/limits.ts";
-import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
 import type { Application, Overview } from "../../ports/application.ts";
+import { createHttpPort, type OnFault, type Upgrader } from "../net/http-port.ts";
 import { isLoopbackRequest } from "./host.ts";
 import { createLeaderRoute, LEADER_PATH } from "./leader-route.ts";
 import { sendError } from "./reply.ts";

@@ -17,6 +17,7 @@ import type { Schema } from "../schemas/state.ts";
 import { downgradeMessage } from "./downgrade.ts";
 import { frameOf } from "./frame.ts";
 import { MESSAGE_SCHEMAS } from "./schemas.ts";
+import { type MessageNames, WireNames } from "./wire-names.ts";
 import {
   type AcceptorFrame,
   type DiallerFrame,
@@ -33,7 +34,6 @@ import {
   welcomeSchema,
   type WireFrame,
 } from "./wire.ts";
-import { type MessageNames, WireNames } from "./wire-names.ts";
 
 /** The peer messages of one feature. Its methods receive only messages of the kinds in `schemas`. */
 export interface MessageFormat {

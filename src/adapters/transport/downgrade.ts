@@ -1,5 +1,7 @@
 /** Removes the parts of a message that a peer of an earlier protocol revision does not support. */
 import { withoutDetails } from "../../core/job-records/table.ts";
+import type { Configuration, Entry } from "../../core/raft/entry.ts";
+import type { InstallSnapshot } from "../../core/raft/message.ts";
 import { type SnapshotMessage, withJobs } from "../../ports/snapshot-parts.ts";
 import {
   type ElectionMessage,
@@ -8,8 +10,6 @@ import {
   MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE,
   MIN_PROTOCOL_REVISION_TICKETS,
 } from "../../ports/transport.ts";
-import type { Configuration, Entry } from "../../core/raft/entry.ts";
-import type { InstallSnapshot } from "../../core/raft/message.ts";
 
 /** Optional fields of Raft messages, with the revision that introduced each. */
 const FIELD_PROTOCOL_REVISIONS: ReadonlyMap<string, number> = new Map([

@@ -13,16 +13,16 @@ import {
   MAX_SNAPSHOT_PART_RECORDS,
 } from "../../base/limits.ts";
 import { namedLockTtlMs } from "../../core/lease/timing.ts";
-import type { ElectionMessage } from "../../ports/transport.ts";
 import {
   type AppendReply,
   type AppendRequest,
   HANDOVER_CAUSES,
   type InstallSnapshot,
 } from "../../core/raft/message.ts";
+import type { ElectionMessage } from "../../ports/transport.ts";
 import type { Schema } from "../schemas/state.ts";
-import * as state from "../schemas/state.ts";
 import { durationUpTo, originTimestamp } from "./time-schemas.ts";
+import * as state from "../schemas/state.ts";
 
 const { coreSnapshot, count, entry, entryIndex, groupIdSchema, index, list } = state;
 const { liveTerm, memberId, memberSchema, snapshot, term, ticket } = state;

@@ -1,13 +1,13 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
 import type { Member, Now } from "../../base/types.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
-import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
+import type { JobRecord } from "../../core/job-records/table.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Effects, Input } from "../../core/raft/effect.ts";
-import type { JobRecord } from "../../core/job-records/table.ts";
 import type { LeadershipView } from "../../core/raft/leadership-view.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import { AbandonedRuns } from "./abandoned-runs.ts";
+import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
 import { ClockOffsets } from "./clock-offsets.ts";
 import { JobLeader } from "./leader.ts";
 import type { JobOperations, JobReplica } from "./operations.ts";

@@ -1,8 +1,8 @@
 /** Resets a job's record at an operator's request. */
 import { TenureError } from "../../base/errors.ts";
 import { isForgotten } from "../../core/job-records/rules.ts";
-import type { Clock } from "../../ports/clock.ts";
 import { Sleeper } from "../../node/timers.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { JobOperations, JobOutcome } from "./operations.ts";
 
 /** Outlasts a failover. */

@@ -6,17 +6,18 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import { MAX_JOB_TIME_MS, MAX_LOCK_KEEP_MS, MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
-import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
-import { type LeaseTiming, namedLockTtlMs } from "../../core/lease/timing.ts";
 import { isLockName } from "../../base/lock-name.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { DrainCause } from "../../ports/hooks.ts";
-import type { NodeEvent } from "../../ports/observer.ts";
-import type { JobRequestOutcome, JobRun, JobSkip, Obstacle, ReportedOutcome } from "./api.ts";
+import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import { denialOf, isRepeated } from "../../core/job-records/claim.ts";
 import type { Denial, JobClaim } from "../../core/job-records/operation.ts";
 import { isInProgress } from "../../core/job-records/outcome.ts";
 import { isRunning, type JobRecord, withoutDetails } from "../../core/job-records/table.ts";
+import { type LeaseTiming, namedLockTtlMs } from "../../core/lease/timing.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { DrainCause } from "../../ports/hooks.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
+import { unixMs } from "../../ports/wall-clock.ts";
+import type { JobRequestOutcome, JobRun, JobSkip, Obstacle, ReportedOutcome } from "./api.ts";
 import {
   type Duplicate,
   occurrenceIsTooOld,
@@ -25,9 +26,8 @@ import {
   tableIsFull,
   tooLateWithoutRecord,
 } from "./job-skip.ts";
-import { needsRetention } from "./retention.ts";
 import type { JobOperations, JobOutcome } from "./operations.ts";
-import { unixMs } from "../../ports/wall-clock.ts";
+import { needsRetention } from "./retention.ts";
 
 /** How long a request waits for a change of the job's record that another pod has probably just sent to the leader. */
 const IN_FLIGHT_MS = 250;

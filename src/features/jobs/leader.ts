@@ -7,14 +7,14 @@
  */
 import { MAX_MEMBER_SESSIONS } from "../../base/limits.ts";
 import type { LogIndex, Member, Term } from "../../base/types.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { JobReply, JobRequest } from "./api.ts";
+import type { JobResult } from "../../core/job-records/operation.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Input } from "../../core/raft/effect.ts";
-import type { JobResult } from "../../core/job-records/operation.ts";
 import type { LeadingView } from "../../core/raft/leadership-view.ts";
-import type { ClockOffsets } from "./clock-offsets.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
+import type { JobReply, JobRequest } from "./api.ts";
+import type { ClockOffsets } from "./clock-offsets.ts";
 
 export interface JobLeaderOptions {
   readonly core: Pick<Core, "leadershipView" | "latestJobs">;

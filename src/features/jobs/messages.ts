@@ -1,8 +1,5 @@
 /** The wire format of the messages in api.ts. */
 import * as v from "valibot";
-import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
-import { DENIAL_CAUSES, type JobOperation, type JobResult, needsOutcomes } from "../../core/job-records/operation.ts";
-import { RUN_OUTCOMES, RUN_STATES, withoutDetails } from "../../core/job-records/table.ts";
 import {
   count,
   jobName,
@@ -13,9 +10,12 @@ import {
   nameSchema,
   type Schema,
 } from "../../adapters/schemas/state.ts";
-import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { integer } from "../../adapters/transport/schemas.ts";
+import { MAX_JOB_KEEP_MS, MAX_JOB_OPERATIONS, MAX_LOCK_KEEP_MS } from "../../base/limits.ts";
+import { DENIAL_CAUSES, type JobOperation, type JobResult, needsOutcomes } from "../../core/job-records/operation.ts";
+import { RUN_OUTCOMES, RUN_STATES, withoutDetails } from "../../core/job-records/table.ts";
+import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
 
 const wholeMsUpTo = (maxMs: number): Schema<number> => v.pipe(count, v.maxValue(maxMs));

@@ -1,6 +1,6 @@
 /** The metrics of scheduled jobs. */
-import { RUN_OUTCOMES } from "../../core/job-records/table.ts";
 import type { ExtraMetrics } from "../../adapters/ops/metrics.ts";
+import { RUN_OUTCOMES } from "../../core/job-records/table.ts";
 import { JOB_REQUEST_OUTCOMES, type JobSample, LISTED_OUTCOMES } from "./api.ts";
 
 export function jobMetrics(sample: () => JobSample): ExtraMetrics {

@@ -5,13 +5,13 @@
  * (J4). No timer is needed, because the core processes a heartbeat whenever there is a leader.
  */
 import type { Member, MonotonicMs, Term } from "../../base/types.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { JobReply, JobRequest } from "./api.ts";
 import { type JobOperation, type JobResult, needsOutcomes } from "../../core/job-records/operation.ts";
 import { hasRunSince, mergeRecords, unexpired } from "../../core/job-records/rules.ts";
 import type { JobRecord, RunOutcome } from "../../core/job-records/table.ts";
 import type { LeadershipView } from "../../core/raft/leadership-view.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
+import type { JobReply, JobRequest } from "./api.ts";
 
 /** `unsupported` means that the Raft leader runs a version without job records. */
 export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & {

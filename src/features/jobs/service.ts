@@ -2,11 +2,11 @@
 import { MAX_JOB_OPERATIONS, MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { Member, Now } from "../../base/types.ts";
 import type { JobRecord } from "../../core/job-records/table.ts";
+import type { Effects } from "../../core/raft/effect.ts";
 import type { TenureNode } from "../../node/node.ts";
 import type { Group, Hooks } from "../../ports/hooks.ts";
 import type { FeatureMessage } from "../../ports/transport.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
-import type { Effects } from "../../core/raft/effect.ts";
 import type { JobListResponse, JobSample } from "./api.ts";
 import { JobDriver } from "./driver.ts";
 import { countJobs, listJobs } from "./listing.ts";

@@ -1,5 +1,10 @@
 /** The wire format of the messages in protocol/message.ts. Lock names are unique per message. */
 import * as v from "valibot";
+import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../../adapters/schemas/state.ts";
+import type { MessageFormat } from "../../adapters/transport/codec.ts";
+import type { SchemasOf } from "../../adapters/transport/schemas.ts";
+import { timestamp, durationUpTo, originTimestamp } from "../../adapters/transport/time-schemas.ts";
+import { type MessageNames, TIMESTAMP } from "../../adapters/transport/wire-names.ts";
 import {
   MAX_CLIENT_LENGTH,
   MAX_LEASE_DURATION_MS,
@@ -11,6 +16,7 @@ import {
   MAX_SHARED_LOCKS,
   MAX_TABLE_CHUNKS,
 } from "../../base/limits.ts";
+import { isLockName } from "../../base/lock-name.ts";
 import { namedLockTtlMs } from "../../core/lease/timing.ts";
 import {
   type LockMessage,
@@ -34,12 +40,6 @@ import {
   withoutShares,
   yieldsToBackpressure,
 } from "./protocol/message.ts";
-import { isLockName } from "../../base/lock-name.ts";
-import { count, list, liveTerm, memberSchema, nameSchema, type Schema, token } from "../../adapters/schemas/state.ts";
-import { timestamp, durationUpTo, originTimestamp } from "../../adapters/transport/time-schemas.ts";
-import type { MessageFormat } from "../../adapters/transport/codec.ts";
-import type { SchemasOf } from "../../adapters/transport/schemas.ts";
-import { type MessageNames, TIMESTAMP } from "../../adapters/transport/wire-names.ts";
 
 const name = v.custom<string>((value) => typeof value === "string" && isLockName(value), "must be a valid lock name");
 const flag = v.boolean();

@@ -3,10 +3,6 @@
  * these routes bypass Express, as `/leader` does.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { assert } from "../../base/assert.ts";
-import { TenureError } from "../../base/errors.ts";
-import { MAX_LOCK_NAME_BYTES, MAX_LOCK_WAITERS, MAX_SESSIONS } from "../../base/limits.ts";
-import { isLockName } from "../../base/lock-name.ts";
 import { parseExtension } from "../../adapters/api/body.ts";
 import { rejectCrossOrigin } from "../../adapters/api/host.ts";
 import { readParameters } from "../../adapters/api/parameters.ts";
@@ -14,6 +10,10 @@ import { sendFailure, sendJson, sendMethodNotAllowed } from "../../adapters/api/
 import { createClientTracker, hasDisconnected, parseFlag, parseLongPoll, pathOf } from "../../adapters/api/request.ts";
 import type { CreateRoutes } from "../../adapters/api/routes.ts";
 import { createWaiters } from "../../adapters/api/waiters.ts";
+import { assert } from "../../base/assert.ts";
+import { TenureError } from "../../base/errors.ts";
+import { MAX_LOCK_NAME_BYTES, MAX_LOCK_WAITERS, MAX_SESSIONS } from "../../base/limits.ts";
+import { isLockName } from "../../base/lock-name.ts";
 import type { NamedLocks } from "./api.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
 import { LOCK_PARAMETERS, parseLockQuery, parseLockResignation, parseShare } from "./parameters.ts";

@@ -8,9 +8,11 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type MonotonicMs, type Now, term, type Term } from "../../base/types.ts";
-import { type Interest, type LockInterest, type ShareInterest, type Topic, topicOf } from "./protocol/interest.ts";
-import { lockTimingOf } from "./protocol/timing.ts";
+import type { TenureNode } from "../../node/node.ts";
+import { toExtensionResponse } from "../../node/services/extension.ts";
 import type { ExtensionResponse } from "../../ports/application.ts";
+import type { Hooks } from "../../ports/hooks.ts";
+import type { JobOperations } from "../jobs/operations.ts";
 import type {
   LockListResponse,
   LockNotification,
@@ -21,18 +23,16 @@ import type {
   ShareRequest,
   ShareResponse,
 } from "./api.ts";
-import type { Session, SessionEvent, Sessions } from "./session/api.ts";
-import type { Hooks } from "../../ports/hooks.ts";
-import type { JobOperations } from "../jobs/operations.ts";
 import { lockHooks } from "./hooks.ts";
 import { NodeGroupHealth } from "./pod/group-health.ts";
 import { podLockLimits, type PodLockLimits } from "./pod/limits.ts";
 import { LocalLocks } from "./pod/local-locks.ts";
 import type { Denied, Held, Waiting } from "./pod/status.ts";
-import type { TenureNode } from "../../node/node.ts";
+import { type Interest, type LockInterest, type ShareInterest, type Topic, topicOf } from "./protocol/interest.ts";
+import { lockTimingOf } from "./protocol/timing.ts";
+import type { Session, SessionEvent, Sessions } from "./session/api.ts";
 import type { SessionHost } from "./session/context.ts";
 import { LockSession } from "./session/session.ts";
-import { toExtensionResponse } from "../../node/services/extension.ts";
 
 const MICROSECONDS_PER_SECOND = 1_000_000;
 

@@ -1,9 +1,9 @@
 /** Runs an operator command in this pod, at the request of any member. */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
-import { LOCKS_PER_PAGE, type OperatorCommand, type OperatorResult } from "./api.ts";
 import type { TenureNode } from "../../node/node.ts";
 import type { LocalLocks } from "../locks/pod/local-locks.ts";
+import { LOCKS_PER_PAGE, type OperatorCommand, type OperatorResult } from "./api.ts";
 import { byName, locksOfPod, locksOfTable } from "./lock-details.ts";
 import { CALL_TIMEOUT_MS } from "./peer-calls.ts";
 

@@ -3,8 +3,8 @@
  * leader knows the keep times and the holders in pods that do not respond, so the list merges both sources.
  */
 import type { Now } from "../../base/types.ts";
-import type { LockDetails } from "./api.ts";
 import type { LocalLocks } from "../locks/pod/local-locks.ts";
+import type { LockDetails } from "./api.ts";
 
 const NO_HOLD = { pod: null, client: null, token: null, heldMs: null, draining: false } as const;
 const UNUSED = { ...NO_HOLD, keptMs: 0, waiters: 0, longestWaitMs: null } as const;

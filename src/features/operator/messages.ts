@@ -1,5 +1,7 @@
 /** The wire format of the messages in api.ts. */
 import * as v from "valibot";
+import { count, list, nameSchema, type Schema, token } from "../../adapters/schemas/state.ts";
+import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { MAX_CLIENT_LENGTH, MAX_LOCK_NAME_BYTES, MAX_NAME_LENGTH } from "../../base/limits.ts";
 import { isLockName } from "../../base/lock-name.ts";
 import {
@@ -9,8 +11,6 @@ import {
   type OperatorRequest,
   type OperatorResponse,
 } from "./api.ts";
-import { count, list, nameSchema, type Schema, token } from "../../adapters/schemas/state.ts";
-import type { MessageFormat } from "../../adapters/transport/codec.ts";
 
 /** A rejection quotes a pod name. */
 const MAX_MESSAGE_LENGTH = 2 * MAX_NAME_LENGTH;

@@ -4,14 +4,14 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import type { Member, MemberId } from "../../base/types.ts";
+import type { TenureNode } from "../../node/node.ts";
+import { Sleeper } from "../../node/timers.ts";
 import {
   MIN_PROTOCOL_REVISION_OPERATOR,
   type OperatorCommand,
   type OperatorMessage,
   type OperatorResult,
 } from "./api.ts";
-import type { TenureNode } from "../../node/node.ts";
-import { Sleeper } from "../../node/timers.ts";
 
 const RETRANSMIT_MS = 300;
 /** Below the CLI's timeout, so that a list is returned even if a pod is down. */

@@ -8,6 +8,14 @@ import { TenureError } from "../../base/errors.ts";
 import { MAX_CONFIGURED_LOCKS, MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
 import { namedLockTtlMs } from "../../core/lease/timing.ts";
+import { CATCH_UP_LEASES } from "../../core/succession/causes.ts";
+import type { TenureNode } from "../../node/node.ts";
+import { Sleeper } from "../../node/timers.ts";
+import type { Hooks } from "../../ports/hooks.ts";
+import type { FeatureMessage } from "../../ports/transport.ts";
+import { forgetJob } from "../jobs/forget.ts";
+import type { JobOperations } from "../jobs/operations.ts";
+import type { LocalLocks } from "../locks/pod/local-locks.ts";
 import {
   type ClusterLocksResponse,
   isOperatorMessage,
@@ -18,17 +26,9 @@ import {
   type RevokeResponse,
   type TransferResponse,
 } from "./api.ts";
-import { CATCH_UP_LEASES } from "../../core/succession/causes.ts";
-import { forgetJob } from "../jobs/forget.ts";
-import type { JobOperations } from "../jobs/operations.ts";
-import type { LocalLocks } from "../locks/pod/local-locks.ts";
-import type { Hooks } from "../../ports/hooks.ts";
-import type { FeatureMessage } from "../../ports/transport.ts";
-import type { TenureNode } from "../../node/node.ts";
 import { runCommand } from "./commands.ts";
 import { addLock, addTableRow, byName } from "./lock-details.ts";
 import { CALL_TIMEOUT_MS, PeerCalls } from "./peer-calls.ts";
-import { Sleeper } from "../../node/timers.ts";
 
 export const MAX_OPERATIONS = 16;
 const POLL_INTERVAL_MS = 100;

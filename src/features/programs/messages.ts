@@ -1,8 +1,8 @@
 /** The wire format of `programRuns`. The reports of `tenure-run` have the same fields. */
 import * as v from "valibot";
-import { MAX_HISTORY, MAX_NAME_LENGTH } from "../../base/limits.ts";
 import { count, list, nameSchema, token } from "../../adapters/schemas/state.ts";
 import type { MessageFormat } from "../../adapters/transport/codec.ts";
+import { MAX_HISTORY, MAX_NAME_LENGTH } from "../../base/limits.ts";
 import { EXIT_CAUSES, PROGRAM_STATES } from "./api.ts";
 
 /** The first protocol revision that supports this message. */

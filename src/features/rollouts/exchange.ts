@@ -5,12 +5,12 @@
 import { MAX_REVISION_PODS } from "../../base/limits.ts";
 import type { Member, MemberId, MonotonicMs, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../core/lease/timing.ts";
-import type { TrialStatus, VerdictsMessage } from "./api.ts";
-import type { Transport } from "../../ports/transport.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { CoreView } from "../../core/raft/view.ts";
-import { findRecord, mergeLists, type Presence } from "./rules/verdicts.ts";
+import type { Transport } from "../../ports/transport.ts";
+import type { TrialStatus, VerdictsMessage } from "./api.ts";
 import type { Revisions } from "./revisions.ts";
+import { findRecord, mergeLists, type Presence } from "./rules/verdicts.ts";
 
 /** The leader repeats an unchanged message, which replaces a lost one. */
 const REPEAT_INTERVAL_MS = 10_000;

@@ -1,12 +1,12 @@
 /** The wire format of `verdicts`. The verdict file has the same list. */
 import * as v from "valibot";
-import { MAX_REVISION_PODS, MAX_REVISIONS, MAX_VERDICT_REASON_LENGTH } from "../../base/limits.ts";
-import { type RevisionRecord, VERDICTS } from "./rules/verdicts.ts";
-import { workloadName } from "../programs/messages.ts";
 import { count, list, nameSchema, type Schema } from "../../adapters/schemas/state.ts";
 import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { podRevision } from "../../adapters/transport/schemas.ts";
+import { MAX_REVISION_PODS, MAX_REVISIONS, MAX_VERDICT_REASON_LENGTH } from "../../base/limits.ts";
+import { workloadName } from "../programs/messages.ts";
 import { MIN_PROTOCOL_REVISION_VERDICTS } from "./api.ts";
+import { type RevisionRecord, VERDICTS } from "./rules/verdicts.ts";
 
 const record: Schema<RevisionRecord> = v.object({
   revision: podRevision,

@@ -5,6 +5,8 @@
  * Invariant: the list stays empty, and nothing is sent or saved, until some pod of the group verifies its rollouts.
  */
 import { TenureError } from "../../base/errors.ts";
+import type { NodeOptions } from "../../node/options.ts";
+import { workloadInName } from "../../node/pod-name.ts";
 import type { RevisionStatus, RolloutSettings, RolloutView } from "./api.ts";
 import {
   findRecord,
@@ -17,8 +19,6 @@ import {
   type VerdictList,
   withRevision,
 } from "./rules/verdicts.ts";
-import type { NodeOptions } from "../../node/options.ts";
-import { workloadInName } from "../../node/pod-name.ts";
 
 const STALLED_AFTER_TRIALS = 3;
 

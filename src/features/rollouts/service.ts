@@ -1,6 +1,6 @@
 /** Attaches verified rollouts to a node. The verdicts outlive its groups, and each group has its own trials. */
-import type { Member } from "../../base/types.ts";
 import { present } from "../../base/assert.ts";
+import type { Member } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
 import type { ClusterResponse } from "../../ports/application.ts";
 import type { Group, Hooks } from "../../ports/hooks.ts";

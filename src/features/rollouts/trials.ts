@@ -4,12 +4,20 @@
  */
 import type { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Now } from "../../base/types.ts";
-import type { ChangeCause } from "../../ports/application.ts";
-import { describeProgram, hasCompleted, hasFailed } from "../programs/api.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Input } from "../../core/raft/effect.ts";
 import type { CoreView } from "../../core/raft/view.ts";
 import type { Intent } from "../../core/succession/causes.ts";
+import type { DefaultLock } from "../../node/default-lock/default-lock.ts";
+import type { NodeOptions } from "../../node/options.ts";
+import type { Failure, PodState } from "../../node/pod-state.ts";
+import type { ChangeCause } from "../../ports/application.ts";
+import type { HandoverPolicy } from "../../ports/hooks.ts";
+import { describeProgram, hasCompleted, hasFailed } from "../programs/api.ts";
+import type { ProgramRuns } from "../programs/runs.ts";
+import type { RolloutSettings } from "./api.ts";
+import type { VerdictExchange } from "./exchange.ts";
+import type { Revisions } from "./revisions.ts";
 import {
   type Candidate,
   type Conduct,
@@ -19,14 +27,6 @@ import {
   Trial,
 } from "./rules/trial.ts";
 import { findRecord, type RevisionRecord } from "./rules/verdicts.ts";
-import type { NodeOptions } from "../../node/options.ts";
-import type { Failure, PodState } from "../../node/pod-state.ts";
-import type { HandoverPolicy } from "../../ports/hooks.ts";
-import type { ProgramRuns } from "../programs/runs.ts";
-import type { RolloutSettings } from "./api.ts";
-import type { Revisions } from "./revisions.ts";
-import type { VerdictExchange } from "./exchange.ts";
-import type { DefaultLock } from "../../node/default-lock/default-lock.ts";
 
 const DEFAULT_TRIAL_DURATION_MS = 10_000;
 /** The pause after a trial, in which its verdict reaches the next leader. It doubles with each interrupted trial. */

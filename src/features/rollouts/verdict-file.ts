@@ -3,11 +3,11 @@
  * accepts hidden files in a directory that has no WAL.
  */
 import * as v from "valibot";
-import type { VerdictStore } from "./api.ts";
-import { verdictList } from "./messages.ts";
 import { corrupt } from "../../adapters/storage/failures.ts";
 import { replaceFile } from "../../adapters/storage/files.ts";
 import { createNodeFiles } from "../../adapters/storage/node-files.ts";
+import type { VerdictStore } from "./api.ts";
+import { verdictList } from "./messages.ts";
 
 export const VERDICT_FILE = ".verdicts";
 

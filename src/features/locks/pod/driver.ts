@@ -5,17 +5,17 @@
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../../base/limits.ts";
 import type { Member, Now } from "../../../base/types.ts";
 import type { LeaseTiming } from "../../../core/lease/timing.ts";
+import type { Core } from "../../../core/raft/core.ts";
+import type { Input } from "../../../core/raft/effect.ts";
+import { DeadlineTimer } from "../../../node/timers.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { NodeEvent } from "../../../ports/observer.ts";
+import { unixMs } from "../../../ports/wall-clock.ts";
 import type { LockInput, LockListing, LockTime } from "../protocol/effect.ts";
 import type { Topic } from "../protocol/interest.ts";
 import type { LockLimits } from "../protocol/limits.ts";
-import { LockStateMachine } from "../protocol/state-machine.ts";
 import type { LockMessage } from "../protocol/message.ts";
-import type { Clock } from "../../../ports/clock.ts";
-import type { NodeEvent } from "../../../ports/observer.ts";
-import type { Core } from "../../../core/raft/core.ts";
-import type { Input } from "../../../core/raft/effect.ts";
-import { unixMs } from "../../../ports/wall-clock.ts";
-import { DeadlineTimer } from "../../../node/timers.ts";
+import { LockStateMachine } from "../protocol/state-machine.ts";
 import type { TopicEvent } from "./notifications.ts";
 
 /** Thousands of locks can expire together, so the log event lists only this many names. */

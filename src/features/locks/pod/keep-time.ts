@@ -6,12 +6,12 @@
  * lock. `needsRetention` alone decides that, for jobs and for plain locks.
  */
 import { isKeptAt } from "../../../core/job-records/rules.ts";
-import type { LocalHold } from "../protocol/effect.ts";
-import { isOfLock } from "../protocol/leader/recorded-keeps.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import { unixMs } from "../../../ports/wall-clock.ts";
 import type { JobOperations } from "../../jobs/operations.ts";
 import { needsRetention } from "../../jobs/retention.ts";
-import { unixMs } from "../../../ports/wall-clock.ts";
+import type { LocalHold } from "../protocol/effect.ts";
+import { isOfLock } from "../protocol/leader/recorded-keeps.ts";
 import type { PendingRequests } from "./requests.ts";
 import type { Denied } from "./status.ts";
 

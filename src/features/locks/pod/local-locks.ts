@@ -6,6 +6,16 @@
  */
 import { TenureError } from "../../../base/errors.ts";
 import type { FencingToken, Member, MonotonicMs, Now } from "../../../base/types.ts";
+import type { Extension } from "../../../core/lease/issued-deadline.ts";
+import type { LeaseTiming } from "../../../core/lease/timing.ts";
+import { ClientSessions } from "../../../node/client-liveness.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { DrainCause } from "../../../ports/hooks.ts";
+import type { NodeEvent } from "../../../ports/observer.ts";
+import type { JobRun } from "../../jobs/api.ts";
+import { JobClaims, type PendingJob } from "../../jobs/job-claim.ts";
+import type { JobOperations } from "../../jobs/operations.ts";
+import type { LockNotification, LockReason } from "../api.ts";
 import type {
   LocalHold,
   LockFootprint,
@@ -16,27 +26,17 @@ import type {
 } from "../protocol/effect.ts";
 import type { Interest, LockInterest, PermitInterest, ShareInterest, Topic } from "../protocol/interest.ts";
 import type { RenewalGroup, RenewedGrant } from "../protocol/member/renewal-group.ts";
-import type { Clock } from "../../../ports/clock.ts";
-import type { LockNotification, LockReason } from "../api.ts";
-import type { NodeEvent } from "../../../ports/observer.ts";
-import type { JobRun } from "../../jobs/api.ts";
 import {
   type LockMessage,
   MIN_PROTOCOL_REVISION_LOCKS,
   MIN_PROTOCOL_REVISION_PERMITS,
   MIN_PROTOCOL_REVISION_SHARES,
 } from "../protocol/message.ts";
-import type { Extension } from "../../../core/lease/issued-deadline.ts";
-import type { LeaseTiming } from "../../../core/lease/timing.ts";
-import { ClientSessions } from "../../../node/client-liveness.ts";
-import type { JobOperations } from "../../jobs/operations.ts";
-import type { PodLockLimits } from "./limits.ts";
 import { type LockGroup, NamedLockDriver } from "./driver.ts";
-import { JobClaims, type PendingJob } from "../../jobs/job-claim.ts";
 import { KeepTimes } from "./keep-time.ts";
+import type { PodLockLimits } from "./limits.ts";
 import { type Listener, Notifications, type TopicEvent } from "./notifications.ts";
 import { PendingRequests, type WaitingRequest } from "./requests.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
 import type { Assigned, Denied, GroupHealth, Held, Refused, Waiting } from "./status.ts";
 
 /** These states outlast any request, so a client does not wait for a response from the leader. */

@@ -1,6 +1,6 @@
 /** The sessions and polls that await a change in the status of their requests. */
-import { type Interest, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
 import type { LockNotification } from "../api.ts";
+import { type Interest, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
 
 /** The status has changed, or some request has received its first response from the leader. */
 export type TopicEvent = "change" | "answer";

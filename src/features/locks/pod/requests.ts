@@ -15,15 +15,15 @@
 import { DeadlineQueue } from "../../../base/deadline-queue.ts";
 import { WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
-import type { LocalHold } from "../protocol/effect.ts";
-import { type Interest, isAcquiring, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
-import type { Clock } from "../../../ports/clock.ts";
-import type { NodeEvent } from "../../../ports/observer.ts";
 import type { ClientSessions } from "../../../node/client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../../../node/timers.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { DrainCause } from "../../../ports/hooks.ts";
+import type { NodeEvent } from "../../../ports/observer.ts";
+import type { LocalHold } from "../protocol/effect.ts";
+import { type Interest, isAcquiring, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
 import type { NamedLockDriver } from "./driver.ts";
 import type { Notifications } from "./notifications.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
 const MIN_REVIEW_INTERVAL_MS = 20;

@@ -1,9 +1,9 @@
 /** The states of a client's request, as `LocalLocks` reports them to sessions and polls alike. */
 import type { TenureError } from "../../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../../base/types.ts";
-import type { ShareStatus } from "../protocol/effect.ts";
 import type { CommonReason } from "../../../ports/application.ts";
 import type { LockReason, ShareReason } from "../api.ts";
+import type { ShareStatus } from "../protocol/effect.ts";
 
 /** Explains why the leader has not reported the status of a lock. */
 export interface GroupHealth {

@@ -1,10 +1,10 @@
 /** Parses and validates the lines that a client sends in a session. Unknown fields are ignored. */
 import * as v from "valibot";
+import { token } from "../../../adapters/schemas/state.ts";
 import { TenureError } from "../../../base/errors.ts";
 import { MAX_JOB_KEEP_MS, MAX_PERMITS, MAX_SHARED_LOCKS } from "../../../base/limits.ts";
-import type { ClientMessage } from "./api.ts";
 import { REPORTED_OUTCOMES } from "../../jobs/api.ts";
-import { token } from "../../../adapters/schemas/state.ts";
+import type { ClientMessage } from "./api.ts";
 
 const id = v.custom<number>((value) => Number.isSafeInteger(value) && Number(value) > 0, "must be a positive integer");
 const time = v.custom<number>(Number.isFinite, "must be a time in milliseconds");

@@ -1,11 +1,11 @@
 /** What a session needs from the node, and the state that a session shares with its lock queues and shares. */
 import type { TenureError } from "../../../base/errors.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { LocalLocks } from "../pod/local-locks.ts";
 import type { LocalHold } from "../protocol/effect.ts";
 import { RenewalGroup } from "../protocol/member/renewal-group.ts";
-import type { Clock } from "../../../ports/clock.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "./api.ts";
-import type { LocalLocks } from "../pod/local-locks.ts";
 
 /** What all sessions of a pod share. */
 export interface SessionHost {

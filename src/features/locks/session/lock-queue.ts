@@ -10,10 +10,10 @@ import { assert } from "../../../base/assert.ts";
 import { TenureError } from "../../../base/errors.ts";
 import { MAX_LOCK_KEEP_MS } from "../../../base/limits.ts";
 import type { FencingToken, Now } from "../../../base/types.ts";
+import type { PendingJob } from "../../jobs/job-claim.ts";
 import type { LockInterest } from "../protocol/interest.ts";
 import type { AcquireMessage, Obstacle, ReleaseMessage } from "./api.ts";
 import type { Grant, SessionContext, Waiter } from "./context.ts";
-import type { PendingJob } from "../../jobs/job-claim.ts";
 import { type OnEnd, Target } from "./target.ts";
 
 interface QueuedRequest extends Waiter {

@@ -7,6 +7,8 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
+import { rejectCrossOrigin } from "../../../adapters/api/host.ts";
+import { parseClient, pathOf, queryOf } from "../../../adapters/api/request.ts";
 import { TenureError } from "../../../base/errors.ts";
 import {
   HTTP_CLOSE_GRACE_MS,
@@ -15,8 +17,6 @@ import {
   MAX_SESSION_OUTPUT_BYTES,
 } from "../../../base/limits.ts";
 import type { Session, SessionEvent, Sessions } from "./api.ts";
-import { rejectCrossOrigin } from "../../../adapters/api/host.ts";
-import { parseClient, pathOf, queryOf } from "../../../adapters/api/request.ts";
 import { SessionInput } from "./input.ts";
 
 export const SESSION_PATH = "/session";

@@ -8,8 +8,9 @@
 import { unreachable } from "../../../base/assert.ts";
 import { TenureError } from "../../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES, MIN_OBSTACLE_INTERVAL_MS, WAITER_TIMEOUT_MS } from "../../../base/limits.ts";
-import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
 import { isLockName } from "../../../base/lock-name.ts";
+import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
+import { DeadlineTimer } from "../../../node/timers.ts";
 import { isSetName } from "../protocol/name.ts";
 import {
   type AcquireMessage,
@@ -19,7 +20,6 @@ import {
   type SessionEvent,
   type ShareMessage,
 } from "./api.ts";
-import { DeadlineTimer } from "../../../node/timers.ts";
 import { type Grant, SessionContext, type SessionHost } from "./context.ts";
 import { LockQueue } from "./lock-queue.ts";
 import { PermitRequest } from "./permit.ts";
