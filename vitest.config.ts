@@ -10,7 +10,10 @@ import { requireListed } from "./test/support/listed-files.ts";
 import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
-const PROCESS_TESTS = ["test/{process,chaos,clients,bank}/**/*.test.ts", "test/unit/adapters/transport/rotation.test.ts"];
+const PROCESS_TESTS = [
+  "test/{process,chaos,clients,bank}/**/*.test.ts",
+  "test/unit/adapters/transport/rotation.test.ts",
+];
 /** These tests keep two cores busy while they renew leases, so only tests at the lowest priority run beside them. */
 const CAPACITY_TESTS = ["test/process/{capacity,limits}.test.ts", "test/clients/pauses/pauses.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";

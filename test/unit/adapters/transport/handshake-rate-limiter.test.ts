@@ -25,13 +25,17 @@ describe("HandshakeRateLimiter", () => {
     let steps = 0;
     const startMs = performance.now();
     const startCpuMs = cpuMs();
+    // A flood that outlived this test would run under the fake timers of a later file in the same process.
+    let isFlooding = true;
     const repeat = (): void => {
+      if (!isFlooding) return;
       work();
       steps += 1;
       rateLimiter.run({ address: FLOODER, work: repeat });
     };
     rateLimiter.run({ address: FLOODER, work: repeat });
     await delay(1_500);
+    isFlooding = false;
     const share = PEER_HANDSHAKE_SHARE * (performance.now() - startMs);
     expect(steps).toBeGreaterThan(1);
     expect(cpuMs() - startCpuMs).toBeLessThan(PEER_HANDSHAKE_BURST_MS + share + 3 * STEP_MS);
