@@ -243,13 +243,14 @@ async function runSlowFaults(): Promise<void> {
 
 async function runApiOutage(): Promise<void> {
   if (!selected.includes("api-outage")) return;
-  const elections = await install("outage");
-  for (const _ of runs) {
-    await Promise.all(elections.map((election) => election.waitUntilHealthy()));
+  for (const each of runs) {
+    // Each run has new pods, because the kubelet delays the restart of a container that has exited before.
+    const elections = await install(`outage${each}`);
     await delay(SETTLE_MS);
     const startMs = nowMs();
     await interruptApiServer(OUTAGE_MS);
     printRow("api-outage", await Promise.all(elections.map((election) => measure(election, startMs))));
+    await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
   }
 }
 
