@@ -5,22 +5,11 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  type RenderOptions,
-  at,
-  CHART,
-  type KubeObject,
-  needs,
-  podSpecOf,
-  render,
-  ROOT,
-  runHelm,
-} from "./support/helm.ts";
+import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
+import { type RenderOptions, at, CHART, type KubeObject, needs, podSpecOf, render, runHelm } from "./support/helm.ts";
 
-const RELEASED = join(ROOT, "test", "compat", "released");
-const VERSIONS = globSync("*/chart.tar.gz", { cwd: RELEASED }).map(dirname).toSorted();
 /** The first released version. */
 const FIRST = "0.1.0-cf04f66";
 

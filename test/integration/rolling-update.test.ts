@@ -17,7 +17,7 @@ import { NO_OBSERVER } from "../support/memory-storage.ts";
 import { EMPTY_STATE } from "../support/storage-model.ts";
 import { IDENTITY, RELEASE } from "../support/storage-sequences.ts";
 
-const SEEDS = 60;
+const SEEDS = 15 * RELEASES.length;
 /** The later seeds of a release run only until every group size, fault and kind of rollout has occurred. */
 const REQUIRED_SEEDS = IS_FULL_SIZE ? SEEDS : SEEDS / 3;
 const SIZES = [2, 3, 5];

@@ -1,6 +1,6 @@
 /**
  * The versions of a rolling update behind one interface: the current source, and the programs that were released as
- * 0.5.0 to 0.8.0. Such a program is a bundle without exports, so it is evaluated with its entry point replaced by a
+ * 0.5.0 to 0.9.0. Such a program is a bundle without exports, so it is evaluated with its entry point replaced by a
  * list of its classes. The adapter for 0.5.0 only renames methods.
  */
 import { readFileSync } from "node:fs";
@@ -75,6 +75,7 @@ export const RELEASES: readonly Release[] = [
   createRelease("0.6.0", loadProgram("0.6.0", 4, "init_kubernetes", "downgradeMessage")),
   createRelease("0.7.0", loadProgram("0.7.0", 5, "init_kubernetes", "downgradeMessage")),
   createRelease("0.8.0", loadProgram("0.8.0", 6, "init_kubernetes", "downgradeMessage")),
+  loadWithFeatures("0.9.0", 7),
 ];
 
 /** Consecutive seeds take turns, so every campaign covers the releases equally. */
@@ -104,17 +105,48 @@ function createRelease(version: string, program: Program<Pick<NodeLocks, "reques
  * @param downgrade the bundle's name for `downgradeMessage`
  */
 function loadProgram<L>(version: Released, revision: number, leaseModule: string, downgrade: string): Program<L> {
-  const program = brotliDecompressSync(readFileSync(releasedPath(version, "main.js.br"))).toString();
-  const entryPoint = program.lastIndexOf("\nmain().catch(");
-  assert(entryPoint > 0, "the released program must end with a call of main");
-  const source = `${program.slice(program.indexOf("\n"), entryPoint)}
-    ${leaseModule}();
+  return evaluate(
+    version,
+    `${leaseModule}();
     return {
       TenureNode, NodeApplication, NodeLocks, TenureError, DiskStorage, KubernetesGroupLease, decodeDiallerFrame,
       revision: ${revision}, downgradeMessage: ${downgrade}, encode: encode2,
-    };`;
-  const evaluate = compileFunction(source, ["require"], { filename: `tenure-${version}.cjs` });
-  return (evaluate as (require: NodeJS.Require) => Program<L>)(createRequire(import.meta.url));
+    };`,
+  ) as Program<L>;
+}
+
+/** Loads a version from 0.9.0 on, which attaches its features as `attachFeatures` does. */
+function loadWithFeatures(version: Released, revision: number): Release {
+  return evaluate(
+    version,
+    `init_kubernetes();
+    const codec = new MessageCodec([JOB_MESSAGES, LOCK_MESSAGES, PROGRAM_MESSAGES, ROLLOUT_MESSAGES, OPERATOR_MESSAGES]);
+    function createServices(options) {
+      const node = new TenureNode(options);
+      const application = new NodeApplication(node);
+      const jobs = new NodeJobs(node, options.limits);
+      const locks = new NodeLocks(node, jobs.operations, options.limits ?? {});
+      const programs = new NodePrograms(node);
+      node.features.push(jobs, locks.hooks, programs, new NodeRollouts(node, programs.runs, options));
+      return { node, application, locks, programs, requestLock: (request) => locks.requestLock(request).response };
+    }
+    return {
+      version: "${version}", revision: ${revision}, TenureError, DiskStorage, KubernetesGroupLease, createServices,
+      downgradeMessage: codec.downgrade.bind(codec),
+      encode: codec.encode.bind(codec),
+      decodeDiallerFrame: codec.decode.bind(codec),
+    };`,
+  ) as Release;
+}
+
+/** Runs the statements in place of the released program's entry point, and returns their result. */
+function evaluate(version: Released, statements: string): unknown {
+  const program = brotliDecompressSync(readFileSync(releasedPath(version, "main.js.br"))).toString();
+  const entryPoint = program.lastIndexOf("\nmain().catch(");
+  assert(entryPoint > 0, "the released program must end with a call of main");
+  const source = `${program.slice(program.indexOf("\n"), entryPoint)}\n${statements}`;
+  const run = compileFunction(source, ["require"], { filename: `tenure-${version}.cjs` });
+  return (run as (require: NodeJS.Require) => unknown)(createRequire(import.meta.url));
 }
 
 interface Version05Locks {

@@ -1,4 +1,4 @@
-/** Lists the fixture directories of the released versions. */
+/** Lists the fixture directories of the released versions, oldest first. */
 import { readdirSync } from "node:fs";
 import { dirname } from "node:path";
 
@@ -6,4 +6,4 @@ export const RELEASED = dirname(import.meta.dirname);
 
 export const VERSIONS = readdirSync(RELEASED)
   .filter((name) => /^\d/u.test(name))
-  .toSorted();
+  .toSorted((a, b) => a.localeCompare(b, "en", { numeric: true }));
