@@ -3,7 +3,7 @@
 # The sidecar image contains only Node.js, the bundle and two small Go programs. It has no shell or package manager, and
 # does not run as root. Its software bill of materials is /app/dist/sbom.cdx.json.
 #
-#   docker build --build-arg VERSION=0.9.0 --build-arg REVISION="$(git rev-parse HEAD)" -t tenure:0.9.0 .
+#   docker build --build-arg VERSION=0.10.0 --build-arg REVISION="$(git rev-parse HEAD)" -t tenure:0.10.0 .
 #
 # RUNTIME_IMAGE can be any image with Node 24 on its PATH or in /nodejs/bin, as in distroless images. BUILD_IMAGE needs
 # Node 24 with npm, and GO_IMAGE needs Go 1.21 or later. For a release, pin all three by digest.

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example.tenure</groupId>
   <artifactId>tenure-client</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <name>tenure client</name>
   <description>Run a function in one process at a time, by the word of the tenure sidecar</description>
   <licenses>

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example.tenure</groupId>
   <artifactId>shedlock-provider-tenure</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <name>ShedLock provider for tenure</name>
   <description>ShedLock without a database: the tenure sidecar says where a job runs</description>
   <licenses>
@@ -24,7 +24,7 @@
     <dependency>
       <groupId>com.example.tenure</groupId>
       <artifactId>tenure-client</artifactId>
-      <version>0.9.0</version>
+      <version>0.10.0</version>
     </dependency>
     <!-- The application has it, in a version of its own. -->
     <dependency>

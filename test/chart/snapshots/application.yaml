@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   podSelector:
     matchLabels:
@@ -46,8 +46,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -69,8 +69,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -84,8 +84,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -107,8 +107,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -126,8 +126,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -152,8 +152,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   type: ClusterIP
   ports:
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -353,8 +353,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -372,8 +372,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -47,8 +47,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -62,8 +62,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -83,8 +83,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -102,8 +102,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -129,8 +129,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -164,7 +164,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.9.0"
+          image: "tenure:0.10.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -241,7 +241,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.9.0"
+          image: "tenure:0.10.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -306,8 +306,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -328,8 +328,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   secretName: "app-peers-tls"
   duration: 2160h
@@ -355,8 +355,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   selfSigned: {}
 ---
@@ -370,8 +370,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -385,8 +385,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -404,8 +404,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -419,7 +419,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.9.0"
+      image: "tenure:0.10.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: v1
@@ -45,8 +45,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -60,8 +60,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -75,8 +75,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -92,8 +92,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 rules:
@@ -113,8 +113,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -129,8 +129,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -175,8 +175,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -210,7 +210,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.9.0"
+          image: "tenure:0.10.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -287,7 +287,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.9.0"
+          image: "tenure:0.10.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -352,8 +352,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   template:
     metadata:
@@ -369,7 +369,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.9.0"
+          image: "tenure:0.10.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -403,8 +403,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -426,7 +426,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.9.0"
+              image: "tenure:0.10.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -461,8 +461,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -480,8 +480,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: tenure-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: tenure-0.10.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -495,7 +495,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.9.0"
+      image: "tenure:0.10.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:
