@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "./support/helm.ts";
+import { KEPT } from "./support/kept.ts";
 
 const GROUP = { "tenure/group": "app" };
 
@@ -297,13 +298,17 @@ describe("the sidecar's RBAC permissions", () => {
     expect(rules.filter((rule) => rule.startsWith('[["patch"]'))).toEqual(expected);
   });
 
-  it("are kept on uninstall, because pods need them to shut down gracefully", () => {
+  it("survive an uninstall and pruning, because pods need them to shut down gracefully", () => {
     const rendering = render();
     for (const kind of ["Role", "RoleBinding", "ServiceAccount"]) {
-      expect(rendering.get(kind, "app").metadata.annotations, kind).toEqual({
-        "helm.sh/resource-policy": "keep",
-      });
+      expect(rendering.get(kind, "app").metadata.annotations, kind).toEqual(KEPT);
     }
+    expect(KEPT).toEqual({
+      "helm.sh/resource-policy": "keep",
+      "argocd.argoproj.io/sync-options": "Prune=false",
+      "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+      "kustomize.toolkit.fluxcd.io/prune": "disabled",
+    });
   });
 
   it("are granted to an existing service account if one is named", () => {

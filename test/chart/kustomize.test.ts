@@ -10,6 +10,7 @@ import { pathOf } from "../../scripts/tools.ts";
 import * as input from "../unit/cli/inject/support.ts";
 import { conform } from "./support/conform.ts";
 import { at, CHART, environmentOf, needs, podSpecOf, render, Rendering, ROOT, sidecarOf } from "./support/helm.ts";
+import { KEPT } from "./support/kept.ts";
 import { installCommand, recipe } from "./support/recipes.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 
@@ -54,6 +55,9 @@ describe("the example kustomization", () => {
     expect(at(rendering.get("RoleBinding"), "subjects", 0, "name")).toBe("worker");
     expect(at(podSpecOf(rendering.get("StatefulSet")), "serviceAccountName")).toBe("worker");
     expect(rendering.get("ServiceAccount").metadata.name).toBe("worker");
+    for (const kind of ["ServiceAccount", "Role", "RoleBinding"]) {
+      expect(rendering.get(kind).metadata.annotations, kind).toEqual(KEPT);
+    }
   });
 
   it("has the same Service and PodDisruptionBudget as the chart", () => {
@@ -203,6 +207,7 @@ describe("the components", () => {
     const writer = workload("Deployment", "web", { serviceAccountName: "writer" });
     const rendering = build(kustomization("replaced", [writer], ["../manifests/sidecar"]));
     expect(accountsIn(rendering)).toEqual({ pods: "web", bound: ["web"], declared: ["web"] });
+    expect(rendering.get("ServiceAccount").metadata.annotations).toEqual(KEPT);
     expect(sidecarOf(rendering.get("Deployment"))).toBeDefined();
   });
 

@@ -15,6 +15,7 @@ import {
   type Rendering,
   sidecarOf,
 } from "./support/helm.ts";
+import { KEPT } from "./support/kept.ts";
 import { parentChart } from "./support/parent-chart.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 
@@ -48,7 +49,7 @@ describe("several workloads", () => {
 
   it("keep their service accounts during an uninstall, so that the last pod can release the group lease", () => {
     for (const name of ["shop-web", "shop-worker", "shop-report"]) {
-      expect(at(shop().get("ServiceAccount", name), "metadata", "annotations", "helm.sh/resource-policy")).toBe("keep");
+      expect(at(shop().get("ServiceAccount", name), "metadata", "annotations")).toEqual(KEPT);
     }
   });
 

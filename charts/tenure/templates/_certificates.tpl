@@ -67,6 +67,9 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "tenure.metadata" (list . (printf "%s-%s" $name (printf "%s\n%s" $jobMetadata $pod | sha256sum | trunc 8))) | nindent 2 }}
+  annotations:
+    # Unless Argo CD prunes, the Job of the previous version remains.
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
 spec:
   template:
     metadata:

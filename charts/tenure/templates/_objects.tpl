@@ -56,8 +56,8 @@ spec:
 {{- end -}}
 
 {{/*
-The sidecar's service account and RBAC permissions. They are kept on uninstall, because the terminating pods still need
-them: the last pod releases the group lease. The next installation adopts them.
+The sidecar's service account and RBAC permissions. They survive an uninstall and pruning, because the terminating pods
+still need them: the last pod releases the group lease. The next installation adopts them.
 */}}
 {{- define "tenure.rights" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
@@ -123,10 +123,14 @@ install the chart.
 {{- else if ne $permission "none" }}{{ $permission }}{{ end -}}
 {{- end -}}
 
+{{/* Without IgnoreExtraneous, an object that Argo CD may not prune would leave its Application OutOfSync. */}}
 {{- define "tenure.rightsMetadata" -}}
 {{ include "tenure.metadata" (list . (include "tenure.fullname" .)) }}
 annotations:
   helm.sh/resource-policy: keep
+  argocd.argoproj.io/sync-options: Prune=false
+  argocd.argoproj.io/compare-options: IgnoreExtraneous
+  kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end -}}
 
 {{- define "tenure.podDisruptionBudget" -}}

@@ -7,7 +7,16 @@ import { toJson } from "./document.ts";
 import { type Manifest, Manifests } from "./manifests.ts";
 import { placeLike } from "./placement.ts";
 import { AnyObject, type Container, DisruptionBudget, type Pod, PodTemplate, Role, RoleBinding } from "./schemas.ts";
-import { allContainers, labelsOf, neighborsOfKind, selects, titleOf, type Workload, workloadsIn } from "./workload.ts";
+import {
+  accountOf,
+  allContainers,
+  labelsOf,
+  neighborsOfKind,
+  selects,
+  titleOf,
+  type Workload,
+  workloadsIn,
+} from "./workload.ts";
 
 export interface GroupOptions {
   readonly name: string;
@@ -71,9 +80,7 @@ export function createGroup(rendered: readonly unknown[], { name, namespace, ima
 
 /** Gives the sidecar's permissions to the workloads' service accounts. */
 function grantAccess({ name, namespace, objects }: Group, members: readonly Workload[]): void {
-  const accounts = new Set(
-    members.map(({ pod }) => pod.spec.serviceAccountName || pod.spec.serviceAccount || "default"),
-  );
+  const accounts = new Set(members.map(accountOf));
   for (const object of objects) {
     if (object.kind === "Role") {
       // Only the admission policy needs this permission, and a namespace administrator cannot grant it.

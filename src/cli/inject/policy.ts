@@ -1,4 +1,5 @@
 /** Checks the workloads that the admission policy will inject, against the objects that the policy cannot see. */
+import { checkAccount } from "./account.ts";
 import { toJson } from "./document.ts";
 import { createGroup } from "./group.ts";
 import { checkMetrics } from "./metrics.ts";
@@ -114,6 +115,7 @@ export function checkPolicyWorkload(workload: Workload, rendered: readonly unkno
   }
   const servedPorts = routes.map(({ to }) => to);
   checkSidecar(workload, group, servedPorts, report);
+  checkAccount(workload, group, report);
   const program = usesDefaultLock(workload) ? container : undefined;
   checkRollouts(workload, { ...group.template.metadata?.labels, ...labelsOf(workload) }, program, report);
   const labels = { ...labelsOf(workload), "tenure/group": name, ...(routes.length > 0 && { "tenure/relay": "true" }) };

@@ -28,6 +28,7 @@ export const FINDINGS = {
   "mutable-config": "advice",
   "no-fallback": "warning",
   "no-trial": "warning",
+  "unprotected-account": "advice",
   "probe-delay": "advice",
   "same-port": "warning",
   "unknown-claim": "warning",

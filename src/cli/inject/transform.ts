@@ -1,5 +1,6 @@
 /** Selects the workloads, and applies the checks and changes to them in order. */
 import type { Environment } from "../../config/environment.ts";
+import { protectAccount } from "./account.ts";
 import { createGroup, type Group, supportingObjects } from "./group.ts";
 import type { Manifest } from "./manifests.ts";
 import { checkMetrics } from "./metrics.ts";
@@ -98,6 +99,7 @@ function injectWorkload(workload: Workload, group: Group, context: Context): voi
   if (options.replacesRecreate) replaceRecreate(workload, report);
   addSidecar(workload, group, options.isSingleton, report);
   spreadPods(workload, group.name, report);
+  protectAccount(workload, group, report);
   const routes = singleton === undefined ? [] : makeSingleton(singleton, group, options, report);
   if (singleton !== undefined) {
     verifySingleton(workload, options.verifiesRollouts, report);

@@ -61,6 +61,10 @@ export function servicesOf(workload: Workload): Manifest[] {
   });
 }
 
+export function accountOf({ pod }: Workload): string {
+  return pod.spec.serviceAccountName || pod.spec.serviceAccount || "default";
+}
+
 export function labelsOf({ pod }: Workload): Labels {
   return pod.metadata?.labels ?? {};
 }

@@ -73,6 +73,9 @@ metadata:
     helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    kustomize.toolkit.fluxcd.io/prune: disabled
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -88,6 +91,9 @@ metadata:
     helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    kustomize.toolkit.fluxcd.io/prune: disabled
 rules:
   # The group lease. RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["app-peers"], verbs: [get, patch] }
@@ -111,6 +117,9 @@ metadata:
     helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    kustomize.toolkit.fluxcd.io/prune: disabled
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
 subjects:
   - { kind: ServiceAccount, name: "app", namespace: "default" }

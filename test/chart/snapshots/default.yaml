@@ -49,6 +49,9 @@ metadata:
     helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    kustomize.toolkit.fluxcd.io/prune: disabled
 ---
 # Source: tenure/templates/worker.yaml
 apiVersion: v1
@@ -96,6 +99,9 @@ metadata:
     helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    kustomize.toolkit.fluxcd.io/prune: disabled
 rules:
   # The group lease. RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ["app-peers"], verbs: [get, patch] }
@@ -133,6 +139,9 @@ metadata:
     helm.sh/chart: tenure-0.10.0
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    kustomize.toolkit.fluxcd.io/prune: disabled
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: "app" }
 subjects:
   - { kind: ServiceAccount, name: "app", namespace: "default" }
@@ -346,7 +355,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: app-certs-c4b8182a
+  name: app-certs-931b2ca3
   namespace: default
   labels:
     app.kubernetes.io/instance: app
@@ -354,6 +363,9 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.10.0
     helm.sh/chart: tenure-0.10.0
+  annotations:
+    # Unless Argo CD prunes, the Job of the previous version remains.
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
 spec:
   template:
     metadata:

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { Environment } from "../../../../src/config/environment.ts";
 import { at, podSpecOf, Rendering, sidecarOf } from "../../../chart/support/helm.ts";
+import { KEPT } from "../../../chart/support/kept.ts";
 import { optionsOf } from "../../../chart/support/run-options.ts";
 import { runInject } from "../../../support/inject.ts";
 import { createTemporaryDirectory } from "../../../support/temporary-directory.ts";
@@ -19,6 +20,54 @@ import {
   SINGLETON,
   workload,
 } from "./support.ts";
+
+describe("the pods' service account", () => {
+  const SYNC = "argocd.argoproj.io/sync-options";
+  const pod = { serviceAccountName: "wiki" };
+  const account = (metadata: object = {}): object => ({
+    apiVersion: "v1",
+    kind: "ServiceAccount",
+    metadata: { name: "wiki", ...metadata },
+  });
+
+  it("survives an uninstall and pruning, like the group's permissions and unlike other accounts", async () => {
+    const { output, report } = await injected([account({ name: "other" }), account(), workload({ pod })]);
+    const annotated = output.objects.filter(({ metadata }) => metadata.annotations?.[SYNC] !== undefined);
+    expect(annotated.map(({ kind, metadata }) => [kind, metadata.name, metadata.annotations])).toEqual([
+      ["ServiceAccount", "wiki", KEPT],
+      ["Role", "lock", KEPT],
+      ["RoleBinding", "lock", KEPT],
+    ]);
+    expect(report).toContain("ServiceAccount/wiki: kept after an uninstall or pruning");
+    expect(findingsOf(report)).toEqual([]);
+  });
+
+  it.each([
+    [null, {}],
+    [{ role: "writer" }, { role: "writer" }],
+    [{ [SYNC]: "PruneLast=true" }, { [SYNC]: "PruneLast=true,Prune=false" }],
+    [{ [SYNC]: "Replace=true, Prune=confirm" }, { [SYNC]: "Replace=true, Prune=confirm" }],
+    [{ "kustomize.toolkit.fluxcd.io/prune": "enabled" }, { "kustomize.toolkit.fluxcd.io/prune": "enabled" }],
+  ])("keeps its own annotations: %j", async (annotations, expected) => {
+    const { output } = await injected([account({ annotations }), workload({ pod })]);
+    expect(output.get("ServiceAccount", "wiki").metadata.annotations).toEqual({ ...KEPT, ...expected });
+  });
+
+  it("is reported if it is not in the input, unless it is the default account", async () => {
+    const { report } = await injected([workload({ pod })]);
+    expect(findingsOf(report)).toEqual(["unprotected-account"]);
+    for (const [key, value] of Object.entries(KEPT)) expect(report).toContain(`"${key}: ${value}"`);
+    expect(findingsOf((await injected([workload()])).report)).toEqual([]);
+  });
+
+  it("is checked for a workload that uses the admission policy", async () => {
+    const labeled = workload({ pod, labels: { "tenure/inject": "lock" } });
+    const check = async (annotations: object): Promise<string[]> =>
+      findingsOf((await injected([account({ annotations }), labeled], ["--check"])).report);
+    expect(await check({ "helm.sh/resource-policy": "keep" })).toEqual(["unprotected-account"]);
+    expect(await check(KEPT)).toEqual([]);
+  });
+});
 
 describe("the group", () => {
   it("is added for the workloads' service accounts, without anything that needs a cluster administrator", async () => {

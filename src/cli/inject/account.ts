@@ -1,0 +1,43 @@
+/** Keeps a workload's service account through an uninstall or pruning, so that its last pod can release the group. */
+import type { Group } from "./group.ts";
+import type { Manifest } from "./manifests.ts";
+import type { Report } from "./report.ts";
+import { AnyObject } from "./schemas.ts";
+import { accountOf, neighborsOfKind, titleOf, type Workload } from "./workload.ts";
+
+function findAccount(workload: Workload): Manifest | undefined {
+  return neighborsOfKind(workload, "/ServiceAccount").find(({ name }) => name === accountOf(workload));
+}
+
+/** The annotations of the group's Role that the account lacks. A choice that the account states is left as it is. */
+function missingAnnotations(account: Manifest | undefined, { name, objects }: Group): [string, string][] {
+  const role = objects.find((object) => titleOf(object) === `Role/${name}`);
+  const existing = account?.as(AnyObject).metadata.annotations ?? {};
+  return Object.entries(role?.as(AnyObject).metadata.annotations ?? {}).flatMap(([key, wanted]): [string, string][] => {
+    const [current, value] = [existing[key], String(wanted)];
+    if (typeof current !== "string" || current === "") return [[key, value]];
+    // Argo CD's annotations are lists of options.
+    const options = current.split(",").map((option) => option.split("=")[0]?.trim());
+    return key.endsWith("-options") && !options.includes(value.split("=")[0]) ? [[key, `${current},${value}`]] : [];
+  });
+}
+
+export function checkAccount(workload: Workload, group: Group, report: Report): void {
+  const account = findAccount(workload);
+  const missing = missingAnnotations(account, group).map(([key, value]) => `"${key}: ${value}"`);
+  // Kubernetes creates the default account, so no deployment tool deletes it unless it is among the manifests.
+  if (missing.length === 0 || (account === undefined && accountOf(workload) === "default")) return;
+  const problem = "If this account is deleted before the pods have stopped, their successors wait for minutes.";
+  const remedy = `Annotate it with ${missing.join(", ")}.`;
+  report.found("unprotected-account", `ServiceAccount/${accountOf(workload)}`, `${problem} ${remedy}`);
+}
+
+export function protectAccount(workload: Workload, group: Group, report: Report): void {
+  const account = findAccount(workload);
+  if (account === undefined) return checkAccount(workload, group, report);
+  const missing = missingAnnotations(account, group);
+  if (missing.length === 0) return;
+  const { metadata } = account.as(AnyObject);
+  metadata.annotations = { ...metadata.annotations, ...Object.fromEntries(missing) };
+  report.changed(titleOf(account), "kept after an uninstall or pruning, so that the last pod can release the group");
+}
