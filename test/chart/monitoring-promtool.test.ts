@@ -27,12 +27,12 @@ import { createAllMetrics } from "../support/all-metrics.ts";
 const skipReason = missingPromtool();
 const GUIDE = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
 
-function checkRules(document: unknown): { readonly status: number | null; readonly output: string } {
+function checkRules(document: unknown, command = "check"): { readonly status: number | null; readonly output: string } {
   const directory = mkdtempSync(join(tmpdir(), "tenure-rules-"));
   try {
     const path = join(directory, "rules.yaml");
     writeFileSync(path, typeof document === "string" ? document : stringify(document));
-    return promtool(["check", "rules", path]);
+    return promtool([command, "rules", path]);
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -68,6 +68,60 @@ describe("promtool test rules", () => {
   it.for(alertsOf(readRules()))("$alert fires when it should, and only then", ({ alert }, context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
     const { status, output } = promtool(["test", "rules", join("test", "chart", "rules", `${alert}.yaml`)]);
+    expect(status, output).toBe(0);
+  });
+
+  // A file has one evaluation interval, and a day takes too long at the 15 s of TenureNoHolder.yaml.
+  it("TenureNoHolder keeps firing when every sidecar is down for more than a day", (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const labels = '{job="tenure",namespace="shop",group="app",pod="app-0"}';
+    const test = {
+      interval: "5m",
+      input_series: [
+        { series: `up${labels}`, values: "1 0x300" },
+        { series: `tenure_is_leader${labels}`, values: "1 stale" },
+      ],
+      promql_expr_test: [
+        {
+          // Every evaluation from an hour before the end of the day to an hour after it.
+          expr: 'sum(count_over_time(ALERTS{alertname="TenureNoHolder",alertstate="firing"}[119m]))',
+          eval_time: "25h",
+          exp_samples: [{ labels: "{}", value: 24 }],
+        },
+      ],
+    };
+    const { status, output } = checkRules(
+      { rule_files: [RULES_FILE], evaluation_interval: "5m", tests: [test] },
+      "test",
+    );
+    expect(status, output).toBe(0);
+  });
+});
+
+describe("the dashboard's clock panel", () => {
+  it("shows a slow clock, but neither a late scrape of a new pod nor a deleted pod", (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const query = queriesOf(readDashboard()).find(({ where }) => where === "Clock rate error");
+    const clocks = { slow: "0+24x20", good: "0+30x20", late: "_x19 2 30", deleted: "0+24x17 stale" };
+    const test = {
+      // The longest scrape interval that the guide allows.
+      interval: "30s",
+      input_series: Object.entries(clocks).map(([pod, values]) => ({
+        series: `tenure_clock_monotonic_seconds_total{namespace="default",group="app",pod="${pod}"}`,
+        values,
+      })),
+      promql_expr_test: [
+        {
+          expr: `round(100 * ${fillIn(query?.expr ?? "")})`,
+          eval_time: "10m",
+          exp_samples: [
+            { labels: '{pod="slow"}', value: -20 },
+            { labels: '{pod="good"}', value: 0 },
+          ],
+        },
+      ],
+    };
+    const { status, output } = checkRules({ tests: [test] }, "test");
     expect(status, output).toBe(0);
   });
 });

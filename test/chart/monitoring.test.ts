@@ -12,7 +12,7 @@ const RUNBOOKS = join(ROOT, "docs", "runbooks");
 const RULE_TESTS = join(ROOT, "test", "chart", "rules");
 const SECTIONS = ["Meaning", "Impact", "Diagnosis", "Mitigation"];
 /** Labels that Prometheus adds when scraping. `token` comes from count_values. */
-const TARGET_LABELS = ["namespace", "pod", "node", "group", "token"];
+const TARGET_LABELS = ["namespace", "pod", "node", "group", "job", "endpoint", "token"];
 
 const rules = readRules();
 const alerts = alertsOf(rules);
@@ -31,7 +31,8 @@ function knownMetrics(): { readonly series: ReadonlySet<string>; readonly labels
 
 const { series: metricSeries, labels: metricLabels } = knownMetrics();
 const recorded = new Set(rules.flatMap(({ record }) => (record === undefined ? [] : [record])));
-const known = (name: string): boolean => metricSeries.has(name) || recorded.has(name) || name === "ALERTS";
+const known = (name: string): boolean =>
+  metricSeries.has(name) || recorded.has(name) || ["ALERTS", "up"].includes(name);
 
 /** Labels in selectors and in `by (…)`, `on (…)` and the like. */
 function labelsIn(expr: string): readonly string[] {
@@ -115,7 +116,7 @@ describe("queries", () => {
   });
 
   it.each(rules)("of $record$alert have the release placeholder in every selector", ({ expr }) => {
-    const selectors = expr.match(/(?:\w+:\w+:\w+|tenure_\w+)(?:\{[^}]*\})?/gu) ?? [];
+    const selectors = expr.match(/(?:\w+:\w+:\w+|tenure_\w+|\bup\b)(?:\{[^}]*\})?/gu) ?? [];
     expect(selectors.filter((selector) => !selector.includes('{group!=""'))).toEqual([]);
   });
 

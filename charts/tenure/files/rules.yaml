@@ -62,7 +62,15 @@ groups:
           unless resets(tenure_clock_monotonic_seconds_total{group!=""}[10m]) > 0
           unless count_over_time(tenure_clock_monotonic_seconds_total{group!=""}[10m]) < 10
 
+      # Whether Prometheus can scrape any sidecar. Unrelated targets can have a `group` label too, so this selects the
+      # job of the documented scrape configuration, and the port of the chart's monitors.
+      - record: group:tenure_up:max
+        expr: max by (namespace, group) (up{group!="",job="tenure"} or up{group!="",endpoint="ops"})
+
       # A group of locks-only pods needs no leader, unless it has had one and its other pods are missing.
+      #
+      # The value is -1 if the group has targets but no sidecar responds. A scale to zero or an uninstall removes the
+      # targets. Without a leader in the last day, the pods may be starting for the first time, and get 10 more minutes.
       - alert: TenureNoHolder
         expr: |-
           group:tenure_is_leader:sum{group!=""} == 0
@@ -71,14 +79,24 @@ groups:
             == sum by (namespace, group) (tenure_locks_only{group!=""})
             unless max_over_time(group:tenure_is_leader:sum{group!=""}[1d]) > 0
           )
+          or (
+            (min by (namespace, group) (up{group!=""}) == 0) - 1
+            and (
+              max_over_time(group:tenure_is_leader:sum{group!=""}[1d]) > 0
+              or (max_over_time(group:tenure_up:max{group!=""}[10m]) == 0 and group:tenure_up:max{group!=""} offset 10m)
+            )
+            unless group:tenure_is_leader:sum{group!=""}
+          )
         for: 1m
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/TenureNoHolder.md
           summary: Group {{ $labels.group }} has no leader.
           description: >-
-            Group {{ $labels.namespace }}/{{ $labels.group }} has had no leader for 1 minute. Work that runs only on the
-            leader has stopped.
+            {{ if lt $value 0.0 }}No sidecar of {{ $labels.namespace }}/{{ $labels.group }} responds to Prometheus. Unless
+            only the scrapes are blocked, the group has no leader.{{ else }}Group
+            {{ $labels.namespace }}/{{ $labels.group }} has had no leader for 1 minute. Work that runs only on the leader
+            has stopped.{{ end }}
 
       - alert: TenureLeaderIdle
         expr: |-

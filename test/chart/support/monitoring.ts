@@ -105,7 +105,7 @@ export function fillIn(expr: string): string {
 /** The names of the metrics and recorded series in a query, ignoring comments and strings. */
 export function seriesIn(expr: string): readonly string[] {
   const code = expr.replaceAll(/"[^"]*"|#.*$/gmu, "");
-  const found = code.match(/\b(?:\w+:\w+:\w+|(?:tenure|process)_\w+|ALERTS)\b/gu) ?? [];
+  const found = code.match(/\b(?:\w+:\w+:\w+|(?:tenure|process)_\w+|ALERTS|up)\b/gu) ?? [];
   return [...new Set(found)];
 }
 
