@@ -221,7 +221,9 @@ export class Listener {
     if (pending.socket.bytesRead === 0) return;
     // The unread data may have completed the handshake.
     if (pending.gate?.hasQueuedInput === true) return;
-    const message = "the remote end aborted the TLS handshake: it may not accept this node's certificate; see its log";
+    const message =
+      "the remote end aborted the TLS handshake: it may have timed out, or may not accept this node's certificate; " +
+      "see its log";
     this.#options.events.failed(pending.address, new TenureError("peer_unreachable", message));
   }
 

@@ -241,7 +241,7 @@ describe("TLS connection", () => {
     expect(await distrustful.closed).toMatchObject({ code: "SELF_SIGNED_CERT_IN_CHAIN" });
     await seen.untilFault("peer_unreachable");
     expect(seen.faults()).toHaveLength(1);
-    expect(seen.faults()[0]?.message).toContain("may not accept this node's certificate");
+    expect(seen.faults()[0]?.message).toContain("may have timed out, or may not accept this node's certificate");
   });
 
   it("closes before verifying an oversized certificate chain, in both directions", async () => {
