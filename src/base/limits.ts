@@ -421,3 +421,6 @@ export const MAX_REVISIONS = 32;
 export const MAX_REVISION_PODS = 3;
 /** The reason for a failed verdict is one clause. */
 export const MAX_VERDICT_REASON_LENGTH = 200;
+
+/** A shorter wait for a new group ends before an operator could verify that `recover` is safe. */
+export const MIN_RECOVERABLE_WAIT_MS = 30_000;

@@ -4,6 +4,7 @@
  *
  * A healthy group of several voters produces no diagnosis. Every hint can be run as it is.
  */
+import { MIN_RECOVERABLE_WAIT_MS } from "../base/limits.ts";
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
 import { SHARED_CAUSE } from "../features/rollouts/api.ts";
 import { describeProgramProblem } from "./program.ts";
@@ -19,8 +20,6 @@ export interface Diagnosis {
 
 /** More hints than this would bury the rest of the output. */
 const MAX_HINTED_PODS = 3;
-/** A shorter wait for a new group ends before an operator could verify that `recover` is safe. */
-const MIN_RECOVERABLE_WAIT_MS = 30_000;
 
 /** Leadership normally leaves an idle application sooner, and an anonymous one counts as active by then. */
 const MIN_IDLE_TENURE_MS = 30_000;

@@ -2,6 +2,7 @@
  * Explains why this pod knows of no leader and how long that will last, for the log and for `/cluster`. The protocol
  * does not depend on this module.
  */
+import { MIN_RECOVERABLE_WAIT_MS } from "../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { LeaderWait } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -72,8 +73,16 @@ export class LeaderWaitMonitor {
     const last = this.#lastReport;
     if (last?.reason === reason && (leftMs === null || now.monotonicMs - last.at < COUNTDOWN_INTERVAL_MS)) return;
     this.#lastReport = { reason, at: now.monotonicMs };
-    if (replica() === null) observe({ kind: "waitingForGroup", why: outsideGroup(reason), leftMs });
-    else observe({ kind: "waitingForLeader", why: reason, leftMs });
+    const fields = { leftMs, ...(this.#isRecoverable(wait, now) && { remedy: RECOVER }) };
+    if (replica() === null) observe({ kind: "waitingForGroup", why: outsideGroup(reason), ...fields });
+    else observe({ kind: "waitingForLeader", why: reason, ...fields });
+  }
+
+  /** Whether this pod has a long wait for a group that the Lease names, which is what `tenure recover` ends. */
+  #isRecoverable({ leftMs }: LeaderWait, now: Now): boolean {
+    const { groupLease } = this.#options;
+    const namesGroup = groupLease.observed?.object?.record?.isReleased === false;
+    return namesGroup && groupLease.bootstrapPlan(now) !== null && (leftMs ?? 0) >= MIN_RECOVERABLE_WAIT_MS;
   }
 
   /** Returns null if this pod knows of a leader, or is a locks-only pod with a Raft leader, and so needs none. */
@@ -131,6 +140,9 @@ export function outsideGroup(reason: string): string {
 }
 
 const UNREAD_LEASE = "the first read of the Lease has not completed";
+const RECOVER =
+  "if every other pod of the old group has stopped for good, `tenure recover` in this container can end the wait; " +
+  "without --confirm, it changes nothing and explains the risk";
 const STRANDED = "this pod is ineligible and reaches no other pod, so a group of its own could not have a leader";
 
 function openEnded(reason: string): LeaderWait {

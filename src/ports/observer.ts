@@ -25,7 +25,13 @@ export type ElectionEvent =
   /** A setting that has been removed from this version was provided. `instead` describes its replacement. */
   | { readonly kind: "settingIgnored"; readonly setting: string; readonly instead: string }
   /** This pod is not in a group yet, or its group has no leader. `leftMs` is null if the wait has no known end. */
-  | { readonly kind: "waitingForGroup" | "waitingForLeader"; readonly why: string; readonly leftMs: number | null }
+  | {
+      readonly kind: "waitingForGroup" | "waitingForLeader";
+      readonly why: string;
+      readonly leftMs: number | null;
+      /** How an operator can end the wait early, and on what condition. */
+      readonly remedy?: string;
+    }
   /** This pod has bootstrapped a group: it recorded the group in the group lease and is its first member. */
   | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number; readonly withTicket?: true }
   /** This pod exits without knowing that the Lease has its release (G7). */

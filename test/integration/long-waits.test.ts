@@ -14,6 +14,8 @@ interface Wait {
   /** Returns a world in which the pod has just begun to wait. */
   readonly begin: () => Promise<readonly [world: NodeWorld, pod: number]>;
   readonly reason: RegExp;
+  /** Whether `tenure recover` applies. */
+  readonly isRecoverable?: true;
 }
 
 async function settled(size: number, options = {}): Promise<NodeWorld> {
@@ -74,6 +76,7 @@ const BOUNDED: readonly Wait[] = [
       return [world, 0];
     },
     reason: /the Lease names an earlier group/u,
+    isRecoverable: true,
   },
   {
     name: "the loss of all pods",
@@ -84,6 +87,7 @@ const BOUNDED: readonly Wait[] = [
       return [world, 1];
     },
     reason: /trying to join.* 110 s/u,
+    isRecoverable: true,
   },
   {
     name: "quorum loss without a recovery ticket",
@@ -95,6 +99,7 @@ const BOUNDED: readonly Wait[] = [
       return [world, survivor];
     },
     reason: /no Raft leader.*has not been renewed/u,
+    isRecoverable: true,
   },
   {
     name: "quorum loss after a failed write",
@@ -109,6 +114,7 @@ const BOUNDED: readonly Wait[] = [
       return [world, survivor];
     },
     reason: /no Raft leader.*has not been renewed/u,
+    isRecoverable: true,
   },
   {
     name: "the long lease of a previous leader",
@@ -157,13 +163,15 @@ const OPEN_ENDED: readonly Wait[] = [
 ];
 
 describe("a wait with a known end", () => {
-  it.each(BOUNDED)("is logged and shown with an accurate countdown: $name", async ({ begin, reason }) => {
+  it.each(BOUNDED)("is logged and shown with an accurate countdown: $name", async (scenario) => {
+    const { begin, reason, isRecoverable } = scenario;
     const [world, pod] = await begin();
     await world.run(10_100);
     const { wait, text } = statusOf(world, pod);
     const leftMs = wait?.leftMs ?? Number.NaN;
     const report = reportsOf(world, pod).at(-1);
     expect(report?.why).toMatch(reason);
+    expect(report?.remedy ?? "").toMatch(isRecoverable ? /^if every other pod .* has stopped.*tenure recover/u : /^$/u);
     expect((report?.leftMs ?? Number.NaN) - leftMs).toBeLessThan(10_500);
     expect(text).toMatch(reason);
     expect(text).toContain(formatElapsed(leftMs));
@@ -188,6 +196,7 @@ it.each(OPEN_ENDED)("a wait without a known end is logged once, and shown: $name
   const reports = reportsOf(world, pod);
   expect(reports.at(-1)?.why).toMatch(reason);
   expect(reports.at(-1)?.leftMs).toBeNull();
+  expect(reports.at(-1)?.remedy).toBeUndefined();
   const { text } = statusOf(world, pod);
   expect(text).toMatch(reason);
   expect(text).toContain("the wait for a leader has no known end");
