@@ -41,7 +41,7 @@ export const EXTENDED: readonly string[] = [
   "test/process/package.test.ts",
   "test/chart/**/*.test.ts",
   "test/{fuzz,mutants,support,unit/playground}/**/*.test.ts",
-  "test/tidy/{bootstrap,build,closing-line,purity,retry,spawn}.test.ts",
+  "test/tidy/{bootstrap,build,closing-line,parts,purity,retry,spawn}.test.ts",
   // This test replaces a module, so it needs its own process.
   "test/unit/adapters/group-lease-store/file-group-lease-pauses.test.ts",
 ];

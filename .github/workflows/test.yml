@@ -9,22 +9,41 @@ permissions:
   contents: read
 
 jobs:
-  # Hosted runners have cgroup v2, so this job skips test/cluster and the cgroup v1 throttling test. Any other skip fails
-  # this job, unless scripts/test/skips.ts lists its reason.
-  all:
+  # Hosted runners have cgroup v2, so the parts `cluster` and `nodes` skip their suites, and `process` skips the cgroup v1
+  # throttling test. A skip fails its part, unless scripts/test/skips.ts lists the reason.
+  part:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [fast, process, cluster, nodes, extended, capacity, computing]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@v6
+        id: go
         with: { go-version: stable, cache: false }
       # For kube-apiserver, etcd, Helm, MinIO and Node 20 from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
-      # Tests that partition networks and break disks need root.
-      - run: sudo env "PATH=$PATH" .ci/run
+      - uses: actions/cache@v4
+        with:
+          path: |
+            .cache/tools
+            ~/.cache/go-build
+            ~/go/pkg/mod
+          key: >-
+            ${{ matrix.part }}-${{ steps.go.outputs.go-version }}-${{
+            hashFiles('.ci/run', 'scripts/tools.ts', 'scripts/schemas.ts', 'test/clients/controller-runtime.*') }}
+      # Tests that partition networks and break disks need root. The caches stay in the runner's home directory.
+      - run: |
+          mkdir -p ~/.npm ~/.cache/go-build ~/go/pkg/mod
+          sudo env "PATH=$PATH" "npm_config_cache=$HOME/.npm" "GOCACHE=$HOME/.cache/go-build" \
+            "GOMODCACHE=$HOME/go/pkg/mod" .ci/run ${{ matrix.part }}
+      - name: Make the caches readable for the steps that save them
+        run: sudo chown -R "$USER" .cache/tools ~/.npm ~/.cache/go-build ~/go/pkg/mod
 
   # Runs test/cluster on kind. No workflow runs the suites that need the project's own cluster, which requires cgroup v1:
   # adoption, differential, faults, inject, node-red, quorum-loss, reboot, singleton, upgrade and workloads.

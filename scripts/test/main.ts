@@ -4,6 +4,7 @@
  * - `npm test` runs the type check, linter, format check and build, and then the fast tests (test/short-run.ts).
  * - `npm test -- FILTER...` builds, and then runs the tests whose path contains a filter.
  * - `npm test -- --all` runs everything, as CI does, and starts a Kubernetes cluster for test/cluster.
+ * - `npm test -- --part=NAME` runs one part of that. The static checks belong to the part `fast`.
  *
  * The last line of output is exactly `N passed, N failed` or `N passed, N failed, N skipped`. The exit status is 0 only
  * if nothing failed and at least one test ran. Each static check and the build count as one test. A failed step does
@@ -19,13 +20,16 @@ import { createBackgroundCgroup } from "./background.ts";
 import { type ExitResult, run } from "./spawn.ts";
 import { nameOf, planRetries, withoutFailures } from "./retry.ts";
 import { countByReason, isAllowedInCi, reasonOf } from "./skips.ts";
-import type { Failure, SkippedTest, TestSummary } from "./reporter.ts";
+import type { Failure, FileTime, SkippedTest, TestSummary } from "./reporter.ts";
 
 const ROOT = dirname(dirname(import.meta.dirname));
 const BIN = join(ROOT, "node_modules", ".bin");
 
-/** The number of files in the list of slowest tests. */
-const SLOWEST_FILE_COUNT = 20;
+/** The parts of CI, each of which is one project of vitest.config.ts. .ci/run and the test workflow list them too. */
+export const PARTS: readonly string[] = ["fast", "process", "cluster", "nodes", "extended", "capacity", "computing"];
+
+/** The number of files in each part's list of slowest tests. */
+const SLOWEST_FILE_COUNT = 10;
 /** These limits keep the repeated failures to a few screens. */
 const REPEATED_FAILURE_COUNT = 10;
 const REPEATED_LINE_LENGTH = 300;
@@ -80,7 +84,6 @@ interface Evaluation {
   /** The failures that passed when they were retried. */
   readonly retried?: readonly Failure[];
   readonly failures?: readonly Failure[];
-  readonly files?: TestSummary["files"];
 }
 
 interface RunInfo {
@@ -115,8 +118,23 @@ interface Tests {
   readonly minTests?: number;
   /** Prints a dot for each test instead of a line for each file. */
   readonly isBrief?: boolean;
-  /** Runs afterwards, without waiting for the other entries of the stage. */
-  readonly next?: Tests;
+}
+
+/** The sequences of a stage run concurrently. */
+type Stage = readonly (readonly Tests[])[];
+
+/** Selects parts that run in one vitest process, and therefore share a cluster. */
+function testsOf(...parts: readonly string[]): Tests {
+  return {
+    name: parts.join("+"),
+    args: parts.map((part) => `--project=${part}`),
+    wrapper: parts.includes("cluster") || parts.includes("nodes") ? ON_CLUSTER : [],
+    isBrief: parts.includes("fast"),
+  };
+}
+
+function partOf(options: readonly string[]): string | undefined {
+  return options.find((option) => option.startsWith("--part="))?.slice("--part=".length);
 }
 
 /** Selects the process tests that SHORT_RUN lists. */
@@ -132,38 +150,32 @@ function shortRun(): Tests {
 }
 
 /**
- * Stages run in order, and the entries of a stage run concurrently. The fast, process and capacity tests include real
- * timeouts of a second or less, so they share the machine with neither the cluster nor the compilers. The tests in
- * simulated time run at the lowest priority, and use the CPU time that the others leave.
+ * Stages run in order. The fast, process and capacity tests include real timeouts of a second or less, so they share
+ * the machine with neither the cluster nor the compilers. The tests in simulated time run at the lowest priority, and
+ * use the CPU time that the others leave.
  */
-function stagesOf(options: readonly string[]): readonly (readonly Tests[])[] {
-  const fast: Tests = { name: "tests", args: ["--project=fast"], isBrief: true };
+export function stagesOf(options: readonly string[]): readonly Stage[] {
+  const alone = (tests: Tests): Stage => [[tests]];
+  const part = partOf(options);
+  if (part !== undefined) return [alone(testsOf(part))];
   if (options.includes("--all")) {
-    const capacity: Tests = { name: "capacity", args: ["--project=capacity"] };
-    const extended: Tests = { name: "extended", args: ["--project=extended"], next: capacity };
-    const onCluster = ["--project=cluster", "--project=nodes"];
-    const cluster: Tests = { name: "cluster", args: onCluster, wrapper: ON_CLUSTER, next: extended };
-    return [
-      [fast],
-      [
-        { name: "process", args: ["--project=process"], next: cluster },
-        { name: "compute", args: ["--project=computing"] },
-      ],
-    ];
+    const inRealTime = [testsOf("process"), testsOf("cluster", "nodes"), testsOf("extended"), testsOf("capacity")];
+    return [alone(testsOf("fast")), [inRealTime, [testsOf("computing")]]];
   }
-  return options.length > 0 ? [[{ name: "tests", args: options }]] : [[fast], [shortRun()]];
+  return options.length > 0 ? [alone({ name: "tests", args: options })] : [alone(testsOf("fast")), alone(shortRun())];
 }
 
 interface FirstRun extends VitestRun {
   readonly tests: Tests;
 }
 
-async function runStage(stage: readonly Tests[]): Promise<readonly FirstRun[]> {
-  const runEntry = async (tests: Tests): Promise<readonly FirstRun[]> => {
-    const first = { tests, ...(await runVitest(tests, tests.args, stage.length === 1)) };
-    return tests.next === undefined ? [first] : [first, ...(await runEntry(tests.next))];
+async function runStage(stage: Stage): Promise<readonly FirstRun[]> {
+  const runSequence = async (sequence: readonly Tests[]): Promise<readonly FirstRun[]> => {
+    const runs: FirstRun[] = [];
+    for (const tests of sequence) runs.push({ tests, ...(await runVitest(tests, tests.args, stage.length === 1)) });
+    return runs;
   };
-  return (await Promise.all(stage.map(runEntry))).flat();
+  return (await Promise.all(stage.map(runSequence))).flat();
 }
 
 /** Retries the eligible failures and evaluates the result. No other tests may be running at the same time. */
@@ -188,7 +200,6 @@ async function retryAndEvaluate({ tests, ...first }: FirstRun): Promise<Evaluati
     ...evaluateRun(summary, { name, succeeded, byName, minTests, seconds }),
     retried,
     failures: summary?.failures ?? [],
-    files: first.summary?.files ?? [],
   };
 }
 
@@ -215,11 +226,19 @@ async function runVitest(
   return { ...result, summary };
 }
 
-function printSlowest(files: TestSummary["files"]): void {
-  console.log("\nslowest test files:");
-  for (const { file, seconds } of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILE_COUNT)) {
-    console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`);
-  }
+/** Lists the time of each part, followed by its slowest files. */
+export function timeLines(files: readonly FileTime[]): readonly string[] {
+  return [...Map.groupBy(files, ({ project }) => project)].flatMap(([part, own]) => {
+    const elapsedMs = Math.max(...own.map(({ endMs }) => endMs)) - Math.min(...own.map(({ startMs }) => startMs));
+    const slowest = own
+      .map(({ file, startMs, endMs }) => ({ file, seconds: (endMs - startMs) / 1000 }))
+      .toSorted((a, b) => b.seconds - a.seconds)
+      .slice(0, SLOWEST_FILE_COUNT);
+    return [
+      `\n${part} took ${(elapsedMs / 1000).toFixed(0)} s; its slowest files:`,
+      ...slowest.map(({ file, seconds }) => `${seconds.toFixed(0).padStart(6)} s  ${file}`),
+    ];
+  });
 }
 
 /** Cuts out the middle, because the cause of a failure often follows a long command line or a long output. */
@@ -244,7 +263,7 @@ export function failureLines(failures: readonly Failure[]): readonly string[] {
 
 function printTable(outcomes: readonly Outcome[], totalSeconds: number): void {
   const row = (name: string, ...cells: readonly (string | number)[]): string =>
-    name.padEnd(8) + cells.map((cell) => String(cell).padStart(10)).join("");
+    name.padEnd(13) + cells.map((cell) => String(cell).padStart(10)).join("");
   console.log(`\n${row("step", "passed", "failed", "skipped", "seconds")}`);
   for (const { name, passed, failed, skipped, seconds } of outcomes) {
     console.log(row(name, passed, failed, skipped, seconds.toFixed(1)));
@@ -273,10 +292,17 @@ export function closingLine(outcomes: readonly Outcome[]): string {
 }
 
 async function main(options: readonly string[]): Promise<void> {
-  const isFiltered = options.length > 0 && !options.includes("--all");
+  const part = partOf(options);
+  if (part !== undefined && (!PARTS.includes(part) || options.length > 1)) {
+    console.error(`usage: npm test -- --part=<${PARTS.join("|")}>`);
+    process.exitCode = 2;
+    return;
+  }
+  const runsParts = part !== undefined || options.includes("--all");
+  const isChecked = options.length === 0 || options.includes("--all") || part === "fast";
   const startedMs = performance.now();
-  const steps = isFiltered ? [STALE_BUILD] : [TYPES, PAGE_TYPES, LINT, FORMAT, BUILD];
-  const outcomes = await Promise.all(steps.map((step) => runStep(step, isFiltered)));
+  const steps = isChecked ? [TYPES, PAGE_TYPES, LINT, FORMAT, BUILD] : [STALE_BUILD];
+  const outcomes = await Promise.all(steps.map((step) => runStep(step, !isChecked)));
   if (options.includes("--all")) createBackgroundCgroup();
   const firstRuns: FirstRun[] = [];
   for (const stage of stagesOf(options)) firstRuns.push(...(await runStage(stage)));
@@ -285,12 +311,14 @@ async function main(options: readonly string[]): Promise<void> {
   outcomes.push(...evaluations.map(({ outcome }) => outcome));
   const skipped = evaluations.flatMap((evaluation) => evaluation.skipped);
   if (skipped.length > 0) console.log(["\nskipped:", ...countByReason(skipped)].join("\n"));
-  if (process.env["CI"] === "true" && options.includes("--all")) outcomes.push(checkSkips(skipped));
+  if (process.env["CI"] === "true" && runsParts) outcomes.push(checkSkips(skipped));
   const retried = evaluations.flatMap((evaluation) => evaluation.retried ?? []);
   if (retried.length > 0) console.log("\ntimed out once and passed when retried; fix the cause of each timeout:");
   for (const failure of retried) console.log(`  ${nameOf(failure)}`);
-  if (options.includes("--all")) printSlowest(evaluations.flatMap(({ files = [] }) => files));
+  if (runsParts) console.log(timeLines(firstRuns.flatMap(({ summary }) => summary?.files ?? [])).join("\n"));
   for (const line of failureLines(evaluations.flatMap(({ failures = [] }) => failures))) console.log(line);
+  const setupSeconds = process.env["TEST_SETUP_SECONDS"];
+  if (runsParts && setupSeconds !== undefined) console.log(`\n.ci/run installed the tools in ${setupSeconds} s`);
   printTable(outcomes, (performance.now() - startedMs) / 1000);
   console.log(`\n${closingLine(outcomes)}`);
   if (total(outcomes, "failed") > 0) process.exitCode = 1;

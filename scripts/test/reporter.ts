@@ -26,13 +26,20 @@ export interface Failure {
   readonly isRetryable?: true;
 }
 
+/** The interval in which a test file occupied a worker, including the time to load the file. */
+export interface FileTime {
+  readonly project: string;
+  readonly file: string;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
 export interface TestSummary {
   readonly passed: number;
   readonly failed: number;
   readonly failures: readonly Failure[];
   readonly skipped: readonly SkippedTest[];
-  /** The duration of each test file. */
-  readonly files: readonly { readonly file: string; readonly seconds: number }[];
+  readonly files: readonly FileTime[];
 }
 
 function nameOf(test: TestCase): string {
@@ -73,7 +80,7 @@ function isInFailedSuite({ parent }: TestCase | TestSuite): boolean {
 }
 
 /** Summarizes a finished run. */
-export function summarize(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): TestSummary {
+function summarize(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): Omit<TestSummary, "files"> {
   let passed = 0;
   const failures: Failure[] = [];
   const skipped: SkippedTest[] = [];
@@ -92,16 +99,25 @@ export function summarize(modules: readonly TestModule[], unhandledErrors: reado
     if (module.errors().length > 0 || isUnexplained) failures.push(failureOf(module, null, module.errors()));
   }
   for (const { message } of unhandledErrors) failures.push({ project: "", file: "", title: null, messages: [message] });
-  const files = modules.map((module) => ({
-    file: module.relativeModuleId,
-    seconds: module.diagnostic().duration / 1_000,
-  }));
-  return { passed, failed: failures.length, failures, skipped, files };
+  return { passed, failed: failures.length, failures, skipped };
 }
 
 export default class SummaryReporter implements Reporter {
+  readonly #startsMs = new Map<string, number>();
+  readonly #files: FileTime[] = [];
+
+  onTestModuleQueued({ id }: TestModule): void {
+    this.#startsMs.set(id, performance.now());
+  }
+
+  onTestModuleEnd({ id, project, relativeModuleId: file }: TestModule): void {
+    const endMs = performance.now();
+    this.#files.push({ project: project.name, file, startMs: this.#startsMs.get(id) ?? endMs, endMs });
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): void {
     const path = process.env["TEST_SUMMARY_FILE"];
-    if (path !== undefined) writeFileSync(path, JSON.stringify(summarize(modules, unhandledErrors)));
+    const summary: TestSummary = { ...summarize(modules, unhandledErrors), files: this.#files };
+    if (path !== undefined) writeFileSync(path, JSON.stringify(summary));
   }
 }

@@ -72,8 +72,9 @@ describe("SummaryReporter", () => {
         { name: "test/mixed.test.mjs > skips itself", reason: "no nft here" },
         { name: "test/mixed.test.mjs > cuts the wire (needs nft)", reason: null },
       ],
-      files: [{ file: "test/mixed.test.mjs", seconds: expect.any(Number) as number }],
+      files: [expect.objectContaining({ project: "", file: "test/mixed.test.mjs" })],
     });
+    expect(summary.files.map(({ startMs, endMs }) => endMs > startMs)).toEqual([true]);
     expect(summary.skipped.map(reasonOf)).toEqual(["no nft here", "needs nft"]);
   });
 
