@@ -46,7 +46,7 @@ it("the test workflow runs every part", () => {
   expect(workflow).toHaveProperty("jobs.part.strategy.matrix.part", PARTS);
 });
 
-it.for([["unit"], ["fast process"], ["fast", "process"]])(".ci/run rejects %j, and lists every part", (args) => {
+it.for([["unit"], ["fast process"], ["fast", "process"]])(".ci/run lists the parts for bad arguments %#", (args) => {
   // Without any programs on PATH, a script that accepts the arguments cannot start a second CI run.
   const env = { PATH: "/nonexistent" };
   const { status, stderr } = spawnSync("/bin/bash", [join(ROOT, ".ci", "run"), ...args], { env, encoding: "utf8" });
