@@ -95,6 +95,7 @@ export async function startSidecar(settings: Settings, log: Log, options: Sideca
     storage: await openStorage(settings.dataDir, observer),
     transport,
     groupLease: await openGroupLease(settings.groupLease, settings.group, observer).then(legacy?.guard),
+    hasGracePeriod: settings.groupLease.kind === "object",
     isThrowaway,
     // A throwaway group must not contact sidecars outside its own process.
     addresses: async () =>

@@ -424,3 +424,8 @@ export const MAX_VERDICT_REASON_LENGTH = 200;
 
 /** A shorter wait for a new group ends before an operator could verify that `recover` is safe. */
 export const MIN_RECOVERABLE_WAIT_MS = 30_000;
+
+/** How long a stopping pod waits for a reply that it can do without. The kubelet may kill the pod after twice that. */
+export const SHUTDOWN_REPLY_TIMEOUT_MS = 1_000;
+/** A stopping pod exits once it has run for this long without a way to release its group. */
+export const SHUTDOWN_TIMEOUT_MS = 10_000;

@@ -9,7 +9,7 @@
 import { namedLockTtlMs } from "../core/lease/timing.ts";
 import { releaseOf } from "../node/group-lease/release.ts";
 import type { ClusterResponse, Survivor } from "../ports/application.ts";
-import type { GroupLeaseStore, GroupRecord } from "../ports/group-lease.ts";
+import { type GroupLeaseStore, type GroupRecord, NOTICE_GROUP_ID } from "../ports/group-lease.ts";
 import { formatElapsed } from "./format.ts";
 import { describeLeaderRisk, knownSurvivors, mergeSurvivors, namesOf } from "./survivors.ts";
 
@@ -44,6 +44,9 @@ export async function recover(options: RecoverOptions): Promise<RecoverResult> {
   const object = await store.read();
   const record = object?.record ?? null;
   if (object === null || record === null || record.isReleased) return refusal("the Lease names no group to wait for");
+  // The probes would not recognize the last voter as a survivor, although its application may still be working.
+  if (record.groupId === NOTICE_GROUP_ID)
+    return refusal("the group is shutting down, and has shortened the wait itself");
   const view = await cluster();
   const wait = view.groupLease.bootstrap ?? null;
   if (wait === null) return refusal(reasonNotWaiting(view));

@@ -7,19 +7,18 @@
  *
  * Invariant: a fatal error is reported once, and from then on the node never reports that it holds a lock.
  */
-import { MAX_JOB_RECORDS } from "../base/limits.ts";
-import type { HolderMs, Member, MonotonicMs, Now } from "../base/types.ts";
-import { unexpired } from "../core/job-records/rules.ts";
+import type { HolderMs, Member, Now } from "../base/types.ts";
 import type { Effects } from "../core/raft/effect.ts";
 import { isMemberOf } from "../core/raft/entry.ts";
 import { isRaftMessage, type Message } from "../core/raft/message.ts";
 import { API_PROBE_INTERVAL_MS } from "../core/succession/takeover.ts";
 import type { BootstrapWait } from "../ports/application.ts";
-import { type Hooks, overhangOf } from "../ports/hooks.ts";
+import type { Hooks } from "../ports/hooks.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import type { SnapshotPart, SnapshotPartAck } from "../ports/snapshot-parts.ts";
 import type { Snapshot } from "../ports/storage.ts";
 import {
+  MIN_PROTOCOL_REVISION_EARLY_HANDOVER,
   MIN_PROTOCOL_REVISION_JOBS,
   MIN_PROTOCOL_REVISION_TICKETS,
   MIN_PROTOCOL_REVISION_STRETCH,
@@ -28,9 +27,7 @@ import {
   type PeerMessage,
   type TransportHandlers,
 } from "../ports/transport.ts";
-import { unixMs } from "../ports/wall-clock.ts";
 import { bootstrapWaitOf } from "./group-lease/bootstrap-wait.ts";
-import { type TicketOutlook, ticketOutlookOf } from "./group-lease/last-ticket.ts";
 import { GroupLeaseManager, type GroupLeaseOutcome } from "./group-lease/manager.ts";
 import { type LocalState, needsTicketWrite } from "./group-lease/policy.ts";
 import { LeaderWaitMonitor } from "./leader-wait.ts";
@@ -41,8 +38,8 @@ import { revisionInName } from "./pod-name.ts";
 import { PodState } from "./pod-state.ts";
 import { ReplicaManager } from "./replica-manager.ts";
 import type { Replica } from "./replica.ts";
+import { shutDown } from "./shutdown.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
-import { Sleeper } from "./timers.ts";
 
 /** The messages that are valid only within the group of their sender. */
 type GroupMessage = Message | FeatureMessage;
@@ -326,12 +323,13 @@ export class TenureNode {
       for (const feature of this.features) feature.onMessage?.(from, message);
       return;
     }
-    const [isLegacy, supportsStretch] = [
-      protocolRevision < MIN_PROTOCOL_REVISION_TWO_VOTERS,
-      protocolRevision >= MIN_PROTOCOL_REVISION_STRETCH,
-    ];
-    const assumedPodRevision = revisionInName(from.name);
-    if (replica.offer({ kind: "message", from, message, isLegacy, supportsStretch, assumedPodRevision })) return;
+    const sender = {
+      isLegacy: protocolRevision < MIN_PROTOCOL_REVISION_TWO_VOTERS,
+      supportsStretch: protocolRevision >= MIN_PROTOCOL_REVISION_STRETCH,
+      supportsEarlyHandover: protocolRevision >= MIN_PROTOCOL_REVISION_EARLY_HANDOVER,
+      assumedPodRevision: revisionInName(from.name),
+    };
+    if (replica.offer({ kind: "message", from, message, ...sender })) return;
     this.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
   }
 
@@ -430,51 +428,13 @@ export class TenureNode {
 
   // Leaving
 
-  /**
-   * Shuts down gracefully; see shutdown.ts. This member is removed so that it no longer counts toward the quorum. The
-   * last member releases the group instead (G7), and so does the survivor of a lost quorum (R6).
-   */
-  async leave(drainTimeoutMs: number): Promise<void> {
+  /** Shuts down gracefully; see shutdown.ts. */
+  leave(drainTimeoutMs: number): Promise<void> {
+    const { options, replicas, features } = this;
     this.#leaving = true;
     this.#search.stop();
     this.leaderWait.stop();
-    // Complete a bootstrap or join that is in progress, and then leave that group.
-    if (this.replicas.current === null) await this.#leaseManager.stop();
-    if (this.replicas.isInTransition) await this.replicas.settled();
-    const replica = this.replicas.current;
-    if (replica === null) return;
-    const { core, groupId } = replica;
-    let waitingSince: MonotonicMs | undefined;
-    const ticket = (now: Now): TicketOutlook =>
-      ticketOutlookOf(groupId, core.ticket, this.#leaseManager, (waitingSince ??= now.monotonicMs), now);
-    const hasGroupEnded = (now: Now): boolean => this.#leaseManager.hasGroupEnded(now);
-    const departure = await replica.leave(drainTimeoutMs, { ticket, hasGroupEnded });
-    // This pod had started a bootstrap with its ticket before it began to leave, and that bootstrap succeeded.
-    if (this.replicas.current !== replica || this.replicas.isInTransition) return this.leave(drainTimeoutMs);
-    if (departure !== "withoutRelease") await this.#release(replica, departure === "withTicket");
-  }
-
-  /**
-   * The release replaces the member on disk before it is sent. A restart can then neither continue a group that may
-   * have been released, nor wait for the group lease because the API server was unavailable now.
-   */
-  async #release({ core, groupId, tokenBase }: Replica, withTicket: boolean): Promise<void> {
-    const { clock, storage, timing } = this.options;
-    const ticket = withTicket ? core.ticket.id : null;
-    await this.replicas.retire();
-    // Until the replica had stopped, an append could extend the pledge or discard the ticket.
-    const { id, pledgeEnd } = core.ticket;
-    if (withTicket && id !== ticket) return;
-    if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
-    const jobs = unexpired(core.latestJobRecords(), unixMs(clock)).slice(-MAX_JOB_RECORDS);
-    const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
-    const overhangMs = overhangOf(this.features, clock.now());
-    const release = { groupId, tokenBase, ticket, inheritance, leaseDurationMs: timing.leaseDurationMs, overhangMs };
-    const disk = await this.replicas.storeRelease(release);
-    const isDone = await this.#leaseManager.release(release);
-    if (!isDone) this.observe({ kind: "releaseAbandoned", groupId });
-    // The release must not outlive its purpose, because a Lease that is restored from a backup names the group again.
-    if (isDone && disk === "stored") await storage.wipe();
+    return shutDown({ node: options, replicas, groupLease: this.#leaseManager, features, drainTimeoutMs });
   }
 
   #onRemoved(): void {

@@ -67,6 +67,8 @@ export interface NodeOptions {
   /** The hash of this pod's template, from its labels. */
   readonly podRevision?: string | null;
   readonly drainTimeoutMs: number;
+  /** A kubelet kills the process at the end of a grace period, so a shutdown may wait for as long as that helps. */
+  readonly hasGracePeriod?: boolean;
   /** A holder whose application sends no request for this long hands over to an active pod. 0 disables the handover. */
   readonly applicationTimeoutMs: number;
   /** The same for a client that renews continuously. If absent, `applicationTimeoutMs` applies to it too. */

@@ -31,9 +31,8 @@ import { SeatRequests } from "./membership/seat-requests.ts";
 import { type CapacityLimits, capacityLimits, type NodeOptions } from "./options.ts";
 import type { PodState } from "./pod-state.ts";
 import { CoreRunner } from "./runner.ts";
-import { type Departure, GracefulShutdown, type LeaseOutlook } from "./shutdown.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
-import { DeadlineTimer, Debouncer } from "./timers.ts";
+import { DeadlineTimer, Debouncer, Sleeper } from "./timers.ts";
 import { UnsentMessages } from "./unsent-messages.ts";
 
 /** Core events after which the Lease may need to be written. */
@@ -108,6 +107,8 @@ export class Replica {
   readonly joinRequests: JoinRequests;
   readonly seats: SeatRequests;
   readonly recoveryTiming: RecoveryTiming;
+  /** Woken after each batch of the core. Only the shutdown sleeps on it. */
+  readonly changes: Sleeper;
   readonly #options: ReplicaOptions;
   readonly #limits: CapacityLimits;
   readonly #clock: Clock;
@@ -117,7 +118,9 @@ export class Replica {
   readonly #holderWatch: HolderWatch;
   readonly #statusTimer: DeadlineTimer;
   readonly #sharedPass: Debouncer;
-  readonly #shutdown: GracefulShutdown;
+  #lastWrite: Promise<void> = Promise.resolve();
+  /** Set once this member runs only in memory. Resolves when it has been erased from the disk. */
+  #erased: Promise<void> | null = null;
   /** The policy that was last submitted to the core, if this incarnation supports tickets. */
   #ticketPolicy: TicketPolicy | undefined;
   readonly #unsent: UnsentMessages;
@@ -125,9 +128,10 @@ export class Replica {
   /** The features that have entered the group. */
   #features: readonly Hooks[] = [];
   #isStopped = false;
+  #isRemoved = false;
 
   constructor(options: ReplicaOptions) {
-    const { node, pod, features, snapshot, changed, fail } = options;
+    const { node, pod, snapshot, changed, fail } = options;
     const { clock, storage, timing, transport } = node;
     const { groupId, tokenBase, configuration } = snapshot;
     this.groupId = groupId;
@@ -153,8 +157,8 @@ export class Replica {
       clock,
       timing,
       maxInputQueue: this.#limits.maxInputQueue,
-      storage,
-      saveSnapshot: (committed) => storage.saveSnapshot({ ...committed, groupId, tokenBase }),
+      storage: { append: (append) => this.#write(() => storage.append(append)) },
+      saveSnapshot: (committed) => this.#write(() => storage.saveSnapshot({ ...committed, groupId, tokenBase })),
       send: (to, message) => {
         const whole = message.kind === "installSnapshot" ? options.snapshots.prepare(to, message) : message;
         if (whole !== null) this.#unsent.send(to, whole);
@@ -164,7 +168,6 @@ export class Replica {
         this.#isRoutine(batch, inputs, now) ? this.#afterRoutineBatch() : this.#afterBatch(batch, now),
       fail,
     });
-    const perform = (input: Input): Promise<void> => this.#runner.perform(input);
     const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
     const lock = new DefaultLock({ ...options, core, clock, usableMs });
     this.lock = lock;
@@ -172,7 +175,7 @@ export class Replica {
     this.handovers = handovers;
     const offer = (input: Input): boolean => this.offer(input);
     this.triggers = new HandoverTriggers({ node, pod, core, lock, handovers, offer });
-    this.#shutdown = new GracefulShutdown({ core, clock, perform, lock, handovers, features });
+    this.changes = new Sleeper(clock);
     this.#statusTimer = this.#createStatusTimer();
     this.#sharedPass = new Debouncer(clock, SHARED_PASS_HEARTBEATS * timing.heartbeatIntervalMs, () => {
       this.offer({ kind: "tick" });
@@ -280,7 +283,7 @@ export class Replica {
     const { observe, changed, afterBatch: after } = this.#options;
     for (const { events } of batch) {
       for (const event of events) {
-        if (event.kind === "removed") this.#shutdown.onRemoved();
+        if (event.kind === "removed") this.#isRemoved = true;
         const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
         if (translated?.kind === "lapsed") this.#holderWatch.recordLapse(translated.token);
         if (translated !== null) observe(translated);
@@ -289,7 +292,7 @@ export class Replica {
     this.#watchHolder(now);
     // After a handover, a feature can send its state directly behind the handover message.
     for (const feature of this.#features) feature.afterBatch?.(batch, now);
-    this.#shutdown.wake();
+    this.changes.wake();
     this.handovers.tick();
     after(batch, now);
     this.#statusTimer.rearm(now);
@@ -310,7 +313,7 @@ export class Replica {
    * a running handover or shutdown cannot wait for the shared pass.
    */
   #afterRoutineBatch(): void {
-    this.#shutdown.wake();
+    this.changes.wake();
     this.handovers.tick();
     this.#sharedPass.trigger();
   }
@@ -459,19 +462,37 @@ export class Replica {
     });
   }
 
-  /** Shuts down gracefully; see shutdown.ts. */
-  leave(drainTimeoutMs: number, outlook: LeaseOutlook): Promise<Departure> {
+  /** Starts to drain all locks for a shutdown. Resolves once the default lock may be handed over. */
+  drain(drainTimeoutMs: number): Promise<void> {
     const { pod, changed } = this.#options;
     pod.stop(drainTimeoutMs);
     changed();
-    return this.#shutdown.leave(drainTimeoutMs, outlook);
+    return this.handovers.leave(drainTimeoutMs);
+  }
+
+  /** Whether this member has been removed from its group, or has stopped. */
+  get hasLeft(): boolean {
+    return this.#isRemoved || this.#isStopped;
+  }
+
+  /**
+   * Lets `erase` replace this member on the disk, while it keeps running in memory (G9). Later writes are discarded,
+   * but complete only after `erase`, because a crash before then would resume the member without them.
+   */
+  detachFromDisk(erase: () => Promise<unknown>): Promise<void> {
+    this.#erased = this.#lastWrite.then(async () => void (await erase()));
+    return this.#erased;
+  }
+
+  #write(write: () => Promise<void>): Promise<void> {
+    this.#lastWrite = this.#erased ?? write();
+    return this.#lastWrite;
   }
 
   /** @param keepsHolds Whether the grants of the features stay valid, until the pod enters another group. */
   stop(keepsHolds = false): Promise<void> {
     this.#isStopped = true;
     this.handovers.stop();
-    this.#shutdown.onRemoved();
     this.#statusTimer.stop();
     for (const feature of this.#features) feature.leaveGroup?.(keepsHolds);
     return this.#runner.stop();

@@ -19,6 +19,12 @@ export interface Pair {
  */
 export const GUARD_GROUP_ID = "72656c65617365640000000000000000";
 
+/**
+ * The `groupId` of a notice (G9). Every version takes it for a group that has stopped renewing, and waits for its
+ * duration. The digits spell "notice" in ASCII.
+ */
+export const NOTICE_GROUP_ID = "6e6f7469636500000000000000000000";
+
 export interface GroupRecord {
   /** The group that owns the lease: 32 hexadecimal digits. */
   readonly groupId: string;
@@ -37,8 +43,8 @@ export interface GroupRecord {
    */
   readonly longestLeaseMs?: number;
   /**
-   * Only in a released record: the group's job records, least recently changed first (J5). A store keeps as many from
-   * the end of the list as fit. Versions before 0.6.0 ignore them.
+   * Only in a release or a notice: the group's job records, least recently changed first (J5). A store keeps as many
+   * from the end of the list as fit. Versions before 0.6.0 ignore them.
    */
   readonly jobs?: readonly JobRecord[];
   /** How long other pods must observe an unchanged version before they bootstrap a group. A multiple of 1,000. */
@@ -63,7 +69,7 @@ export interface ReleaseTerms {
 
 /** States that a group will never have a holder again. That remains true, so a restart can still write it. */
 export interface Release extends ReleaseTerms, Pick<GroupRecord, "groupId" | "tokenBase"> {
-  /** If not null, the statement holds only while the Lease has this recovery ticket (R6). */
+  /** If not null, the statement holds only while the Lease has this recovery ticket (R6), or after a wait (G9). */
   readonly ticket: string | null;
 }
 

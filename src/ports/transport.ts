@@ -56,12 +56,16 @@ export const MIN_PROTOCOL_REVISION_JOB_OUTCOMES = 5;
 export const MIN_PROTOCOL_REVISION_STRETCH = 5;
 /** The first protocol revision whose members make a pledge in response to a snapshot (R2). */
 export const MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE = 7;
+/** An older successor would not wait for the deadline of its predecessor (L11). */
+export const MIN_PROTOCOL_REVISION_EARLY_HANDOVER = 8;
+/** An older leader would remove a member that is still draining. */
+export const MIN_PROTOCOL_REVISION_DRAINING = 8;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore
  * unknown fields and kinds.
  */
-export const PROTOCOL_REVISION = 7;
+export const PROTOCOL_REVISION = 8;
 
 export interface TransportHandlers {
   /**

@@ -42,6 +42,6 @@ describe("the holder", () => {
     const node = world.node(world.leader());
     expect(new NodeApplication(node).holder().name).toBe(nameOf(world.leader()));
     expect(node.pod.activity.hasSeenRequest).toBe(false);
-    expect(node.replica?.lock.haveDeadlinesPassed(world.clock.now())).toBe(true);
+    expect(node.replica?.lock.outstandingDeadline(world.clock.now())).toBeNull();
   });
 });

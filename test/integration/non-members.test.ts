@@ -38,7 +38,7 @@ describe("a removed incarnation", () => {
     const leaver = world.follower();
     const old = world.self(leaver).id;
     world.syncMs = () => 100;
-    void world.node(leaver).replica?.leave(0, { ticket: () => "none", hasGroupEnded: () => false });
+    void world.node(leaver).replica?.perform({ kind: "leave" });
     await world.until("the pod is being removed", () => world.members().length === 2, 400_000);
     world.isolate(leaver);
     await world.run(15_000);

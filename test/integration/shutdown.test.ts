@@ -1,10 +1,14 @@
 /** Graceful shutdown: a node that receives SIGTERM keeps running until the others can continue without it. */
 import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeWorld } from "../simulation/node-world.ts";
 import { IMMEDIATE, RESPONSE_LOST, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
+import { evict, withDefaults } from "./support/kubelet.ts";
+
+const isReleased = (world: NodeWorld): boolean => world.groupLease.object?.record?.isReleased === true;
 
 /**
  * Sends SIGTERM to the pods simultaneously. Each exits and loses its disk as soon as it has left. Returns a live set of
@@ -31,13 +35,82 @@ describe("the last voter", () => {
     await world.until("the old pod has exited", () => running.size === 0, 5 * D);
     expect(world.roles()).toBe("app-1");
   });
+});
 
-  it("exits after a timeout if the other member is dead", async () => {
-    const world = await NodeWorld.formed(2);
-    await world.kill(world.follower());
-    const running = terminate(world, world.ordinals());
-    await world.until("the pod has exited", () => running.size === 0, 11_000 + D);
+describe("a member without a quorum or a ticket", () => {
+  async function stranded(hasGracePeriod: boolean): Promise<NodeWorld> {
+    const world = await NodeWorld.formed(3, { ...withDefaults(), fastRecovery: false, hasGracePeriod });
+    await world.run(15_000, 1_000);
+    for (const pod of [1, 2]) world.pause(pod);
+    await world.run(D);
+    return world;
+  }
+
+  it("says why it stays, and releases the group when the others wake within its grace period", async () => {
+    const world = await stranded(true);
+    for (const pod of [0, 1, 2]) evict(world, pod, 0, 39_000);
+    await world.run(30_000, 1_000);
+    const waits = world.events.filter(({ name, event }) => name === "app-0" && event.kind === "waitingForLeader");
+    expect(waits.map(({ event }) => JSON.stringify(event))).toEqual([expect.stringContaining("shutting down")]);
+    world.machine(2).deletePod();
+    world.resume(1);
+    await world.until("the group is released", () => isReleased(world), 9_000);
   });
+
+  it("exits after a timeout outside Kubernetes", async () => {
+    const world = await stranded(false);
+    const running = terminate(world, [0]);
+    await world.until("the pod has exited", () => running.size === 0, 13_000);
+  });
+
+  it("exits after a timeout if the API server has stopped too, as in a reboot", async () => {
+    const world = await stranded(true);
+    world.setApiTiming(0, UNREACHABLE);
+    const running = terminate(world, [0]);
+    await world.until("the pod has exited", () => running.size === 0, 13_000);
+  });
+
+  it("exits once the others have started a new group", async () => {
+    const world = await stranded(true);
+    const running = terminate(world, [0]);
+    const record = present(world.groupLease.object?.record, "the group has a Lease");
+    world.groupLease.put({ ...record, groupId: "f".repeat(32), tokenBase: record.tokenBase + 1 });
+    await world.until("the pod has exited", () => running.size === 0, 4_000);
+  });
+});
+
+describe.each([true, false])("the last pod, with hasGracePeriod %s,", (hasGracePeriod) => {
+  it.each([-100, 0, 5, 15])("releases the group after a stall of 25 s that begins %i ms after SIGTERM", async (ms) => {
+    const world = await NodeWorld.formed(1, { ...withDefaults(), hasGracePeriod });
+    // The first write conflicts, so that the release takes a second request after the stall.
+    world.groupLease.put(world.groupLease.object?.record ?? null);
+    world.setApiTiming(0, { requestMs: 5, responseMs: 5, timeoutMs: 20_000 });
+    world.after(100, () => evict(world, 0, 0, 39_000));
+    world.after(100 + ms, () => world.pause(0));
+    await world.run(25_000, 1_000);
+    world.resume(0);
+    await world.until("the group is released", () => isReleased(world), 3_000);
+  });
+
+  it("releases the group right after its disk has hung for 25 s", async () => {
+    const world = await NodeWorld.formed(1, { ...withDefaults(), hasGracePeriod });
+    world.syncMs = () => 25_000;
+    world.node(0).replica?.offer({ kind: "reserve", entries: 1 });
+    await world.run(8_000, 1_000);
+    world.syncMs = () => 0;
+    evict(world, 0, 0, 39_000);
+    await world.until("the group is released", () => isReleased(world), 17_000 + 1_500);
+  });
+});
+
+it("a sole voter leads again right after its disk has hung for 25 s", async () => {
+  const world = await NodeWorld.formed(1, withDefaults());
+  world.syncMs = () => 25_000;
+  world.node(0).replica?.offer({ kind: "reserve", entries: 1 });
+  await world.run(20_000, 1_000);
+  world.syncMs = () => 0;
+  expect(world.holders()).toEqual([]);
+  await world.until("the pod leads", () => world.holders().length === 1, 5_000 + 1_500);
 });
 
 describe("the last member", () => {
@@ -99,12 +172,11 @@ describe("the last member", () => {
     const world = await NodeWorld.formed(1);
     const application = new NodeApplication(world.node(0));
     const { token } = application.leader();
-    const isReleased = (): boolean => world.groupLease.object?.record?.isReleased === true;
     void world.leave(0, 5 * D);
     await world.run(2 * D);
-    expect(isReleased()).toBe(false);
+    expect(isReleased(world)).toBe(false);
     void application.resign(null, token);
-    await world.until("the group is released", isReleased, D);
+    await world.until("the group is released", () => isReleased(world), D);
   });
 
   it("releases the group only after the last issued deadline, even if it has already lost the lock", async () => {

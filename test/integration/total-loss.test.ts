@@ -231,7 +231,7 @@ describe("recover next to survivors that could have a leader", () => {
     const { kind, message } = await runRecover(world, second, confirmationOf(world));
     expect([kind, message]).toEqual(["refused", expect.stringContaining(`stop app-${first} and repeat`)]);
 
-    await world.stop(first);
+    await world.kill(first);
     await world.run(5_000);
     expect((await runRecover(world, second, confirmationOf(world))).kind).toBe("released");
     expect(world.holders()).toEqual([second]);

@@ -46,6 +46,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   liveness: "nextIndex is not decremented after a rejected append",
   heals: "a leaderless member renews the group lease",
   recovery: "a ticket is never used",
+  shutdown: "the last voter gives no notice",
   takeover: "a changed priority is not reported",
   "slow faults": "heartbeats wait behind a sync",
   quiet: "the leader sends no heartbeats",

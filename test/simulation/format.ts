@@ -38,7 +38,9 @@ export function formatInput(input: Input): string {
     case "setTicketPolicy":
       return `ticket policy ${JSON.stringify(input.policy)}`;
     case "leave":
-      return "leave";
+      return input.isDraining === true ? "leave after the drain" : "leave";
+    case "close":
+      return "close";
     case "change":
       return `change ${JSON.stringify(input.change)}`;
     default:

@@ -119,6 +119,14 @@ export class JobSchedule {
     }
   }
 
+  /** Each pod starts a job of its own, which is still running when the pod is stopped. */
+  startLongRuns(): void {
+    for (const client of this.#clients) {
+      const [lock, calledAt] = [`long/${client.machine.position}`, unixMs({ wallSeconds: () => 0 })];
+      client.call({ lock, calledAt, keepMs: 0, workMs: 2 * this.#periodMs, timeoutMs: this.#periodMs });
+    }
+  }
+
   #forget(): void {
     const { env, machines } = this.#world;
     const { sidecar, paused } = env.prng.pick(machines);

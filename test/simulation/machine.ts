@@ -177,14 +177,14 @@ export class Machine {
   }
 
   /** Sends SIGTERM. The application exits before, with or after its sidecar, and may resign first. */
-  terminate(drainTimeoutMs: number): void {
+  terminate(drainTimeoutMs: number, mayExitEarly = true): void {
     if (this.sidecar === null || this.sidecar.leaving) return;
     const { sidecar } = this;
     const processes = this.#processes.current;
     const { scheduler, prng } = this.#env;
     this.receivedSigterm = true;
-    const confirms = prng.happens(0.5);
-    scheduler.after(prng.pick([0, prng.between(0, MAX_SURVIVAL_MS)]), () => {
+    const confirms = mayExitEarly && prng.happens(0.5);
+    scheduler.after(mayExitEarly ? prng.pick([0, prng.between(0, MAX_SURVIVAL_MS)]) : MAX_SURVIVAL_MS, () => {
       if (confirms && this.sidecar === sidecar && !this.paused) this.requests.resign(null);
       for (const process of processes) process.end();
       if (this.sidecar !== sidecar) this.startApplication();

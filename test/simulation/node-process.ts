@@ -96,6 +96,7 @@ export class NodeProcess {
       handoverOnApiLoss: swarm.handoverOnApiLoss,
       locksOnly: machine.role === "job",
       drainTimeoutMs: swarm.drainTimeoutMs,
+      hasGracePeriod: true,
       applicationTimeoutMs: swarm.applicationTimeoutMs,
       groupLease: this.groupLease,
       groupLeaseDurationMs: swarm.groupLeaseMs,
@@ -142,6 +143,11 @@ export class NodeProcess {
 
   get groupId(): string {
     return this.node.groupId ?? "";
+  }
+
+  /** Whether this member has closed its group and has been erased from the disk, so that it never restarts (G9). */
+  get isOffDisk(): boolean {
+    return this.core?.isClosed === true && this.machine.disk.snapshot === null;
   }
 
   start(): void {
@@ -225,6 +231,8 @@ export class NodeProcess {
       this.#env.counters.ticketWaived += 1;
     if (input.kind === "planWritten" && input.plan.revoke.length > 0 && view.role === "leader")
       this.#env.counters.ticketRevoked += 1;
+    if (input.kind === "message" && input.message.kind === "handover" && input.message.waitMs !== undefined)
+      this.#env.counters.earlyHandover += 1;
     const elected = view.role === "leader" && before?.role !== "leader";
     if (elected || (view.held !== null && before?.held === null)) this.#env.onPromotion(machine);
     if (view.role === "leader") this.#noteLapse(view, now);

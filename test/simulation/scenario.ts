@@ -146,6 +146,7 @@ function withUsage(base: Swarm, prng: Prng): Swarm {
     workload: hasClients ? drawWorkload(prng, limits) : base.workload,
     // Some seeds do not stretch, because the bounds on progress are then tighter.
     maxLeaseStretch: prng.pick([1, 1, 2, 4, 4, 4]),
+    endsWithKubeletStop: prng.happens(0.5),
   };
 }
 

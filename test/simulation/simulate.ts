@@ -6,6 +6,7 @@ import { Prng } from "./prng.ts";
 import { checkFailedLeaders } from "./failed-leaders.ts";
 import { FaultInjector } from "./faults.ts";
 import { JobSchedule } from "./job-schedule.ts";
+import { checkKubeletStop } from "./kubelet-stop.ts";
 import { LockClients } from "./lock-clients.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
@@ -63,7 +64,7 @@ export function play(world: World): LivenessResult {
       world.runUntil(swarm.faultPhaseMs);
       // Sessions that start from now on are well behaved.
       clients.finishSessions();
-      const liveness = runLivenessPhase(world, faults, clients);
+      const liveness = runLivenessPhase(world, faults, clients, jobs);
       checkLockLiveness(world, clients, liveness.stableSinceMs, () => jobs?.checkLiveness());
       return liveness;
     });
@@ -77,7 +78,12 @@ export function play(world: World): LivenessResult {
 }
 
 /** Undoes all faults, and checks that the group recovers. */
-function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClients): LivenessResult {
+function runLivenessPhase(
+  world: World,
+  faults: FaultInjector,
+  clients: LockClients,
+  jobs: JobSchedule | null,
+): LivenessResult {
   const { scheduler, env, checks, network, swarm } = world;
   env.isFaultPhase = false;
   network.settings = swarm.healthyLink;
@@ -95,6 +101,7 @@ function runLivenessPhase(world: World, faults: FaultInjector, clients: LockClie
   // A client whose deadline passed during a stall may have abandoned locks that its sidecar still renews.
   if (swarm.slowEpisodes > 0) clients.finishSessions();
   checkQuorumLoss(world);
+  checkKubeletStop(world, jobs);
   scheduler.after(0, () => injectResidualFaults(env));
   world.runUntil(scheduler.nowMs);
   const result = checkLiveness(world);

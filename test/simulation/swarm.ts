@@ -132,6 +132,10 @@ export const COVERAGE_COUNTERS = [
   "unfinishedRelease",
   "bootstrapOnInstall",
   "bootstrapAfterRelease",
+  "noticeGiven",
+  "bootstrapAfterNotice",
+  "earlyHandover",
+  "kubeletStop",
   "bootstrapAfterExpiry",
   "recoveryOfTwoVoters",
   "recoveryOfLargerGroup",
@@ -177,6 +181,7 @@ export const UPGRADE_COUNTERS = [
   "rolledBackByReplacement",
   "rolledBackInPlace",
   "rolloutAbandoned",
+  "evictedTogether",
   "upgradeWithPair",
   "rollbackWithTickets",
   "mixedGrantOnCurrent",
@@ -209,6 +214,7 @@ export interface NodeSettings {
       | "fastRecovery"
       | "locksOnly"
       | "drainTimeoutMs"
+      | "hasGracePeriod"
       | "applicationTimeoutMs"
       | "podRevision"
       | "trialDurationMs"
@@ -303,6 +309,8 @@ export interface Swarm {
   readonly legacyMember: number;
   /** Whether the liveness phase times the recovery from the loss of all pods but one. */
   readonly endsWithQuorumLoss: boolean;
+  /** Whether the liveness phase includes a stop of all pods, each with 2 s to run. */
+  readonly endsWithKubeletStop: boolean;
   /** How often a pod changes its role; see roles.ts. 0: all pods are workers. */
   readonly roleChangeEveryMs: number;
   /** How often the liveness phase times a failure under a slow fault. Requires the default settings. */
@@ -383,6 +391,7 @@ export const NO_SCENARIO = {
   fastRecovery: true,
   legacyMember: 0,
   endsWithQuorumLoss: false,
+  endsWithKubeletStop: false,
   roleChangeEveryMs: 0,
   slowEpisodes: 0,
   templates: [],

@@ -40,6 +40,7 @@ export const RULES = [
   "liveness",
   "heals",
   "recovery",
+  "shutdown",
   "takeover",
   "slow faults",
   "quiet",

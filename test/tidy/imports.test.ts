@@ -48,9 +48,9 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["membership"],
   ["pod-state.ts"],
   ["default-lock"],
-  ["shutdown.ts"],
   ["replica.ts"],
   ["replica-manager.ts", "leader-wait.ts"],
+  ["shutdown.ts"],
   ["node.ts"],
   ["services"],
 ];

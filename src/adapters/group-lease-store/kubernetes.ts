@@ -20,6 +20,7 @@ import {
   type VersionedGroupRecord,
   type GroupRecord,
   GUARD_GROUP_ID,
+  NOTICE_GROUP_ID,
   type Pair,
 } from "../../ports/group-lease.ts";
 import type { Observer } from "../../ports/observer.ts";
@@ -160,7 +161,7 @@ export class KubernetesGroupLease implements GroupLeaseStore {
       ...this.#tokenCeiling(annotations, output["tenure/token-base"], spec.renewTime),
       isReleased,
       ...(isReleased && longestLeaseMs !== undefined && { longestLeaseMs }),
-      ...(isReleased && decodeJobs(annotations["tenure/jobs"])),
+      ...((isReleased || output["tenure/group"] === NOTICE_GROUP_ID) && decodeJobs(annotations["tenure/jobs"])),
       durationMs: spec.leaseDurationSeconds * 1_000,
       leader: output["tenure/leader"] || null,
       holder: spec.holderIdentity === "" ? null : { name: spec.holderIdentity, token: output["tenure/token"] },

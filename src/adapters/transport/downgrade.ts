@@ -5,6 +5,8 @@ import type { InstallSnapshot } from "../../core/raft/message.ts";
 import { type SnapshotMessage, withJobs } from "../../ports/snapshot-parts.ts";
 import {
   type ElectionMessage,
+  MIN_PROTOCOL_REVISION_DRAINING,
+  MIN_PROTOCOL_REVISION_EARLY_HANDOVER,
   MIN_PROTOCOL_REVISION_JOB_OUTCOMES,
   MIN_PROTOCOL_REVISION_JOBS,
   MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE,
@@ -28,12 +30,18 @@ const FIELD_PROTOCOL_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["cause", 6],
   ["failedAgoMs", 6],
   ["podRevision", 6],
+  ["isDraining", 8],
 ]);
 
 /** Returns null if the peer does not support the kind. */
 export function downgradeMessage(protocolRevision: number, message: ElectionMessage): ElectionMessage | null {
   const isPart = message.kind === "snapshotPart" || message.kind === "snapshotPartAck";
   if (protocolRevision < MIN_PROTOCOL_REVISION_JOBS && isPart) return null;
+  const isEarlyHandover = message.kind === "handover" && message.waitMs !== undefined;
+  if (protocolRevision < MIN_PROTOCOL_REVISION_EARLY_HANDOVER && isEarlyHandover) return null;
+  const isDraining = message.kind === "appendReply" && message.isDraining === true;
+  if (protocolRevision < MIN_PROTOCOL_REVISION_DRAINING && isDraining && message.leaving)
+    return downgradeMessage(protocolRevision, { ...message, leaving: false });
   const unpledged = protocolRevision < MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE ? withoutSnapshotPledge(message) : message;
   const known = protocolRevision < MIN_PROTOCOL_REVISION_JOB_OUTCOMES ? withoutOutcomes(unpledged) : unpledged;
   const supported = protocolRevision < MIN_PROTOCOL_REVISION_JOBS ? withoutJobs(known) : known;

@@ -27,7 +27,7 @@ export function maxStretchOf({ leaseDurationMs, maxLeaseStretch = 1 }: LeaseTimi
 
 export class LeaseStretch {
   readonly #leaseDurationMs: number;
-  readonly #maxFactor: number;
+  #maxFactor: number;
   #peak = 1;
   #shrinksAt = -Infinity;
 
@@ -45,6 +45,17 @@ export class LeaseStretch {
     if (factor <= 1 || factor < this.factorAt(now)) return;
     this.#peak = factor;
     this.#shrinksAt = now + STRETCH_LEASES * this.#leaseDurationMs;
+  }
+
+  /** Stretches the lease to at least `durationMs`, as far as the settings allow. */
+  cover(durationMs: number, now: MonotonicMs): void {
+    this.observeDelay(durationMs / LEASE_PER_STALL, now);
+  }
+
+  /** From now on, the lease is not stretched beyond `durationMs`. */
+  limit(durationMs: number): void {
+    this.#maxFactor = Math.min(this.#maxFactor, Math.max(1, durationMs / this.#leaseDurationMs));
+    this.#peak = Math.min(this.#peak, this.#maxFactor);
   }
 
   factorAt(now: MonotonicMs): number {

@@ -25,10 +25,14 @@ import { awaitsRevocation } from "./view.ts";
 /** A node that has yielded within this time waits out its requests before it yields again. */
 const YIELD_MEMORY_MS = 6 * GROUP_LEASE_TIMEOUT_MS;
 
-/** Whether this node may append a configuration at `now`. Without `kind`, the answer holds for every kind of change. */
+/**
+ * Whether this node may append a configuration at `now`. Without `kind`, the answer holds for every kind of change,
+ * unless the group is closed (G9).
+ */
 export function mayChange(state: CoreState, now: Now, kind?: MemberChange["kind"]): boolean {
   const { leadership, commitIndex, log } = state;
   if (leadership === null) return false;
+  if (state.isClosed && (kind === "addLearner" || kind === "promote")) return false;
   if (log.termAt(commitIndex) !== state.term) return false;
   // The promotion of a second voter never commits if that member fails. The first voter may retract it, because it is
   // in every quorum of all three configurations.

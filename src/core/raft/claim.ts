@@ -8,7 +8,7 @@
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, logIndex, monotonicMs, type Now } from "../../base/types.ts";
 import type { Entry } from "./entry.ts";
-import { isGroupLeaseValid, lockEnd, areLeasesValid, quorumDeadline, tenureOf } from "./leadership.ts";
+import { isGroupLeaseValid, lockEnd, areLeasesValid, quorumDeadline, tenureOf, waitEnd } from "./leadership.ts";
 import type { HandoverCause } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
 import { appendAsLeader, openRound, sendAppend } from "./replication.ts";
@@ -90,10 +90,10 @@ export function reclaim(state: CoreState, cause: HandoverCause | undefined, out:
 export function holdIfAllowed(state: CoreState, now: Now, out: Outbox): void {
   const { leadership } = state;
   if (leadership === null) return;
-  const { claimState, waitUntil, issuedDeadline } = leadership;
+  const { claimState, issuedDeadline } = leadership;
   const { claim } = claimState;
   if (claim === null || !claimState.isSecured || claimState.held || !state.eligible) return;
-  if (now.monotonicMs < waitUntil || (issuedDeadline !== null && now.monotonicMs < issuedDeadline)) return;
+  if (now.monotonicMs < waitEnd(leadership) || (issuedDeadline !== null && now.monotonicMs < issuedDeadline)) return;
   // The lease may have expired during the commit or the wait (etcd#11756).
   if (!areLeasesValid(state, now)) return;
   // A successor group may issue any token above the ceiling (G8). The next group lease renewal raises the ceiling.

@@ -26,7 +26,7 @@ import { takeOver } from "./handover.ts";
 import type { JobRecord, JobTable } from "../job-records/table.ts";
 import { latestJobRecords, LatestJobs, recordJobs } from "./jobs.ts";
 import { onAppendReply, onPersisted } from "./leader.ts";
-import { expectBacklogIfLate, leaseEnd, quorumDeadline } from "./leadership.ts";
+import { expectBacklogIfLate, leaseEnd, quorumDeadline, waitEnd } from "./leadership.ts";
 import type { Configuration, CoreSnapshot } from "./entry.ts";
 import { type LeadershipView, leadershipViewOf } from "./leadership-view.ts";
 import type { HandoverCause } from "./message.ts";
@@ -78,6 +78,8 @@ export class Core {
     this.#lastNow = now;
     const out = new Outbox();
     observeOwnStall(state, now);
+    // Before `expire`, because the deadline of a leader that steps down now already counts from the end of the wait.
+    if (input.kind === "waitedForDisk") extendElectionTimeout(state, input.waitedMs);
     expire(state, now, out);
     expectBacklogIfLate(state, now);
     this.#dispatch(input, now, out);
@@ -97,7 +99,8 @@ export class Core {
     const deadlines: number[] = [leadership.nextRoundAt];
     // Compare with the time of the last step, not with `now`: a deadline that passed since then is still unhandled.
     const last = this.#lastNow;
-    if (leadership.waitUntil > last.monotonicMs) deadlines.push(leadership.waitUntil);
+    for (const at of [leadership.waitUntil, leadership.inheritedDeadline, resignation?.issuedDeadline ?? -Infinity])
+      if (at > last.monotonicMs) deadlines.push(at);
     if (resignation !== null && resignation.stepsDownAt !== null) deadlines.push(resignation.stepsDownAt);
     const fallbackAt = resignation === null ? -Infinity : fallbackTime(this.#state, resignation);
     if (fallbackAt > last.monotonicMs) deadlines.push(fallbackAt);
@@ -115,7 +118,7 @@ export class Core {
   /** When this node will acquire the lock if it is only waiting for time to pass; otherwise null. */
   get holdsAt(): MonotonicMs | null {
     const { leadership } = this.#state;
-    return leadership?.claimState.isSecured === true && !leadership.claimState.held ? leadership.waitUntil : null;
+    return leadership?.claimState.isSecured === true && !leadership.claimState.held ? waitEnd(leadership) : null;
   }
 
   view(now: Now): CoreView {
@@ -212,10 +215,20 @@ export class Core {
     return this.#state.committedConfiguration;
   }
 
-  /** Whether this node is the leader and its wait for the promises to previous leaders is over (L5). */
+  /** Whether this node is the leader and the application of every earlier leader has stopped (L5, L11). */
   isWaitOver(now: Now): boolean {
     const { leadership } = this.#state;
-    return leadership !== null && now.monotonicMs >= leadership.waitUntil;
+    return leadership !== null && now.monotonicMs >= waitEnd(leadership);
+  }
+
+  /** Whether this node is the only voter, also in the committed configuration. */
+  get isSoleVoter(): boolean {
+    return this.#state.isSoleVoter;
+  }
+
+  /** Whether this node has accepted the input `close`. */
+  get isClosed(): boolean {
+    return this.#state.isClosed;
   }
 
   /** Whether a `change` input of this kind, or of every kind, would be accepted at `now`. */
@@ -299,7 +312,7 @@ export class Core {
       case "persisted":
         return onPersisted(state, input.index, input.term, now, out);
       case "waitedForDisk":
-        return extendElectionTimeout(state, input.waitedMs);
+        return;
       case "resign":
         return resign(state, input, now, out);
       case "reclaim":
@@ -332,7 +345,10 @@ export class Core {
         return;
       case "leave":
         state.leaving = true;
+        state.isDraining = input.isDraining === true;
         return replyToLeader(state, now, out);
+      case "close":
+        return state.close(input.end, input.longestLeaseMs);
       case "change":
         return changeMembers(state, input.change, now, out);
       default:
@@ -352,6 +368,7 @@ export class Core {
     if (progress !== undefined) {
       progress.isLegacy = isLegacy;
       progress.supportsStretch = supportsStretch;
+      progress.supportsEarlyHandover = input.supportsEarlyHandover ?? false;
       progress.revision ??= assumedPodRevision;
     }
     if (state.voters.length === 2 && state.isVoter(from.id)) state.tickets.otherVoterContactAt = now.monotonicMs;

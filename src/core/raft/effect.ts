@@ -70,8 +70,13 @@ export type Input =
       readonly standings: ReadonlyMap<string, number>;
       readonly prefersOwnRevision: boolean;
     }
-  /** This node is shutting down permanently. From now on, its replies request its removal from the group. */
-  | { readonly kind: "leave" }
+  /** This node is shutting down permanently. Its replies request its demotion while it drains, and then its removal. */
+  | { readonly kind: "leave"; readonly isDraining?: boolean }
+  /**
+   * The group takes no new members or voters, and grants nothing beyond `end` (G9). Ignored unless this node is the
+   * only voter, and has promised no longer lease than `longestLeaseMs`.
+   */
+  | { readonly kind: "close"; readonly end: HolderMs; readonly longestLeaseMs: number }
   /** Proposes a membership change. Ignored if a change is not currently allowed (see change.ts). */
   | { readonly kind: "change"; readonly change: MemberChange };
 
@@ -84,6 +89,8 @@ export interface ResignRequest {
    * the latest deadline that could have been issued.
    */
   readonly stopped: boolean;
+  /** The latest deadline that was really issued, if the caller knows it and issues no more. */
+  readonly deadline?: MonotonicMs | null;
   readonly cause?: HandoverCause;
 }
 
@@ -95,6 +102,8 @@ export interface PeerInput {
   readonly isLegacy?: boolean;
   /** The sender runs 0.7.0 or later. */
   readonly supportsStretch?: boolean;
+  /** The sender runs 0.10.0 or later. */
+  readonly supportsEarlyHandover?: boolean;
   /** The sender's revision, as far as the node can tell without a report from the sender. */
   readonly assumedPodRevision?: string | null;
 }

@@ -162,6 +162,7 @@ function reply(
     ...(failedAgoMs < FAILURE_MEMORY_MS && { failedAgoMs }),
     ...(state.revision !== null && { podRevision: state.revision }),
     leaving,
+    ...(state.isDraining && { isDraining: state.isDraining }),
     groupLeaseLeftMs,
     origin,
   };

@@ -5,7 +5,8 @@
  * A term has at most one leader at a time: the old leader steps down in the step that sends the handover message, and
  * never retransmits it. If the message is lost, a normal election follows.
  */
-import { holderMs, type Member, type Now } from "../../base/types.ts";
+import { MAX_LEASE_DURATION_MS } from "../../base/limits.ts";
+import { holderMs, type Member, monotonicMs, type Now } from "../../base/types.ts";
 import { usableLeaseMs } from "../lease/timing.ts";
 import { appendClaim, appendRelease } from "./claim.ts";
 import { commitTo } from "./commit.ts";
@@ -16,10 +17,15 @@ import type { Outbox } from "./outbox.ts";
 import type { CoreState, Progress } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
-/** Hands over if the member has the whole log and all of it is committed. The caller's tenure must have ended. */
+/**
+ * Hands over if the member has the whole log and all of it is committed.
+ *
+ * @param actsForMs if positive, for how long the application of this or an earlier leader may still act (L11)
+ */
 export function handOver(
   state: CoreState,
   { member, match, origin, originReceivedAt }: Progress,
+  actsForMs: number,
   now: Now,
   out: Outbox,
 ): void {
@@ -32,7 +38,11 @@ export function handOver(
   const leaseLeftMs = Math.max(0, Math.min(leftMs, usableLeaseMs(state.leaderLeaseMs, state.timing.clockDrift)));
   const cause = state.leadership?.resignation?.cause ?? null;
   const why = { ...(cause === "transfer" && { isManual: true as const }), ...(cause !== null && { cause }) };
-  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, origin, ...why });
+  // The successor's clock may be faster than this one.
+  const waitMs = actsForMs / usableLeaseMs(1, state.timing.clockDrift);
+  if (waitMs > MAX_LEASE_DURATION_MS) return;
+  const wait = waitMs > 0 && { waitMs };
+  out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, ...wait, origin, ...why });
   out.event({ kind: "transferStarted", target: member, term });
   // The message may be lost, so the successor is not recorded as the leader until it sends an append.
   becomeFollower(state, term, null, now, out);
@@ -47,7 +57,7 @@ export function handOver(
  * that the message echoes. That timestamp precedes the message, so network delay cannot extend the lease.
  */
 export function takeOver(state: CoreState, from: Member, message: Handover, now: Now, out: Outbox): void {
-  const { term, round, lastIndex, leaseLeftMs, origin } = message;
+  const { term, round, lastIndex, leaseLeftMs, waitMs = 0, origin } = message;
   const isFollower = state.role === "follower" && state.leader === from.id && state.isVoter(state.self.id);
   if (!isFollower || term !== state.term || round < state.round || lastIndex !== state.log.lastIndex) return;
   // The message was meant for a previous process of this node, which may already have acted on it.
@@ -55,10 +65,15 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   if (bootId !== state.bootId) return;
   commitTo(state, lastIndex, out);
   const previous = state.lock.latest;
+  // New voters and new tickets back the old deadline only if this node's rounds request enough to outlast it (L11).
+  state.stretch.cover(waitMs, now.monotonicMs);
+  const uncoveredMs = Math.max(0, waitMs - state.timing.leaseDurationMs * state.stretch.factorAt(now.monotonicMs));
   // The old leader's lease duration may be longer than this node's.
   const leftMs = Math.min(leaseLeftMs, usableMs(state, now));
   const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
-  const leadership = initLeadership(state, now.monotonicMs, { round, end }, now, out);
+  const leadership = initLeadership(state, monotonicMs(now.monotonicMs + uncoveredMs), { round, end }, now, out);
+  leadership.inheritedDeadline = monotonicMs(now.monotonicMs + waitMs);
+  if (waitMs > 0) out.event({ kind: "waiting", term, waitMs });
   leadership.isManual = message.isManual === true;
   leadership.cause = message.cause ?? (leadership.isManual ? "transfer" : null);
   appendClaim(state, leadership, now, out);

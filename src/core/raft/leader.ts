@@ -70,6 +70,7 @@ export function initLeadership(
     hasWrittenLease: false,
     electedAt: now,
     waitUntil,
+    inheritedDeadline: now.monotonicMs,
     issuedDeadline: null,
     firstRound: (transferred?.round ?? 0) + 1,
     firstIndex: logIndex(log.lastIndex + 1),
@@ -115,8 +116,9 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   progress.failedAt = reply.failedAgoMs === undefined ? null : monotonicMs(now.monotonicMs - reply.failedAgoMs);
   progress.revision = reply.podRevision ?? progress.revision;
   // The next append has a leaving voter discard its ticket, which its removal waits for (R5).
-  const needsWaiver = reply.leaving && !progress.leaving && progress.ticket !== null;
+  const needsWaiver = reply.leaving && !progress.leaving && reply.pledge !== undefined;
   progress.leaving = reply.leaving;
+  progress.isDraining = reply.isDraining === true;
   progress.origin = reply.origin;
   progress.originReceivedAt = now.holderMs;
   if (!reply.accepted) {

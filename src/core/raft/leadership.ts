@@ -4,9 +4,9 @@
  * Validity is always computed by comparing the expiry with the given time. It is never cached or left to a timer, which
  * could fire late (sofa-jraft#34). The quorum is that of the latest appended configuration.
  */
-import { type HolderMs, holderMs, type LogIndex, monotonicMs, type Now } from "../../base/types.ts";
+import { type HolderMs, holderMs, type LogIndex, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
-import type { CoreState } from "./state.ts";
+import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
 /** Returns the expiry of the leader lease (L1, L7), or null if this node is not the leader or has no lease yet. */
@@ -75,4 +75,9 @@ export function expectBacklogIfLate({ leadership, timing }: CoreState, now: Now)
 
 export function hasBacklog({ leadership }: CoreState, now: Now): boolean {
   return leadership !== null && now.monotonicMs < leadership.backlogUntil;
+}
+
+/** When the application of every earlier leader has stopped (L5, L11). */
+export function waitEnd({ waitUntil, inheritedDeadline }: Leadership): MonotonicMs {
+  return waitUntil > inheritedDeadline ? waitUntil : inheritedDeadline;
 }

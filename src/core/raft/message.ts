@@ -150,6 +150,8 @@ export interface AppendReply {
   readonly podRevision?: string;
   /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
+  /** The leaving sender still uses named locks, so it requests only to lose its vote for now. Added in 0.10.0. */
+  readonly isDraining?: true;
   /**
    * The remaining validity of the sender's group lease at the time of the reply, or 0. It lets a leader that cannot
    * reach the API server continue (docs/internals/group-lease.md#g2).
@@ -187,6 +189,8 @@ export interface Handover {
   readonly lastIndex: LogIndex;
   /** The time that remained on the sender's lease when it received the origin timestamp, or 0. */
   readonly leaseLeftMs: number;
+  /** The receiver must not hold the lock for this long, because an earlier holder may act (L11). Added in 0.10.0. */
+  readonly waitMs?: number;
   /** The origin timestamp from the receiver's latest reply. */
   readonly origin: OriginTimestamp;
   /** An operator requested the handover, so existing priorities must not undo it. Irrelevant to safety. */

@@ -62,6 +62,8 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       leaving: false,
       isLegacy: false,
       supportsStretch: false,
+      supportsEarlyHandover: false,
+      isDraining: false,
       ticket: null,
       origin: null,
       originReceivedAt: holderMs(0),

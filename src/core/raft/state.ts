@@ -91,10 +91,13 @@ export interface Progress {
   revision: string | null;
   readonly joinOrder: number;
   leaving: boolean;
+  isDraining: boolean;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   isLegacy: boolean;
   /** The member runs 0.7.0 or later, which does not pass a stretched TTL on to its clients. */
   supportsStretch: boolean;
+  /** The member can take over before the deadline of its predecessor (L11). */
+  supportsEarlyHandover: boolean;
   /** The member's latest recovery ticket, or null if it has reported none. */
   ticket: string | null;
   origin: OriginTimestamp | null;
@@ -137,6 +140,8 @@ export interface Leadership {
   readonly electedAt: Now;
   /** The lock is not held before this time (L5). Votes that arrive after the election can make it earlier. */
   waitUntil: MonotonicMs;
+  /** Nor before this time, until which the application of a leader that handed over early may act (L11). */
+  inheritedDeadline: MonotonicMs;
   /** The latest deadline that the local application may have been issued. A new claim is not held before it. */
   issuedDeadline: MonotonicMs | null;
   readonly firstRound: number;
@@ -224,6 +229,10 @@ export class CoreState {
   hasClientId = false;
   /** Whether this node has requested its removal from the group. */
   leaving = false;
+  /** Whether that removal has to wait for its named locks. */
+  isDraining = false;
+  /** See the input `close`. */
+  isClosed = false;
   /** No lock is held after this time (docs/internals/group-lease.md#g4). */
   groupLeaseEnd: HolderMs | null = null;
   /** No token above it is issued (G8). The highest that this node has seen in the Lease or been sent by a member. */
@@ -379,8 +388,23 @@ export class CoreState {
 
   /** Neither the expiry nor the ceiling ever decreases, so a stale report has no effect. */
   extendGroupLease(end: HolderMs, tokenCeiling: number): void {
+    if (this.isClosed) return;
     if (this.groupLeaseEnd === null || end > this.groupLeaseEnd) this.groupLeaseEnd = end;
     this.tokenCeiling = Math.max(this.tokenCeiling, tokenCeiling);
+  }
+
+  /** Whether no other node can ever lead this group unless this one promotes it. */
+  get isSoleVoter(): boolean {
+    const isAlone = ({ voters }: Configuration): boolean => voters.length === 1 && voters[0]?.id === this.self.id;
+    return isAlone(this.log.configuration) && isAlone(this.committedConfiguration);
+  }
+
+  /** Fixes the limits on which a notice relies (G9): the voter, the end of the group lease, and the longest lease. */
+  close(end: HolderMs, longestLeaseMs: number): void {
+    if (!this.isSoleVoter || this.largestPromiseMs > longestLeaseMs) return;
+    this.isClosed = true;
+    if (this.groupLeaseEnd !== null && end < this.groupLeaseEnd) this.groupLeaseEnd = end;
+    this.stretch.limit(this.largestPromiseMs);
   }
 
   /** The highest log index that may become a fencing token (G8). */

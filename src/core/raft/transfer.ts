@@ -10,6 +10,7 @@ import { majoritySize } from "../lease/majority.ts";
 import { appendRelease } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
+import { waitEnd } from "./leadership.ts";
 import type { Outbox } from "./outbox.ts";
 import { openRound, trackedMembers } from "./replication.ts";
 import { isKeepingUp, isPrompt, isSilent, lagMsOf } from "./responsiveness.ts";
@@ -22,11 +23,11 @@ import { Ranking } from "./succession.ts";
  * tenure ends only once every issued deadline has passed, including those issued under a previous configuration.
  */
 export function resign(state: CoreState, request: ResignRequest, now: Now, out: Outbox): void {
-  const { to, stopped, cause = null } = request;
+  const { to, stopped, deadline, cause = null } = request;
   const { leadership } = state;
   if (leadership === null || leadership.claimState.revoked) return;
   const { claim, held } = leadership.claimState;
-  const issuedDeadline = stopped ? null : leadership.issuedDeadline;
+  const issuedDeadline = stopped ? null : (deadline ?? leadership.issuedDeadline);
   leadership.claimState.revoke();
   if (claim !== null && held) out.event({ kind: "released", claim, term: state.term });
   // `runLeaderTasks` completes the resignation, at the end of this step or a later one.
@@ -39,7 +40,10 @@ export function fallbackTime({ timing }: CoreState, { startedAt }: Resignation):
   return startedAt + 2 * timing.heartbeatIntervalMs;
 }
 
-/** Hands over once this leader's tenure and all previous ones have ended (L7). Steps down if no successor appears. */
+/**
+ * Hands over once this leader's tenure and all previous ones have ended (L7). A leader that is shutting down passes the
+ * rest of that wait on instead (L11). Steps down if no successor appears.
+ */
 export function handOverWhenDue(
   state: CoreState,
   leadership: Leadership,
@@ -49,16 +53,17 @@ export function handOverWhenDue(
 ): void {
   const { claim, to, issuedDeadline, startedAt, stepsDownAt } = resignation;
   const { heartbeatIntervalMs } = state.timing;
-  const haveTenuresEnded =
-    (issuedDeadline === null || now.monotonicMs >= issuedDeadline) && now.monotonicMs >= leadership.waitUntil;
+  const leftMs = Math.max(issuedDeadline ?? 0, waitEnd(leadership)) - now.monotonicMs;
+  const haveTenuresEnded = leftMs <= 0;
+  const mayPassWait = state.leaving && now.monotonicMs >= leadership.waitUntil;
   // The preferred successor may have just failed. Any voter that is ready is then better than an election.
   const isLate = now.monotonicMs >= fallbackTime(state, resignation);
   const candidates = rankSuccessors(state, isLate ? null : to, now);
   const choices = isLate ? candidates.filter(({ match }) => match === state.log.lastIndex) : candidates.slice(0, 1);
   const successor = choices.find((progress) => !mayHaveFailed(state, progress, now));
-  if (successor !== undefined && haveTenuresEnded) {
+  if (successor !== undefined && (haveTenuresEnded || (mayPassWait && successor.supportsEarlyHandover))) {
     const ranking = new Ranking(state, now);
-    handOver(state, successor, now, out);
+    handOver(state, successor, leftMs, now, out);
     if (state.leadership === null) {
       const others = trackedMembers(state, leadership).filter((other) => other !== successor);
       const why = successor.member.name === to ? "it was requested" : ranking.explain(successor, others);

@@ -1,13 +1,11 @@
 /** The calls of the node that concern named locks, which follow the pod from group to group. */
+import { SHUTDOWN_REPLY_TIMEOUT_MS } from "../../base/limits.ts";
 import type { Member, MonotonicMs } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
 import type { Group, Hooks } from "../../ports/hooks.ts";
 import type { JobOperations } from "../jobs/operations.ts";
 import type { LocalLocks } from "./pod/local-locks.ts";
 import { isLockMessage, MIN_PROTOCOL_REVISION_LARGE_TABLES } from "./protocol/message.ts";
-
-/** How long to wait for the Raft leader to acknowledge the release of named locks. Failing that, they expire. */
-const RELEASE_ACK_TIMEOUT_MS = 1_000;
 
 export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: JobOperations): Hooks {
   const isOlder = (member: Member): boolean => !peers.supports(MIN_PROTOCOL_REVISION_LARGE_TABLES, member);
@@ -38,7 +36,7 @@ export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: J
         releaseReportedAt = monotonicMs;
         locks.reportStop();
       }
-      return monotonicMs - releaseReportedAt >= RELEASE_ACK_TIMEOUT_MS;
+      return monotonicMs - releaseReportedAt >= SHUTDOWN_REPLY_TIMEOUT_MS;
     },
     leaveGroup(keepsHolds) {
       if (!keepsHolds) locks.leaveGroup();

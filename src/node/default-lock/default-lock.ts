@@ -97,10 +97,10 @@ export class DefaultLock {
     return this.draining ? null : token;
   }
 
-  /** Whether every deadline issued to the application has passed. */
-  haveDeadlinesPassed(now: Now): boolean {
+  /** The last deadline on which the application may act, or null if it has passed or the application has stopped. */
+  outstandingDeadline(now: Now): MonotonicMs | null {
     const { until } = this.#issued;
-    return until === null || now.monotonicMs >= until;
+    return until === null || now.monotonicMs >= until || this.drainer.drain?.confirmed === true ? null : until;
   }
 
   /** The next time at which the status changes without an input, or null if there is none. */

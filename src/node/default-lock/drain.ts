@@ -8,8 +8,10 @@
  * - A drain that starts with an outstanding deadline or a live owner ends when the application confirms that it has
  *   stopped. Failing that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the
  *   owner's session has expired. SIGTERM, a closed connection and inactivity are not confirmations.
+ * - The drain of a shutdown can end before a distant deadline, which then stays on record and is passed on (L11).
  */
 import { assert } from "../../base/assert.ts";
+import { SHUTDOWN_REPLY_TIMEOUT_MS } from "../../base/limits.ts";
 import { type FencingToken, type HolderMs, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import { type Extension, extensionOf } from "../../core/lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -18,6 +20,9 @@ import type { Intent } from "../../core/succession/causes.ts";
 import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
 import type { DeadlineIssuer } from "./status.ts";
+
+/** A stopping pod passes on a deadline that is further beyond its drain timeout, because it may have only 2 s. */
+const LATEST_DEADLINE_MS = 1_700;
 
 /** The causes in the `draining` log line. A resignation has nothing to drain, and is not logged. */
 type LoggedCause = Extract<NodeEvent, { kind: "draining" }>["cause"] | "resign";
@@ -35,6 +40,7 @@ export class Drain {
   #issuedDeadline: MonotonicMs | null;
   #timeoutAt: number;
   #confirmed = false;
+  #isShutdown = false;
 
   /**
    * @param issuedDeadline The last deadline issued to the application. If there is none or it has passed, the drain is
@@ -68,8 +74,9 @@ export class Drain {
     this.#confirmed = true;
   }
 
-  /** Makes the timeout elapse no later than `timeoutMs` from now. */
-  shortenTimeout(now: Now, timeoutMs: number): void {
+  /** The pod is shutting down. Makes the timeout elapse no later than `timeoutMs` from now. */
+  onShutdown(now: Now, timeoutMs: number): void {
+    this.#isShutdown = true;
     this.#timeoutAt = Math.min(this.#timeoutAt, now.monotonicMs + timeoutMs);
   }
 
@@ -89,7 +96,9 @@ export class Drain {
   /** The time until the drain completes without a confirmation, or 0 once it has. */
   remainingMs(now: Now): number {
     if (this.#issuedDeadline === null) return 0;
-    return Math.max(0, this.#timeoutAt - now.monotonicMs, this.#issuedDeadline - now.monotonicMs);
+    const isDistant = this.#isShutdown && this.#issuedDeadline > this.#timeoutAt + LATEST_DEADLINE_MS;
+    const deadline = isDistant ? this.#timeoutAt + SHUTDOWN_REPLY_TIMEOUT_MS : this.#issuedDeadline;
+    return Math.max(0, this.#timeoutAt - now.monotonicMs, deadline - now.monotonicMs);
   }
 }
 
@@ -106,6 +115,7 @@ export class Drainer {
   readonly #sleeper: Sleeper;
   #drain: Drain | null = null;
   #stopped = false;
+  #isWaiting = false;
 
   constructor(options: DrainerOptions) {
     this.#options = options;
@@ -115,6 +125,11 @@ export class Drainer {
   /** The running drain, if any. */
   get drain(): Drain | null {
     return this.#drain;
+  }
+
+  /** Whether a drain is still waiting for the application. */
+  get isWaiting(): boolean {
+    return this.#isWaiting;
   }
 
   /** Resolves once the application has stopped. The drain continues to hide the lock until `finish` is called. */
@@ -163,14 +178,16 @@ export class Drainer {
     if (cause !== "resign") observe({ kind: "draining", cause, timeoutMs });
     let now = clock.now();
     if (cause === "silence") this.#reportTimeout(token, now);
+    this.#isWaiting = true;
     while (!this.#stopped && !drain.isComplete(now) && !issued.isOwnerGone(token, now)) {
       const ownerGoneInMs = (issued.ownerGoneAt(token) ?? Infinity) - now.monotonicMs;
       await this.#sleeper.sleep(Math.min(drain.remainingMs(now), ownerGoneInMs));
       now = clock.now();
     }
+    this.#isWaiting = false;
     if (this.#stopped) return;
     if (cause !== "silence" && !drain.isComplete(now)) this.#reportTimeout(token, now);
     if (cause !== "resign" && drain.mayHaveBeenWorking) observe({ kind: "drained", confirmed: drain.confirmed });
-    issued.clear();
+    if (drain.confirmed || now.monotonicMs >= (issued.until ?? 0)) issued.clear();
   }
 }

@@ -126,9 +126,9 @@ export class HandoverDriver {
   /** Drains for shutdown. Resolves once the drain is over, or immediately if the lock is not held. */
   async leave(drainTimeoutMs: number): Promise<void> {
     const { node, lock, perform } = this.#options;
-    lock.drainer.drain?.shortenTimeout(node.clock.now(), drainTimeoutMs);
-    lock.drainer.wake();
     const drained = this.#run({ cause: "signal", target: null, drainTimeoutMs });
+    lock.drainer.drain?.onShutdown(node.clock.now(), drainTimeoutMs);
+    lock.drainer.wake();
     await Promise.all([drained, perform({ kind: "setEligible", eligible: false })]);
   }
 
@@ -192,8 +192,10 @@ export class HandoverDriver {
         // If the lease lapses during the drain, the core must not claim the lock again.
         if (CAUSES[effect.intent.cause].log !== undefined) void perform({ kind: "setEligible", eligible: false });
         return;
-      case "resign":
-        return this.#stepAfter(perform({ ...effect, stopped: lock.haveDeadlinesPassed(now) }), "released");
+      case "resign": {
+        const deadline = lock.outstandingDeadline(now);
+        return this.#stepAfter(perform({ ...effect, stopped: deadline === null, deadline }), "released");
+      }
       case "reclaim":
         return this.#stepAfter(perform(effect), "released");
       case "finish":

@@ -9,6 +9,7 @@
  */
 import { present } from "../../base/assert.ts";
 import { type ErrorCode, TenureError } from "../../base/errors.ts";
+import { SHUTDOWN_TIMEOUT_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import {
@@ -19,20 +20,19 @@ import {
   type Release,
 } from "../../ports/group-lease.ts";
 import type { TicketPlan } from "../../core/raft/ticket-state.ts";
-import { Debouncer, Sleeper } from "../timers.ts";
+import { Debouncer, RunningTimeout, Sleeper } from "../timers.ts";
 import {
   type BootstrapPlan,
   decide,
   durationToWrite,
   type GroupLeaseAction,
   hasGroupEnded,
-  hasPublishedTicket,
   type LocalState,
   type LocalGroup,
   planBootstrap,
   type PolicyInput,
 } from "./policy.ts";
-import { releaseOf } from "./release.ts";
+import { noticeOver, releaseOver, restartWaitMs } from "./release.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
 
 /** The delay of `wakeDebounced`, which lets a takeover finish before the Lease is written. */
@@ -48,10 +48,6 @@ const MAX_RETRY_MS = 2_000;
  * A gap between responses restarts the bootstrap wait if it exceeds both this and a fifth of the lease duration (G6).
  */
 const MIN_GAP_MS = 1_000;
-/** A stopping pod abandons its release after this long, and completes it if it restarts with its disk. */
-const RELEASE_TIMEOUT_MS = 10_000;
-/** How long a stopping pod waits for the response to a request in flight. */
-const STOP_TIMEOUT_MS = 3_000;
 const UNCHANGED_MESSAGE = "a write left the Lease unchanged; check whether an admission webhook modifies Leases";
 const CANCELLED_MESSAGE = "the request was cancelled because the sidecar is shutting down";
 
@@ -204,76 +200,97 @@ export class GroupLeaseManager {
     this.#debouncer.trigger();
   }
 
-  /** Stops immediately, and cancels the request in flight without reporting it as a failure. */
+  /** Stops immediately, and cancels the request in flight. */
   async close(): Promise<void> {
-    this.#lastReportedError = CANCELLED_MESSAGE;
     const stopped = this.stop();
     this.#requests.cancel();
     await stopped;
   }
 
-  /** Stops the loop, waiting a limited time for the result of the request in flight. */
+  /** Stops the loop. Only the result of a bootstrap is awaited, because its group would otherwise have no member. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.wake();
-    await this.#requests.withTimeout(STOP_TIMEOUT_MS, this.#running);
+    if (this.#attempt === null) this.#requests.cancel();
+    await this.#requests.withTimeout(SHUTDOWN_TIMEOUT_MS, () => this.#running);
+  }
+
+  /** Shortens the Lease of a closed group (G9), in the background until the next `stop`. The loop must have stopped. */
+  giveNotice(release: Release, durationMs: number): void {
+    this.#isStopped = false;
+    const notice = (record: GroupRecord): GroupRecord | null => noticeOver(record, release, durationMs);
+    this.#running = this.#endGroup(notice, () => this.#isStopped).catch((error: unknown) => this.#options.fail(error));
   }
 
   /**
    * Stops the loop, and marks the group as released so that the next one need not wait (G7). Resolves to false if that
-   * may still be necessary after the timeout.
+   * may still be necessary after the timeout. The pod then completes the release if it restarts with its disk.
    */
   async release(release: Release): Promise<boolean> {
-    const { clock } = this.#options;
     await this.stop();
-    const untilMs = clock.monotonic() + RELEASE_TIMEOUT_MS;
-    const released = this.#release(release, () => clock.monotonic() >= untilMs);
-    await this.#requests.withTimeout(RELEASE_TIMEOUT_MS, released);
+    const released = (record: GroupRecord): GroupRecord | null => releaseOver(record, release);
+    await this.#requests.withTimeout(SHUTDOWN_TIMEOUT_MS, (hasExpired) => this.#endGroup(released, hasExpired));
     if (release.overhangMs > 0 && release.inheritance.jobs !== undefined) {
-      const lifted = this.#liftGuard(release.groupId, release.tokenBase + 1, release.overhangMs);
-      await this.#requests.withTimeout(release.overhangMs + RELEASE_TIMEOUT_MS, lifted);
+      const timeoutMs = release.overhangMs + SHUTDOWN_TIMEOUT_MS;
+      await this.#requests.withTimeout(timeoutMs, (hasExpired) => this.#liftGuard(release, hasExpired));
     }
     return !this.#isReleasing;
   }
 
   /** Versions 0.6.0 and 0.7.0 read job records only from a plain release, which is safe after the overhang (N13). */
-  async #liftGuard(groupId: string, guardBase: number, overhangMs: number): Promise<void> {
+  async #liftGuard({ groupId, tokenBase, overhangMs }: Release, isAbandoned: () => boolean): Promise<void> {
     const { clock } = this.#options;
     const liftAt = clock.monotonic() + overhangMs;
-    for (;;) {
+    while (!isAbandoned()) {
       const record = this.observed?.object?.record;
-      if (record?.groupId !== GUARD_GROUP_ID || record.tokenBase !== guardBase) return;
+      if (record?.groupId !== GUARD_GROUP_ID || record.tokenBase !== tokenBase + 1) return;
       if (clock.monotonic() >= liftAt && (await this.#write({ ...record, groupId }))) return;
       await this.#sleeper.sleep(GUARD_READ_INTERVAL_MS);
       // The caller's timeout cancels only one request, so no other may start after it.
-      if (clock.monotonic() >= liftAt + RELEASE_TIMEOUT_MS) return;
-      await this.#read();
+      if (!isAbandoned()) await this.#read();
     }
   }
 
-  /** Retries until the Lease no longer names the group as active, or until `isAbandoned` returns true. */
-  async #release(release: Release, isAbandoned: () => boolean): Promise<void> {
-    const { groupId, ticket } = release;
+  /**
+   * Retries until the Lease has the record that `next` returns or needs none, or until `isAbandoned` returns true.
+   *
+   * @param writeAtMs the earliest time for the write
+   */
+  async #endGroup(
+    next: (record: GroupRecord) => GroupRecord | null,
+    isAbandoned: () => boolean,
+    writeAtMs = -Infinity,
+  ): Promise<void> {
+    const { clock } = this.#options;
     this.#isReleasing = true;
-    // The last observation may predate this group, so only a fresh read can show that there is nothing to release.
+    // The last observation may predate this group, so only a fresh read can show that there is nothing to write.
     let hasFreshRead = false;
     while (!isAbandoned()) {
-      const record = this.observed?.object?.record ?? null;
-      const isAllowed = ticket === null || hasPublishedTicket({ groupId, ticket }, record);
-      const needsRelease = isAllowed && record?.groupId === groupId && !record.isReleased;
-      if (needsRelease ? await this.#write(releaseOf(record, release)) : hasFreshRead) {
+      const current = this.observed?.object?.record ?? null;
+      const record = current === null ? null : next(current);
+      const waitMs = record === null ? 0 : writeAtMs - clock.monotonic();
+      if (waitMs > 0) await this.#sleeper.sleep(waitMs);
+      else if (record === null ? hasFreshRead : await this.#write(record)) {
         this.#isReleasing = false;
         return;
       }
-      if (this.lastError !== null) await this.#sleeper.sleep(this.#retryMs);
+      if (this.lastError !== null && !isAbandoned()) await this.#sleeper.sleep(this.#retryMs);
       if (isAbandoned()) return;
+      const before = this.observed;
       await this.#read();
-      hasFreshRead = this.#errors.read === null;
+      hasFreshRead = this.observed !== before;
     }
   }
 
-  async #run(unfinishedRelease: Release | null): Promise<void> {
-    if (unfinishedRelease !== null) await this.#release(unfinishedRelease, () => this.#isStopped);
+  async #run(unfinished: Release | null): Promise<void> {
+    if (unfinished !== null) {
+      const released = (record: GroupRecord): GroupRecord | null => releaseOver(record, unfinished);
+      await this.#endGroup(
+        released,
+        () => this.#isStopped,
+        this.#options.clock.monotonic() + restartWaitMs(unfinished),
+      );
+    }
     while (!this.#isStopped) {
       const now = this.#options.clock.now();
       const input = this.#policyInput(now);
@@ -415,6 +432,7 @@ export class GroupLeaseManager {
   #onFailure(request: "read" | "write", sent: Now, error: unknown): void {
     // Any other error is a bug.
     if (!(error instanceof TenureError)) throw error;
+    if (error.message === CANCELLED_MESSAGE) return;
     this.#errors[request] = error;
     this.#failingSince ??= sent.monotonicMs;
     const { code, message } = error;
@@ -464,11 +482,12 @@ class RequestMonitor {
     return this.#lastLatencyMs;
   }
 
-  /** Waits for `work`, and cancels the request that is in flight after `durationMs`. */
-  async withTimeout(durationMs: number, work: Promise<void>): Promise<void> {
-    const cancel = this.#clock.wakeAt(monotonicMs(this.#clock.monotonic() + durationMs), () => this.cancel());
-    await work;
-    cancel();
+  /** Waits for `work`, and cancels the request that is in flight once the process has run for `durationMs`. */
+  async withTimeout(durationMs: number, work: (hasExpired: () => boolean) => Promise<void>): Promise<void> {
+    const timeout = new RunningTimeout(this.#clock, durationMs, () => this.cancel());
+    timeout.setRunning(true);
+    await work(() => timeout.hasExpired);
+    timeout.setRunning(false);
   }
 
   cancel(): void {

@@ -236,11 +236,13 @@ function awaitsTicket({ view, voters, publishedTickets }: Group): boolean {
   return owners.size > 0 && owners.size <= MAX_VOTERS && voters.every(({ isResponsive }) => isResponsive);
 }
 
+/** A member that is draining its named locks only loses its vote, so that no quorum depends on it if it is killed. */
 function removeLeaver(group: Group): MemberChange | null {
-  const leavers = group.others.filter(({ leaving }) => leaving);
+  const leavers = group.others.filter(({ leaving, isDraining, isVoter }) => leaving && (isVoter || !isDraining));
   if (leavers.length === 0) return null;
   const removable = leavers.find((leaver) => canDrop(group.voters, leaver));
-  return removable === undefined ? demoteUnresponsive(group) : { kind: "remove", id: removable.member.id };
+  if (removable === undefined) return demoteUnresponsive(group);
+  return { kind: removable.isDraining ? "demote" : "remove", id: removable.member.id };
 }
 
 function addJoiner({ others, joiners, self, timing }: Group): MemberChange | null {

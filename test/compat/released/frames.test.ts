@@ -40,7 +40,7 @@ describe("dfe0d0e", () => {
 
   const isSent = (frame: GoldenFrame): boolean => downgradeMessage(0, messageOf(frame)) !== null;
 
-  it("is sent no named-lock, job, operator or program messages", () => {
+  it("is sent no named-lock, job, operator or program messages, and no early handover", () => {
     const withheld = goldenFrames().filter((frame) => !isSent(frame));
     const expected = [
       "lockAsk",
@@ -54,6 +54,7 @@ describe("dfe0d0e", () => {
       "operatorResponse",
       "programRuns",
       "verdicts",
+      "handover",
     ];
     expect(new Set(withheld.map(({ value }) => value.kind))).toEqual(new Set(expected));
     for (const frame of withheld) expect(downgradeMessage(1, messageOf(frame))).toBeNull();
@@ -152,6 +153,16 @@ it("0.8.0 is sent no pledge request with the last part of a snapshot", () => {
   const part = { kind: "snapshotPart", transfer: 1, offset: 0, jobs: [], message } as const;
   expect(sentTo(7, part)).toEqual({ ...part, message: frame?.value });
   expect(sentTo(6, part)).toEqual({ ...part, message: { ...frame?.value, pledge: undefined } });
+});
+
+it("0.9.0 is sent no early handover, and no request to remove a member that is still draining", () => {
+  const [handover, reply] = ["handover before a deadline", "appendReply of a draining member"].map((what) =>
+    goldenFrames().find((frame) => frame.what === what),
+  );
+  assert(handover !== undefined && reply !== undefined, "the golden frames exist");
+  expect(downgradeMessage(7, messageOf(handover))).toBeNull();
+  expect(sentTo(7, messageOf(reply))).toEqual({ ...reply.value, leaving: false, isDraining: undefined });
+  expect([handover, reply].map((frame) => sentTo(8, messageOf(frame)))).toEqual([handover.value, reply.value]);
 });
 
 describe("cf04f66", () => {

@@ -80,8 +80,8 @@ export class InvariantChecker {
     this.lease = new LeaseChecks(context);
     this.log = new LogChecks(context);
     this.history = new LockHistory(context);
-    this.namedLocks = new NamedLockChecks(context);
     this.groups = new GroupChecks(context);
+    this.namedLocks = new NamedLockChecks(context, (leftMs) => this.groups.onDeadline(leftMs));
     this.#stretch = new StretchChecks(context);
     this.#tickets = new TicketChecks(context);
     this.#members = new MemberChecks(context, this.log);
@@ -121,6 +121,7 @@ export class InvariantChecker {
   onGrant(sidecar: NodeProcess, application: Application, token: FencingToken, end: HolderMs): void {
     this.lease.onGrant(sidecar, application, token, end);
     this.#tickets.onGrant(sidecar, end);
+    this.groups.onDeadline(end - sidecar.machine.holderNow());
     this.history.onGrant(sidecar.machine, application, token);
     application.onGrant(end, token);
   }
@@ -128,6 +129,7 @@ export class InvariantChecker {
   onExtension(sidecar: NodeProcess, application: Application, token: FencingToken, end: HolderMs): void {
     this.lease.onDeadline(sidecar, application, token, end);
     this.#tickets.onGrant(sidecar, end);
+    this.groups.onDeadline(end - sidecar.machine.holderNow());
     this.history.onGrant(sidecar.machine, application, token);
     application.onGrant(end, token);
   }
@@ -168,6 +170,7 @@ export class InvariantChecker {
       case "verdicts":
         return;
       default:
+        if (sidecar.isOffDisk) return;
         this.votes.onSend(sidecar, to, message);
         this.log.onSend(sidecar, message, this.#appendOfReply.get(message) ?? null);
     }

@@ -2,7 +2,7 @@
  * Checks that there is only one group: when a new group is bootstrapped, no application may still have a valid deadline
  * from an older one.
  */
-import type { GroupRecord } from "../../../src/ports/group-lease.ts";
+import { type GroupRecord, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CoreView } from "../../../src/core/raft/view.ts";
 import type { CheckContext } from "./checks.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
@@ -18,6 +18,8 @@ export class GroupChecks {
   #writtenAtMs = 0;
   /** The true time until which some pod may rely on a version of the Lease. */
   #reliedOnUntilMs = 0;
+  /** The true time by which every deadline so far has passed, on the slowest clock. */
+  #latestDeadlineMs = 0;
   /** An upper bound for the newest token base, expressed as the true time at which the wall clock reaches it. */
   #tokenTimeMs = 0;
 
@@ -51,8 +53,8 @@ export class GroupChecks {
     this.#last = record;
     this.#count(before, record);
     this.#checkWait(record);
-    // A guarded release has another group ID, but starts no group (N13).
-    if (record.groupId === before?.groupId || record.isReleased) return;
+    // A guarded release and a notice have another group ID, but start no group (N13, G9).
+    if (record.groupId === before?.groupId || record.isReleased || record.groupId === NOTICE_GROUP_ID) return;
     if (before !== null) this.#tokenTimeMs = Math.max(this.#tokenTimeMs, this.#context.scheduler.nowMs) + HEADROOM_MS;
     check(
       before === null || record.tokenBase > before.tokenBase,
@@ -76,10 +78,12 @@ export class GroupChecks {
   /**
    * G3 and G6: a pod that starts now may bootstrap a group after the duration in this record, measured on the fastest
    * clock. Pods that cannot read the record still rely on earlier ones, so that instant must never move back.
+   * Only a notice moves it back, and `onDeadline` checks that it may.
    */
-  #checkWait({ durationMs, isReleased }: GroupRecord): void {
+  #checkWait({ groupId, durationMs, isReleased }: GroupRecord): void {
     const { scheduler, clocksInBound, driftBound } = this.#context;
     const untilMs = isReleased ? 0 : scheduler.nowMs + durationMs / (1 + driftBound);
+    if (groupId === NOTICE_GROUP_ID) this.#reliedOnUntilMs = 0;
     check(
       !clocksInBound || isReleased || untilMs >= this.#reliedOnUntilMs - ROUNDING_MS,
       "group wait",
@@ -87,6 +91,22 @@ export class GroupChecks {
         `the Lease lets a new pod bootstrap ${this.#reliedOnUntilMs - untilMs} ms before an earlier version expires`,
     );
     this.#reliedOnUntilMs = untilMs;
+    if (groupId === NOTICE_GROUP_ID) this.#checkNotice(this.#latestDeadlineMs);
+  }
+
+  /** Called for every deadline of any lock, with the time that remains of it on the holder's clock. */
+  onDeadline(leftMs: number): void {
+    const { scheduler, driftBound } = this.#context;
+    const deadlineMs = scheduler.nowMs + leftMs / (1 - driftBound);
+    this.#latestDeadlineMs = Math.max(this.#latestDeadlineMs, deadlineMs);
+    if (this.#last?.groupId === NOTICE_GROUP_ID && !this.#last.isReleased) this.#checkNotice(deadlineMs);
+  }
+
+  /** G9: a notice outlasts every deadline, so that a violation does not also need a replacement at that moment. */
+  #checkNotice(deadlineMs: number): void {
+    const excessMs = deadlineMs - this.#reliedOnUntilMs;
+    const detail = (): string => `a deadline outlasts the notice by ${excessMs} ms`;
+    check(!this.#context.clocksInBound || excessMs <= ROUNDING_MS, "group end", detail);
   }
 
   #count(before: GroupRecord | null, record: GroupRecord): void {
@@ -97,12 +117,14 @@ export class GroupChecks {
     if (before === null) {
       // A group that exists from the start has its record before the first event.
       if (scheduler.events > 1) counters.bootstrapOnInstall += 1;
-    } else if (before.groupId === record.groupId || record.isReleased) {
+    } else if (record.groupId === NOTICE_GROUP_ID) counters.noticeGiven += 1;
+    else if (before.groupId === record.groupId || record.isReleased) {
       const isDefault = swarm.templates.length > 0 && swarm.templates.every((each) => each.groupLeaseMs === null);
       if (isDefault && !record.isReleased && record.durationMs !== before.durationMs)
         counters.defaultGroupLeaseResized += 1;
       if (record.isReleased && !before.isReleased) counters.groupReleased += 1;
     } else if (before.isReleased) counters.bootstrapAfterRelease += 1;
+    else if (before.groupId === NOTICE_GROUP_ID) counters.bootstrapAfterNotice += 1;
     else if (ageMs < before.durationMs / (1 + driftBound)) this.#recoveredGroup = record.groupId;
     else counters.bootstrapAfterExpiry += 1;
   }

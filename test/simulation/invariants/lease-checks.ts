@@ -212,11 +212,19 @@ export class LeaseChecks {
   }
 
   /** If all voters restarted now, the promises that a majority would assume must still outlast the deadline (L4). */
-  #checkDurableBacking({ machine }: NodeProcess, { configuration: { voters } }: CoreView, end: number): void {
+  #checkDurableBacking(
+    { machine, isOffDisk }: NodeProcess,
+    { configuration: { voters } }: CoreView,
+    end: number,
+  ): void {
     const { members, clocksInBound, driftBound } = this.#context;
     if (!clocksInBound) return;
     const neededMs = ((end - machine.holderNow()) * (1 + driftBound)) / (1 - driftBound) - ROUNDING_MS;
-    const backing = voters.filter(({ id }) => (members.of(id)?.disk.hardState.largestPromiseMs ?? 0) >= neededMs);
+    // A pod that restarts with a notice waits for the lease in it. Without one, it waits for the Lease.
+    const noticedMs = isOffDisk ? (machine.disk.release?.inheritance.longestLeaseMs ?? Infinity) : null;
+    const backing = voters.filter(
+      ({ id }) => (noticedMs ?? members.of(id)?.disk.hardState.largestPromiseMs ?? 0) >= neededMs,
+    );
     check(
       backing.length >= majoritySize(voters.length),
       "durability",

@@ -247,7 +247,8 @@ export class LogChecks {
 
   /** A disk that has since been wiped still counts, because the incarnation that owned it never returns. */
   #isDurable(id: MemberId, { index, term }: Entry): boolean {
-    const disk = this.#context.members.of(id)?.disk;
+    const { disk, machine } = this.#context.members.of(id) ?? {};
+    if (machine?.sidecar?.isOffDisk === true && machine.sidecar.node.self?.id === id) return true;
     return disk !== undefined && (index <= disk.baseIndex || disk.termAt(index) === term);
   }
 

@@ -39,6 +39,7 @@ interface LockState {
 
 export class NamedLockChecks {
   readonly #context: CheckContext;
+  readonly #onDeadline: (leftMs: number) => void;
   readonly #locks = new Map<string, LockState>();
   /** The latest hold of each lock that was part of a share. */
   readonly #partitions = new Map<string, Hold>();
@@ -55,7 +56,8 @@ export class NamedLockChecks {
   /** How often a lock was granted under a new token. */
   moves = 0;
 
-  constructor(context: CheckContext) {
+  constructor(context: CheckContext, onDeadline: (leftMs: number) => void) {
+    this.#onDeadline = onDeadline;
     this.#context = context;
   }
 
@@ -86,6 +88,7 @@ export class NamedLockChecks {
   onGrant(grant: Hold): Hold {
     const { lock, token, client, deadline } = grant;
     this.#checkRelease(grant);
+    this.#onDeadline(deadline - grant.machine.holderNow());
     const state = this.#locks.get(lock);
     if (state?.hold.token === token && state.hold.client === client) {
       if (deadline > state.hold.deadline) state.hold.deadline = deadline;

@@ -85,8 +85,8 @@ export class Pod {
   }
 
   /** Sends SIGTERM. Calls `onExit` once, when the sidecar has shut down or the grace period has ended. */
-  terminate(onExit: () => void): void {
-    const { scheduler, swarm } = this.#world;
+  terminate(onExit: () => void, drainTimeoutMs = this.#world.swarm.drainTimeoutMs): void {
+    const { scheduler } = this.#world;
     const { sidecar } = this;
     if (sidecar === null) return onExit();
     let hasExited = false;
@@ -99,7 +99,7 @@ export class Pod {
       const { node } = sidecar.services;
       this.#world.log(this.position, "receives SIGTERM");
       this.#started
-        .then(() => node.leave(swarm.drainTimeoutMs))
+        .then(() => node.leave(drainTimeoutMs))
         .then(() => node.close())
         .then(exit, (error: unknown) => sidecar.fatal(error));
     });

@@ -120,7 +120,8 @@ function loadWithFeatures(version: Released, revision: number): Release {
   return evaluate(
     version,
     `init_kubernetes();
-    const codec = new MessageCodec([JOB_MESSAGES, LOCK_MESSAGES, PROGRAM_MESSAGES, ROLLOUT_MESSAGES, OPERATOR_MESSAGES]);
+    const formats = [JOB_MESSAGES, LOCK_MESSAGES, PROGRAM_MESSAGES, ROLLOUT_MESSAGES, OPERATOR_MESSAGES];
+    const codec = new MessageCodec(formats);
     function createServices(options) {
       const node = new TenureNode(options);
       const application = new NodeApplication(node);

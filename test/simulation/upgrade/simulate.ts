@@ -6,6 +6,7 @@
  * The known faults of 0.5.0 (test/mutants/regressions.txt) are avoided: all pods have the same lease duration and the
  * same fixed group-lease duration, no limit is reached, no share is used, and the Lease is never deleted.
  */
+import { MAX_SURVIVAL_MS } from "../machine.ts";
 import { assertOutsideMicrotasks } from "../microtasks.ts";
 import { Prng } from "../prng.ts";
 import type { Outcome } from "../simulate.ts";
@@ -19,6 +20,7 @@ import { UpgradeWorld } from "./world.ts";
 
 /** The default settings. */
 const TIMING = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400, maxLeaseStretch: 4 };
+const LONG_TIMING = { ...TIMING, leaseDurationMs: 5_000, heartbeatIntervalMs: 1_000 };
 const STEP_MS = 100;
 /** How long a rollout waits for a pod to become ready before it continues regardless. */
 const READY_TIMEOUT_MS = 40_000;
@@ -76,6 +78,8 @@ export function createWorld(seed: number, previous: Release, overrides: Partial<
 function play(world: UpgradeWorld): void {
   const { prng, swarm, network, directory, pods, previous } = world;
   const faults = new UpgradeFaults(world);
+  // A longer lease makes a stopping leader hand over before its application's deadline (L11).
+  if (prng.happens(0.3)) for (const pod of world.machines) pod.options = { timing: LONG_TIMING };
   for (const pod of pods) pod.start();
   checkLiveness(world);
   world.isFaultPhase = true;
@@ -115,6 +119,7 @@ function rollOut(world: UpgradeWorld, faults: UpgradeFaults, release: Release): 
     surge.image = release;
     step(() => surge.start(), surge);
   }
+  if (surge === undefined && prng.happens(0.3)) evictAll(world, release, isInPlace ? "kept" : "deleted");
   while (pending.length > remaining) {
     for (const pod of pending.splice(prng.below(pending.length), 1)) {
       step(() => {
@@ -135,10 +140,29 @@ function rollOut(world: UpgradeWorld, faults: UpgradeFaults, release: Release): 
   if (release === CURRENT ? hadPair : hadTickets) counters[hadTickets ? "rollbackWithTickets" : "upgradeWithPair"] += 1;
 }
 
+/** All sidecars get SIGTERM and at most 2 s. Their applications do not confirm, and their successors are mixed. */
+function evictAll(world: UpgradeWorld, release: Release, fate: "kept" | "deleted"): void {
+  const { prng, pods, counters } = world;
+  for (const pod of pods) {
+    pod.hasApplication = false;
+    pod.terminate(() => undefined, prng.pick([0, 0, world.swarm.drainTimeoutMs]));
+    runUntil(world, prng.pick([0, 0, 1_200]), () => false);
+  }
+  runUntil(world, prng.between(0, MAX_SURVIVAL_MS), () => false);
+  for (const pod of pods) pod.kill(fate);
+  for (const pod of pods) {
+    if (prng.happens(0.5)) pod.image = release;
+    pod.hasApplication = true;
+    pod.start();
+  }
+  counters.evictedTogether += 1;
+  runUntil(world, READY_TIMEOUT_MS, () => pods.every(({ isReady }) => isReady));
+}
+
 /** Stops the sidecar, usually gracefully. A sidecar that is killed stays a member of its group. */
 function stop(world: UpgradeWorld, pod: Pod, fate: "kept" | "deleted"): void {
   let hasExited = world.prng.happens(fate === "kept" ? 0.5 : 0.15);
-  if (!hasExited) pod.terminate(() => (hasExited = true));
+  if (!hasExited) pod.terminate(() => (hasExited = true), world.prng.pick([0, world.swarm.drainTimeoutMs]));
   runUntil(world, Infinity, () => hasExited);
   pod.kill(fate);
 }
@@ -150,7 +174,7 @@ function checkLiveness(world: UpgradeWorld): void {
   const groupIds = (): readonly unknown[] => pods.map(({ sidecar }) => sidecar?.services.node.groupId ?? null);
   const isOneGroup = (): boolean => groupIds().every((id) => id === world.lease.annotations["tenure/group"]);
   // Deadlines that were issued during the faults do not count.
-  const sinceMs = scheduler.nowMs + 5 * TIMING.leaseDurationMs;
+  const sinceMs = scheduler.nowMs + 5 * (pods[0]?.options.timing ?? TIMING).leaseDurationMs;
   const isHeld = (lock: string): boolean => (holds.latest.get(lock)?.untilMs ?? 0) > Math.max(sinceMs, scheduler.nowMs);
   const unheld = (): readonly string[] => [DEFAULT_LOCK, ...NAMED_LOCKS].filter((lock) => !isHeld(lock));
   check(

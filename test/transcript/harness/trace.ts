@@ -130,7 +130,9 @@ export function describeInput(input: Input): string {
     case "setTicketPolicy":
       return "ticket policy";
     case "leave":
-      return "leave";
+      return input.isDraining === true ? "leave after the drain" : "leave";
+    case "close":
+      return "close";
     case "change":
       return describeChange(input.change);
     default:

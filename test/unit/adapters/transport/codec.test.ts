@@ -117,6 +117,7 @@ describe("frame validation", () => {
     "podRevision",
     "view",
     "pledge",
+    "isDraining",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {

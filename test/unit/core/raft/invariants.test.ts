@@ -52,6 +52,7 @@ function leadershipOf(claimState: ClaimState): Leadership {
     electedAt: NOW,
     issuedDeadline: null,
     waitUntil: NOW.monotonicMs,
+    inheritedDeadline: NOW.monotonicMs,
     firstRound: 1,
     firstIndex: logIndex(4),
     votersIndex: logIndex(0),

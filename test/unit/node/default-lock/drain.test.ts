@@ -44,11 +44,11 @@ describe("Drain", () => {
 
   it("can be shortened down to the last issued deadline, but never extended", () => {
     const drain = drainOf(10_000, 800);
-    drain.shortenTimeout(at(100), 2_000);
+    drain.onShutdown(at(100), 2_000);
     expect(drain.remainingMs(at(100))).toBe(2_000);
-    drain.shortenTimeout(at(100), 5_000);
+    drain.onShutdown(at(100), 5_000);
     expect(drain.remainingMs(at(100))).toBe(2_000);
-    drain.shortenTimeout(at(100), 0);
+    drain.onShutdown(at(100), 0);
     expect(drain.remainingMs(at(100))).toBe(700);
   });
 });

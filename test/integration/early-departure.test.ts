@@ -1,0 +1,149 @@
+/** A stopping pod gives up its vote and its Raft leadership without waiting for its application (L11). */
+import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { outsideMicrotasks } from "../simulation/microtasks.ts";
+import { FeatureWorld, nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import type { Pod } from "../simulation/upgrade/pod.ts";
+import { CURRENT, RELEASES } from "../simulation/upgrade/releases.ts";
+import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
+import { evict, startWorkers, withDefaults } from "./support/kubelet.ts";
+import { lockClient } from "./support/lock-clients.ts";
+
+const LONG = withDefaults(5_000);
+
+/** Pod 0 leads, and its application has just been given a deadline. */
+async function working(others: PodOptions = LONG, own = LONG) {
+  const world = await NodeWorld.formed(1, own);
+  for (const pod of [1, 2]) await world.add(pod, others);
+  await world.until("all pods vote", () => world.configuration().voters.length === 3);
+  await world.run(20_000, 1_000);
+  const application = new NodeApplication(world.node(0));
+  await world.until(
+    "the lease has just been renewed",
+    () => world.status(0).remainingMs > 0.78 * (own.timing?.leaseDurationMs ?? 0),
+  );
+  const { token, remainingMs } = application.leader();
+  return { world, application, token, deadlineMs: world.clock.nowMs + remainingMs };
+}
+
+async function expectHolderAfter(world: NodeWorld, deadlineMs: number, handovers = 1): Promise<void> {
+  await world.until("another pod holds the lock", () => world.holders().length === 1);
+  // Each handover adds the drift margin to the 3 s that are left.
+  expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs + handovers * 600);
+  expect(world.clock.nowMs).toBeLessThanOrEqual(deadlineMs + handovers * 800);
+}
+
+describe("a leader whose application has a distant deadline", () => {
+  it("leaves the group within 2 s, and its successor waits for that deadline", async () => {
+    const { world, deadlineMs } = await working();
+    evict(world, 0);
+    await world.run(1_200);
+    expect([world.roles(), world.holders()]).toEqual(["app-1 app-2", []]);
+    await expectHolderAfter(world, deadlineMs);
+  });
+
+  it("has that wait passed on by a successor that stops too", async () => {
+    const { world, deadlineMs } = await working();
+    evict(world, 0);
+    await world.run(1_200);
+    const [second, third] = [world.leader(), world.follower()];
+    evict(world, second);
+    await world.run(200);
+    expect(world.roles()).toBe(nameOf(third));
+    await expectHolderAfter(world, deadlineMs, 2);
+  });
+
+  it("is outlasted by the release of a successor that stops too", async () => {
+    const { world, deadlineMs } = await working();
+    evict(world, 0);
+    await world.run(1_200);
+    for (const pod of [1, 2]) evict(world, pod, 0, 30_000);
+    await world.until("the group is released", () => world.groupLease.object?.record?.isReleased === true);
+    expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs);
+  });
+
+  it("hands over at once if the application confirms within a second", async () => {
+    const { world, application, token } = await working();
+    evict(world, 0);
+    await world.run(900);
+    void application.resign(null, token);
+    await world.until("another pod holds the lock", () => world.holders().length === 1, 50);
+  });
+
+  it("is removed at once by a successor with a shorter lease that can stretch", async () => {
+    const { world, deadlineMs } = await working(withDefaults(2_000));
+    evict(world, 0);
+    await world.run(1_200);
+    expect(world.roles()).toBe("app-1 app-2");
+    expect(world.core(world.leader())?.promise.until).toBeGreaterThan(deadlineMs);
+  });
+
+  it("keeps its seat until the rounds of any other successor outlast the deadline", async () => {
+    const short = { timing: { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 200 } };
+    const { world, deadlineMs } = await working(short);
+    evict(world, 0, 0, 30_000);
+    await world.until("the pod has lost its seat", () => world.core(1)?.configuration.voters.length === 2);
+    expect(world.clock.nowMs + 1_000).toBeGreaterThan(deadlineMs);
+    await expectHolderAfter(world, deadlineMs);
+  });
+});
+
+it("a leader with the default lease waits for the deadline itself, without a drift margin", async () => {
+  const { world, deadlineMs } = await working(withDefaults(), withDefaults());
+  evict(world, 0);
+  await world.until("another pod holds the lock", () => world.holders().length === 1);
+  expect(world.clock.nowMs - deadlineMs).toBeLessThanOrEqual(30);
+});
+
+it("a follower loses its vote at once, keeps its named lock for the drain, and is then removed", async () => {
+  const world = await FeatureWorld.formed(3, withDefaults());
+  const follower = world.follower();
+  startWorkers(world, (pod) => pod === follower);
+  await world.run(15_000, 1_000);
+  const rival = lockClient(world, world.leader(), `lock-${follower}`);
+  evict(world, follower, 10_000, 30_000);
+  await world.run(100);
+  expect(world.configuration().learners.map(({ name }) => name)).toEqual([nameOf(follower)]);
+  const startedAtMs = world.clock.nowMs;
+  await world.until("the lock moves", () => rival().isLeader);
+  expect(Math.round((world.clock.nowMs - startedAtMs) / 1_000)).toBe(10);
+  await world.until("the pod has exited", () => world.ordinals().length === 2, 500);
+  expect(world.members()).toHaveLength(2);
+});
+
+describe.each(RELEASES.slice(-2))("beside $version", (release) => {
+  /** The first pod leads. */
+  function mixedPair(images: readonly [typeof release, typeof release]) {
+    const world = createWorld(1, release, { replicas: 2, rates: "exact", groupLeaseMs: 120_000 });
+    world.directory.faulty = false;
+    for (const [position, pod] of world.pods.entries()) {
+      [pod.image, pod.options, pod.hasApplication] = [present(images[position], "two images"), LONG, false];
+      pod.start();
+      runUntil(world, 20_000, () => false);
+    }
+    return { world, pods: world.pods as readonly [Pod, Pod] };
+  }
+
+  it("a leader waits for the deadline before it hands over", () =>
+    outsideMicrotasks(() => {
+      const { world, pods } = mixedPair([CURRENT, release]);
+      const [first, second] = pods;
+      const deadlineMs = world.scheduler.nowMs + (first.sidecar?.services.application.leader().remainingMs ?? 0);
+      first.terminate(() => undefined, 0);
+      runUntil(world, 10_000, () => second.sidecar?.services.application.leader().isLeader === true);
+      expect(Math.floor((world.scheduler.nowMs - deadlineMs) / 300)).toBe(0);
+    }));
+
+  it("a follower stays a member until its named locks have drained", () =>
+    outsideMicrotasks(() => {
+      const { world, pods } = mixedPair([release, CURRENT]);
+      const [, follower] = pods;
+      const request = () => follower.sidecar?.services.requestLock({ name: "report", client: "worker", wants: "lock" });
+      expect(runUntil(world, 10_000, () => request()?.isLeader === true)).toBe(true);
+      const onExit = vi.fn<() => void>();
+      follower.terminate(onExit, 10_000);
+      expect(runUntil(world, 3_000, () => onExit.mock.calls.length > 0)).toBe(false);
+      expect(runUntil(world, 12_000, () => onExit.mock.calls.length > 0)).toBe(true);
+    }));
+});

@@ -1,0 +1,207 @@
+/** The last voter closes its group and shortens the Lease while its application may still be working (G9). */
+import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NOTICE_GROUP_ID } from "../../src/ports/group-lease.ts";
+import { outsideMicrotasks } from "../simulation/microtasks.ts";
+import { FeatureWorld, NodeWorld } from "../simulation/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { DEFAULT_LOCK } from "../simulation/upgrade/holds.ts";
+import { CURRENT, type Release, RELEASES } from "../simulation/upgrade/releases.ts";
+import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
+import { JobPods } from "./support/job-pods.ts";
+import { evict, replaceAll, startWorkers, stretchLease, withDefaults } from "./support/kubelet.ts";
+
+const DRAIN_MS = 10_000;
+
+const recordOf = ({ groupLease }: NodeWorld) => groupLease.object?.record;
+const hasNotice = (world: NodeWorld): boolean => recordOf(world)?.groupId === NOTICE_GROUP_ID;
+
+/** A single pod whose application has just been given a deadline. */
+async function working(leaseMs = 2_000) {
+  const world = await NodeWorld.formed(1, withDefaults(leaseMs));
+  const application = new NodeApplication(world.node(0));
+  const { token, remainingMs } = application.leader();
+  return { world, application, token: present(token, "the pod leads"), deadlineMs: world.clock.nowMs + remainingMs };
+}
+
+describe("the notice", () => {
+  it.each([
+    { leaseMs: 2_000, drainMs: 0, noticeMs: 5_000 },
+    { leaseMs: 5_000, drainMs: 0, noticeMs: 13_000 },
+    { leaseMs: 2_000, drainMs: DRAIN_MS, noticeMs: 13_000 },
+  ])("lets a replacement lead after $noticeMs ms: %j", async ({ leaseMs, drainMs, noticeMs }) => {
+    const { world } = await working(leaseMs);
+    evict(world, 0, drainMs, 100);
+    const waitMs = await replaceAll(world, 1);
+    expect([waitMs >= noticeMs, waitMs <= noticeMs + 1_000]).toEqual([true, true]);
+  });
+
+  it("is not written if the application has stopped", async () => {
+    const { world, application, token } = await working();
+    void application.resign(null, token);
+    await world.run(10);
+    const write = vi.spyOn(world.node(0).options.groupLease, "write");
+    await world.stop(0);
+    expect(write.mock.calls.map(([{ isReleased }]) => isReleased)).toEqual([true]);
+  });
+
+  it("is not written if the drain could outlast the group lease", async () => {
+    const { world } = await working();
+    void world.leave(0, 600_000);
+    await world.run(200_000, 1_000);
+    expect([hasNotice(world), world.core(0)?.lockView(world.clock.now()).held]).toEqual([false, expect.anything()]);
+  });
+
+  it("gives way to the release as soon as the last deadline has passed", async () => {
+    const { world, deadlineMs } = await working(5_000);
+    void world.leave(0);
+    await world.until("the group is released", () => recordOf(world)?.isReleased === true);
+    expect(Math.round((world.clock.nowMs - deadlineMs) / 250)).toBe(0);
+    expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs);
+  });
+});
+
+describe("a closed group", () => {
+  it("extends the application's deadline until the drain timeout", async () => {
+    const { world, application, token } = await working();
+    void world.leave(0, DRAIN_MS);
+    for (let passedMs = 0; passedMs < DRAIN_MS; passedMs += 500) {
+      expect(application.extend(token, false).remainingMs).toBeGreaterThanOrEqual(500);
+      await world.run(499);
+      expect(hasNotice(world)).toBe(true);
+    }
+  });
+
+  it.each([1, 3])("records the jobs that end during the drain of %i pods, and passes them on", async (size) => {
+    const jobs = await JobPods.start(size, withDefaults());
+    const { world } = jobs;
+    const pods = world.ordinals();
+    await jobs.results(
+      pods.map((pod) => jobs.call(pod, { lock: `job-${pod}`, dueAt: jobs.now(), workMs: 3_000, outcome: "succeeded" })),
+    );
+    for (const pod of pods) evict(world, pod, DRAIN_MS, 30_000);
+    await world.run(1_000);
+    expect(hasNotice(world)).toBe(true);
+    expect(await replaceAll(world, size)).toBeLessThan(1_000);
+    expect(jobs.records(world.leader()).map(({ state }) => state)).toEqual(pods.map(() => "succeeded"));
+  });
+
+  it("admits no pod, and one that has arrived leads right after the release", async () => {
+    const { world, application, token } = await working();
+    void world.leave(0, DRAIN_MS);
+    await world.run(100);
+    world.directory.size = 2;
+    await world.add(1, withDefaults());
+    await world.run(3_000);
+    expect(world.core(1)).toBeNull();
+    void application.resign(null, token);
+    await world.until("the new pod leads", () => world.holders().includes(1), 1_600);
+  });
+
+  it("grants nothing beyond its notice, although a member drains for longer", async () => {
+    const world = await FeatureWorld.formed(2, withDefaults());
+    const [leader, follower] = [world.leader(), world.follower()];
+    startWorkers(world, (pod) => pod === follower);
+    await world.run(15_000, 1_000);
+    evict(world, follower, 60_000, 90_000);
+    evict(world, leader, 0, 90_000);
+    await world.until("the group has given notice", () => hasNotice(world), 100);
+    await world.until("the group is released", () => recordOf(world)?.isReleased === true, 5_000);
+    await world.run(100);
+    expect(world.machine(follower).sidecar?.locks.local.holds ?? []).toEqual([]);
+  });
+
+  it("does not stretch its lease beyond the one that it has stored", async () => {
+    const { world } = await working();
+    void world.leave(0, DRAIN_MS);
+    await world.run(100);
+    await stretchLease(world, 2_000);
+    const stored = world.machine(0).disk.release?.inheritance.longestLeaseMs;
+    expect([world.core(0)?.promise.largestMs, stored]).toEqual([2_000, 2_000]);
+  });
+
+  it("acknowledges no write before its member has left the disk", async () => {
+    const { world } = await working();
+    const core = present(world.core(0), "the pod is a member");
+    const committed = (): number => core.view(world.clock.now()).commitIndex;
+    const before = committed();
+    world.syncMs = () => 200;
+    void world.leave(0, DRAIN_MS);
+    await world.run(10);
+    world.node(0).replica?.offer({ kind: "reserve", entries: 1 });
+    await world.until("the entry is committed", () => committed() > before);
+    expect(world.machine(0).disk.snapshot).toBeNull();
+  });
+});
+
+describe("a pod that restarts after its notice", () => {
+  it.each([
+    { notice: "was written", timing: IMMEDIATE },
+    { notice: "could not be written", timing: UNREACHABLE },
+  ])("leads after one lease, as after a crash, if the notice $notice", async ({ timing }) => {
+    const { world } = await working(5_000);
+    world.setApiTiming(0, timing);
+    void world.leave(0);
+    await world.run(100);
+    await world.kill(0);
+    world.setApiTiming(0, IMMEDIATE);
+    await world.start(0);
+    expect(await world.maxHolders(4_900)).toBe(0);
+    await world.until("the pod leads", () => world.holders().length === 1, 700);
+  });
+
+  it("releases no later group that has given notice too", async () => {
+    const { world } = await working();
+    void world.leave(0);
+    await world.run(100);
+    await world.kill(0);
+    await world.add(1, withDefaults());
+    await world.until("the new pod leads", () => world.holders().length === 1);
+    startWorkers(world);
+    void world.leave(1, DRAIN_MS);
+    await world.run(100);
+    await world.start(0);
+    await world.run(DRAIN_MS / 2);
+    expect(recordOf(world)).toMatchObject({ groupId: NOTICE_GROUP_ID, isReleased: false });
+  });
+});
+
+/** Kills a pod of this version right after its notice, while its application still works, and starts an older one. */
+function rollBack(release: Release, fate: "kept" | "deleted", isApiAvailable: boolean): (limitMs: number) => boolean {
+  const world = createWorld(1, CURRENT, { replicas: 1, rates: "exact", groupLeaseMs: 120_000, drainTimeoutMs: 0 });
+  const pod = present(world.pods[0], "there must be a pod");
+  world.directory.faulty = false;
+  pod.options = withDefaults(5_000);
+  pod.start();
+  runUntil(world, 20_000, () => false);
+  const last = pod.sidecar?.services.application.leader().token ?? Infinity;
+  [pod.hasApplication, pod.apiCuts] = [false, isApiAvailable ? 0 : 1];
+  pod.terminate(() => undefined);
+  expect(runUntil(world, 2_000, () => world.lease.annotations["tenure/group"] === NOTICE_GROUP_ID)).toBe(
+    isApiAvailable,
+  );
+  pod.kill(fate);
+  [pod.image, pod.hasApplication, pod.apiCuts] = [release, true, 0];
+  pod.start();
+  return (limitMs) => runUntil(world, limitMs, () => (world.holds.latest.get(DEFAULT_LOCK)?.token ?? 0) > last);
+}
+
+describe.each(RELEASES)("after a rollback, $version", (release) => {
+  it.each(["kept", "deleted"] as const)("waits for the notice and no longer, if the disk is %s", (fate) =>
+    outsideMicrotasks(() => {
+      const leadsWithin = rollBack(release, fate, true);
+      expect([leadsWithin(12_900), leadsWithin(7_000)]).toEqual([false, true]);
+    }),
+  );
+});
+
+it("after a rollback, 0.9.0 does not take a stored notice for a release", () =>
+  outsideMicrotasks(() => {
+    const release = present(
+      RELEASES.find(({ version }) => version === "0.9.0"),
+      "the release must be recorded",
+    );
+    const leadsWithin = rollBack(release, "kept", false);
+    expect([leadsWithin(20_000), leadsWithin(120_000)]).toEqual([false, true]);
+  }));

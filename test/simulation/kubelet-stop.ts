@@ -1,0 +1,98 @@
+/**
+ * Liveness of the shutdown: pods that get SIGTERM and 2 s to run, in any order and whatever they hold, cost their
+ * replacements no more than a notice (G9).
+ */
+import { storedPodUid } from "../../src/node/replica-manager.ts";
+import { currentLeaseMs } from "./disturbances.ts";
+import type { JobSchedule } from "./job-schedule.ts";
+import { checkRecovery, describeNodes, waitUntil } from "./liveness.ts";
+import { type Machine, MAX_SURVIVAL_MS } from "./machine.ts";
+import { check } from "./violation.ts";
+import type { World } from "./world.ts";
+
+/** The documented bound is this, or four times the longest lease if that is more. */
+export const MAX_WAIT_MS = 20_000;
+const MAX_WAIT_LEASES = 4;
+/** The default of a sidecar that is not native. */
+const DRAIN_TIMEOUT_MS = 10_000;
+const PROMPT_API = { requestMs: 10, responseMs: 10, timeoutMs: 20_000 };
+const PROMPT_LINK = { latencyMs: 1, jitterMs: 1, ordered: true };
+/** Long enough for a group that has just recovered to seat its voters and remove its dead members. */
+const SETTLE_LEASES = 3;
+
+/** Call this when all pods are in one group and no fault is active. The same holds when it returns. */
+export function checkKubeletStop(world: World, jobs: JobSchedule | null): void {
+  const { env, machines, scheduler, swarm, network } = world;
+  const { prng } = env;
+  if (!swarm.endsWithKubeletStop) return;
+  if (machines.some(({ disk, uid }) => disk.identity?.podUid !== storedPodUid(uid))) return;
+  for (const machine of machines) machine.apiTiming = PROMPT_API;
+  network.settings = { ...swarm.healthyLink, ...PROMPT_LINK };
+  const leaseMs = currentLeaseMs(env);
+  if (prng.happens(0.5)) stretch(world, prng.pick(machines), 0.3 * leaseMs);
+  settle(world, SETTLE_LEASES * leaseMs);
+  scheduler.after(0, () => jobs?.startLongRuns());
+  world.runUntil(scheduler.nowMs + prng.between(0, leaseMs));
+
+  // A plain sidecar leads until its drain timeout, so only a stop that reaches the others meanwhile ends its group.
+  const isNative = prng.happens(0.7);
+  const gapMs = isNative ? prng.pick([0, 100, 1_000, MAX_SURVIVAL_MS, 3 * MAX_SURVIVAL_MS]) : 200;
+  const waiting = [...machines];
+  let longestMs = leaseMs;
+  while (waiting.length > 0) {
+    for (const machine of waiting.splice(prng.below(waiting.length), 1)) {
+      longestMs = Math.max(longestMs, ...machines.map(({ sidecar }) => sidecar?.core?.promise.largestMs ?? 0));
+      scheduler.after(0, () => evict(world, machine, isNative ? 0 : DRAIN_TIMEOUT_MS));
+    }
+    world.runUntil(scheduler.nowMs + (prng.happens(0.3) ? gapMs : prng.between(0, gapMs)));
+  }
+  world.runUntil(scheduler.nowMs + MAX_SURVIVAL_MS);
+
+  const boundMs = Math.max(MAX_WAIT_MS, MAX_WAIT_LEASES * longestMs) / (1 - swarm.driftBound);
+  const record = env.groupLease.object?.record;
+  check(
+    record?.isReleased === true || (record?.durationMs ?? 0) < boundMs,
+    "shutdown",
+    () => `the pods have left the Lease ${JSON.stringify(record)}`,
+  );
+  scheduler.after(0, () => {
+    for (const machine of machines) {
+      machine.present = true;
+      machine.start();
+    }
+  });
+  const untilMs = scheduler.nowMs + boundMs;
+  const isHeld = (): boolean => machines.some(({ sidecar }) => (sidecar?.lastView?.held ?? null) !== null);
+  waitUntil(world, isHeld, { untilMs, stepMs: swarm.unitMs / 10, rule: "shutdown", missing: "a replacement" });
+  env.counters.kubeletStop += 1;
+  for (const machine of machines) machine.apiTiming = null;
+  network.settings = swarm.healthyLink;
+  checkRecovery(world, env);
+}
+
+/** The application may confirm that it has stopped, or act until it is killed. */
+function evict({ env }: World, machine: Machine, drainTimeoutMs: number): void {
+  const { pods } = machine;
+  machine.present = false;
+  machine.terminate(drainTimeoutMs, env.prng.happens(0.3));
+  env.scheduler.after(MAX_SURVIVAL_MS, () => {
+    if (machine.pods === pods) machine.deletePod();
+  });
+}
+
+function stretch({ scheduler }: World, machine: Machine, stallMs: number): void {
+  scheduler.after(0, () => machine.pause());
+  scheduler.after(stallMs, () => machine.resume("socketsFirst"));
+}
+
+/** Waits until the group has had a holder and no dead member for the given time. */
+function settle(world: World, durationMs: number): void {
+  const { machines, scheduler } = world;
+  const isHealthy = (): boolean =>
+    machines.some(({ sidecar }) => sidecar?.lastView?.held && sidecar.core?.members.length === machines.length);
+  const limitMs = scheduler.nowMs + 100 * durationMs;
+  do {
+    check(scheduler.nowMs < limitMs, "heals", () => `the group does not settle; ${describeNodes(world)}`);
+    world.runUntil(scheduler.nowMs + durationMs);
+  } while (!isHealthy() && scheduler.nowMs < limitMs + durationMs);
+}
