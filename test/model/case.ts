@@ -13,6 +13,7 @@ export type Model =
   | "job-retries"
   | "jobs"
   | "long-grants"
+  | "notice"
   | "rollback"
   | "stretch"
   | "token-ceiling"
@@ -79,6 +80,7 @@ export const jobForget = casesOf("job-forget", "job forget");
 export const jobRetries = casesOf("job-retries", "job retries");
 export const jobs = casesOf("jobs", "jobs");
 export const longGrants = casesOf("long-grants", "long grants");
+export const notice = casesOf("notice", "notice");
 export const rollback = casesOf("rollback", "rollback");
 export const stretch = casesOf("stretch", "stretch");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");

@@ -14,6 +14,8 @@
  * - The sidecar may release the lock whenever the recorded deadline has passed. This includes the end of the drain
  *   timeout, a revocation and the expiry of the client's session.
  *
+ * With EARLY_HANDOVER, the sidecar may hand over during a drain, and the successor waits for the recorded deadline (L11).
+ *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
  */
 #ifndef LEASE
@@ -35,6 +37,8 @@ bool draining, confirmed;
 byte deadline[2], response[2];
 bool stopped[2], confirming[2];
 byte granted;
+/* After an early handover: 1 + the successor's remaining wait. */
+byte successorWait;
 
 #define MAY_ACT(p) (!stopped[p] && (deadline[p] > 0 || response[p] > 0))
 
@@ -117,10 +121,23 @@ proctype Sidecar() {
 #endif
   :: d_step { tenure == 0 && IS_OVER -> printf("the lock passes to process 1\n"); moveTo(1) }
   :: d_step { tenure != ELSEWHERE && IS_OVER -> printf("the lock is handed over\n"); moveTo(ELSEWHERE) }
+#ifdef EARLY_HANDOVER
+  :: d_step {
+      tenure != ELSEWHERE && draining ->
+      printf("the sidecar hands over early\n");
+#ifdef MUTANT_SUCCESSOR_DOES_NOT_WAIT
+      successorWait = 1;
+#else
+      successorWait = 1 + recorded;
+#endif
+      tenure = ELSEWHERE }
+  :: d_step { successorWait == 1 -> printf("the successor holds the lock\n"); successorWait = 0; moveTo(ELSEWHERE) }
+#endif
   :: d_step { tenure != ELSEWHERE && lease == 0 -> printf("another pod takes over\n"); moveTo(ELSEWHERE) }
   :: d_step {
       printf("time passes\n");
       lease = LESS(lease); recorded = LESS(recorded); drainLeft = LESS(drainLeft);
+      if :: successorWait > 1 -> successorWait-- :: else fi;
       deadline[0] = LESS(deadline[0]); response[0] = LESS(response[0]);
       deadline[1] = LESS(deadline[1]); response[1] = LESS(response[1]) }
   od

@@ -14,6 +14,9 @@
  *   covers it, and otherwise with the configured duration. This includes replies that wait for the disk.
  * - A node acknowledges a configuration only after all of its earlier writes.
  *
+ * With EARLY_HANDOVER, node 0 also stands for a successor that has taken over before the deadline (L11). Its rounds may
+ * request any duration at once, and it knows how long the deadline lasts. drain.pml has its wait for the lock.
+ *
  * A set of nodes is a number in which node i is bit i. MUTANT_* breaks one rule and must be refuted. REACH_* denies
  * something that must be possible. See cases.ts.
  */
@@ -38,6 +41,8 @@ byte duration = 1, age = LONGEST;
 byte voters = 1, committed = 1, stored;
 byte deadline;
 bool leads = true;
+/* What remains of the deadline that the leader has inherited. */
+byte inherited;
 byte k;
 
 #ifdef MUTANT_COUNTS_BEFORE_WRITE
@@ -59,6 +64,12 @@ byte k;
 #define STILL_NEEDED(n) 1
 #else
 #define STILL_NEEDED(n) MAX(1, promise[n])
+#endif
+
+#ifdef MUTANT_CHANGES_WHILE_UNCOVERED
+#define IS_COVERED true
+#else
+#define IS_COVERED (inherited + age <= duration || inherited == 0)
 #endif
 
 /* L2, L3 */
@@ -93,7 +104,7 @@ proctype Node(byte i) {
       promise[i] = AFTER_RESTART(i);
       if :: i == 0 -> leads = false; acked[0] = 0; acked[1] = 0; acked[2] = 0; stored = 0 :: else fi }
   :: d_step {
-      leads && i != 0 && voters == committed ->
+      leads && i != 0 && voters == committed && IS_COVERED ->
       voters = voters ^ BIT(i); stored = 0; printf("the leader changes the voters to the set %d\n", voters) }
   :: d_step {
       leads && voters != committed && !IN(stored, i) ->
@@ -120,11 +131,17 @@ init {
   :: d_step {
       printf("time passes\n");
       for (k : 0 .. N - 1) { promise[k] = LESS(promise[k], 1); acked[k] = LESS(acked[k], 1) }
-      k = 0; deadline = LESS(deadline, 1);
+      k = 0; deadline = LESS(deadline, 1); inherited = LESS(inherited, 1);
       if :: age < LONGEST -> age++ :: else fi }
   :: d_step {
       UNBACKED(voters) || UNBACKED(committed) ->
       printf("a quorum could elect a leader that does not wait for the deadline\n"); assert(false) }
+#ifdef EARLY_HANDOVER
+  :: d_step {
+      leads && voters == committed ->
+      printf("a successor with the shortest lease takes over early\n");
+      inherited = deadline; duration = 1; age = 0; acked[0] = 0; acked[1] = 0; acked[2] = 0; accept(0) }
+#endif
 #ifdef REACH_LONGEST_DEADLINE
   :: d_step { committed == 7 && deadline == LONGEST -> assert(false) }
 #endif

@@ -1,0 +1,128 @@
+/*
+ * The notice of a closed group (rule G9 of docs/internals/group-lease.md), for the model checker Spin. Pod 0 is the last
+ * voter. Pod 1 may join its group, and pod 2 is a replacement that cannot reach either and has only the Lease.
+ *
+ * Checked: the replacement never starts a group while an application of the old one has a valid deadline.
+ *
+ * Abstractions:
+ * - Spans are stored as remaining ticks. The old group has the slowest clock and the replacement the fastest, which the
+ *   drift margin makes equal.
+ * - No deadline exceeds LONGEST, which stands for the longest lease or named lock. The Lease lasts T until the notice.
+ * - A write may be applied at any time or never, even after its sender has died. The replacement reads at once.
+ * - Pod 1 has read the long version, and may pass its expiry on for as long as that lasts (G2). It does not read again.
+ * - A restarted pod 0 may run any version. Only this one completes the release.
+ *
+ * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
+ */
+#ifndef T
+#define T 12
+#endif
+#ifndef LONGEST
+#define LONGEST 3
+#endif
+#ifndef DRAIN
+#define DRAIN 5
+#endif
+
+#define MAX(a, b) ((a) > (b) -> (a) : (b))
+#define MIN(a, b) ((a) < (b) -> (a) : (b))
+#define LESS(a) ((a) > 0 -> (a) - 1 : 0)
+
+#ifdef MUTANT_TOO_SHORT
+#define NOTICE (LONGEST - 1)
+#else
+#define NOTICE MAX(LONGEST, DRAIN)
+#endif
+
+mtype = { group, notice, released, replaced };
+/* The Lease, and the replacement's remaining wait. */
+mtype lease = group;
+byte wait = T;
+/* Per pod of the old group: its group lease, and its application's deadline. */
+byte end[2] = T, deadline[2];
+/* The pod that leads the old group, or 2 if none does. */
+byte leader;
+bool joined, closed, onDisk = true, stored, restarted;
+/* The writes in flight, and how long a restarted pod still waits before its release. */
+bool noticing, releasing;
+byte restartWait;
+
+#ifdef MUTANT_CLOSED_ADMITS
+#define MAY_ADMIT true
+#else
+#define MAY_ADMIT !closed
+#endif
+#ifdef MUTANT_CLOSED_EXTENDS
+#define MAY_EXTEND true
+#else
+#define MAY_EXTEND !closed
+#endif
+#ifdef MUTANT_NOTICE_BEFORE_ERASING
+#define IS_ERASED true
+#else
+#define IS_ERASED !onDisk
+#endif
+
+proctype Group() {
+  do
+  /* G4 */
+  :: d_step {
+      leader < 2 && end[leader] > 0 && deadline[1 - leader] == 0 ->
+      deadline[leader] = MAX(deadline[leader], MIN(LONGEST, end[leader]));
+      printf("%d may act for %d\n", leader, deadline[leader]);
+#ifdef REACH_DRAINS_AFTER_NOTICE
+      assert(lease != notice || wait > 1);
+#endif
+      assert(lease != replaced) }
+  /* G3 */
+  :: d_step {
+      leader < 2 && lease == group && !closed ->
+      printf("%d renews the Lease\n", leader);
+      end[leader] = T; end[1] = T; wait = T; noticing = false }
+  :: d_step { leader == 0 && !joined && MAY_ADMIT -> printf("1 becomes a member\n"); joined = true }
+  /* G2 */
+  :: d_step { leader == 0 && joined && MAY_EXTEND && end[1] > end[0] -> printf("1 reports its expiry\n"); end[0] = end[1] }
+  :: d_step { leader == 0 && joined && MAY_ADMIT -> printf("0 promotes 1, and hands over\n"); leader = 1 }
+  /* G9 */
+  :: d_step {
+      leader == 0 && !closed && !restarted ->
+      printf("0 closes the group\n");
+#ifndef MUTANT_KEEPS_EXPIRY
+      end[0] = MIN(end[0], NOTICE);
+#endif
+      closed = true }
+  :: d_step { leader == 0 && closed && onDisk -> printf("0 stores its notice\n"); onDisk = false; stored = true }
+  :: d_step { leader == 0 && closed && IS_ERASED && lease == group -> printf("0 sends its notice\n"); noticing = true }
+  :: d_step { noticing && lease == group -> printf("the notice is written\n"); lease = notice; wait = NOTICE }
+  /* G7 */
+  :: d_step {
+      leader == 0 && closed && !onDisk && deadline[0] == 0 ->
+      printf("0 stops, and sends its release\n");
+      leader = 2; releasing = true }
+  :: d_step {
+      leader != 1 && !restarted ->
+      printf("0 is killed, and restarts\n");
+      leader = (onDisk -> 0 : 2); closed = false; restarted = true; end[0] = 0;
+#ifndef MUTANT_RESTART_RELEASES_AT_ONCE
+      restartWait = LONGEST;
+#endif
+    }
+  :: d_step { restarted && stored && restartWait == 0 -> printf("0 sends its stored release\n"); releasing = true }
+  :: d_step { releasing && (lease == group || lease == notice) -> printf("the release is written\n"); lease = released }
+  /* G6 */
+  :: d_step {
+      lease != replaced && (lease == released || wait == 0) ->
+      printf("2 starts a group\n");
+#ifdef REACH_SHORT_WAIT
+      assert(lease != notice || end[1] == 0);
+#endif
+      assert(deadline[0] == 0 && deadline[1] == 0);
+      lease = replaced }
+  :: d_step {
+      printf("time passes\n");
+      wait = LESS(wait); restartWait = LESS(restartWait);
+      end[0] = LESS(end[0]); end[1] = LESS(end[1]); deadline[0] = LESS(deadline[0]); deadline[1] = LESS(deadline[1]) }
+  od
+}
+
+init { run Group() }
