@@ -1,7 +1,10 @@
 /** Tests the chart on a real cluster from installation to removal, including how the leader is published. */
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { recipe } from "../chart/support/recipes.ts";
 import { Group } from "./support/group.ts";
-import { clusterSkipReason } from "./support/kubernetes.ts";
+import { clusterSkipReason, type Namespace } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
 import { retryTimeouts } from "../support/safety.ts";
@@ -13,6 +16,19 @@ const reason = clusterSkipReason();
 const TIMEOUT_MS = 60_000;
 /** The two workload kinds run concurrently, but the tests of each run in sequence. */
 const SEQUENTIAL = { concurrent: false };
+
+/** Runs the documented commands for `kubectl`, which ignores the annotations that keep the permissions. */
+async function removeWithKubectl(namespace: Namespace): Promise<void> {
+  const script = recipe("remove", "manifests/README.md")
+    .replace("-n worker statefulset/worker", `-n ${namespace.name} statefulset/app`)
+    .replace("-k manifests/example", `-n ${namespace.name} -f -`);
+  // The commands must not reach the example's namespace, in a cluster that has one.
+  expect(script).not.toMatch(/worker|example/u);
+  const manifests = await namespace.helm("get", "manifest", "app");
+  const removal = promisify(execFile)("sh", ["-c", script]);
+  removal.child.stdin?.end(manifests);
+  expect((await removal).stdout).toContain('serviceaccount "app" deleted');
+}
 
 describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
   `the chart as a %s${reason === null ? "" : ` (${reason})`}`,
@@ -63,6 +79,7 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
 
     it("elects a leader promptly when it is reinstalled", SEQUENTIAL, async () => {
       const last = await group.nextHolder(null);
+      if (kind === "StatefulSet") await removeWithKubectl(group.namespace);
       await group.namespace.helm("uninstall", "app", "--wait");
       await group.namespace.kubectl("wait", "--for=delete", "pod", "-l", "tenure/group=app", "--timeout=90s");
       await group.install(kind);

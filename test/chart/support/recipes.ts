@@ -1,14 +1,13 @@
-/** The commands and files of docs/install/sidecar-injection.md, for tests that follow the page. */
+/** The commands and files of the installation pages, for tests that follow them. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./helm.ts";
 
-const PAGE = readFileSync(join(ROOT, "docs", "install", "sidecar-injection.md"), "utf8");
-
 /** Returns the code block after the comment `<!-- run: NAME -->`. */
-export function recipe(name: string): string {
-  const block = new RegExp(`<!-- run: ${name} -->\n *\`\`\`\\w+\n([^]*?) *\`\`\``, "u").exec(PAGE)?.[1];
-  if (block === undefined) throw new Error(`the page has no block named ${name}`);
+export function recipe(name: string, page = "docs/install/sidecar-injection.md"): string {
+  const text = readFileSync(join(ROOT, page), "utf8");
+  const block = new RegExp(`<!-- run: ${name} -->\n *\`\`\`\\w+\n([^]*?) *\`\`\``, "u").exec(text)?.[1];
+  if (block === undefined) throw new Error(`${page} has no block named ${name}`);
   return block;
 }
 
