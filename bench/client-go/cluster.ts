@@ -1,6 +1,6 @@
 /** Access to the project's test cluster for the comparison with client-go. Runs inside `cluster exec`. */
 import { execFile } from "node:child_process";
-import { globSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -69,6 +69,10 @@ export function processesOf(pod: Pod, containers: readonly string[]): readonly n
     .filter(({ name }) => containers.includes(name))
     .flatMap(({ containerID = "" }) => globSync(`${cgroup}/${containerID.split("//")[1]}/cgroup.procs`))
     .flatMap((file) => readFileSync(file, "utf8").split("\n").filter(Boolean).map(Number));
+}
+
+export function haveExited(processes: readonly number[]): boolean {
+  return !processes.some((id) => existsSync(`/proc/${id}`));
 }
 
 export function signal(processes: readonly number[], name: NodeJS.Signals): void {

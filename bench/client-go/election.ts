@@ -13,6 +13,8 @@ const CHART = join(PROJECT, "charts/tenure");
 const WORKER_IMAGE = "worker:1";
 const TUNED_ARGUMENTS = ["-lease=2s", "-renew=1500ms", "-retry=300ms"];
 const START_TIMEOUT_MS = 240_000;
+/** The chart's default. client-go's pods get the same, so that elections stopped in turns also end in turns. */
+const GRACE_PERIOD_SECONDS = 39;
 const RBAC = "rbac.authorization.k8s.io";
 /** Every node mounts this directory at /tmp/beats. */
 const BEATS = join(dirname(process.env["KUBECONFIG"] ?? ""), "volumes/beats");
@@ -23,6 +25,15 @@ export interface InstallOptions {
   readonly nodes?: readonly string[];
   /** The pods send their API requests to this address instead of the `kubernetes` Service. */
   readonly apiServer?: URL;
+  /** The default is three. */
+  readonly replicas?: number;
+  readonly nodeSelector?: Readonly<Record<string, string>>;
+  /** The worker's arguments. */
+  readonly args?: readonly string[];
+  /** The worker's resource limits. */
+  readonly limits?: Readonly<Record<string, string>>;
+  /** Adds tenure's witness on this node. */
+  readonly witnessNode?: string;
 }
 
 function environmentFor(apiServer: URL | undefined): readonly object[] {
@@ -53,28 +64,36 @@ export class Election {
     return this.system === "tenure" || this.system === "spot";
   }
 
-  /** Starts three pods. */
-  async install({ nodes, apiServer }: InstallOptions = {}): Promise<void> {
+  async install(options: InstallOptions = {}): Promise<void> {
+    const { nodes, apiServer, replicas = 3, nodeSelector = {}, args = [], limits = {}, witnessNode } = options;
     mkdirSync(BEATS, { recursive: true });
     writeFileSync(this.#file, "");
     chmodSync(this.#file, 0o666);
     const env = environmentFor(apiServer);
     const worker = {
       image: WORKER_IMAGE,
+      args,
       env: [{ name: "BEATS", value: `/beats/${this.name}` }, ...env],
       volumeMounts: [{ name: "beats", mountPath: "/beats" }],
-      resources: { requests: { cpu: "20m" } },
+      resources: { requests: { cpu: "20m" }, limits },
     };
-    const items = [this.#flowSchema(), ...(this.#usesTenure ? [] : this.#clientGoObjects(worker))];
+    const items = [this.#flowSchema(), ...(this.#usesTenure ? [] : this.#clientGoObjects(worker, nodeSelector))];
     await kubectl(["create", "--validate=false", "-f", "-"], { apiVersion: "v1", kind: "List", items });
     if (this.#usesTenure) {
-      const workload = { ...worker, kind: "StatefulSet", volumes: VOLUMES, podLabels: { election: this.name } };
+      const podLabels = { election: this.name };
+      const workload = { ...worker, kind: "StatefulSet", volumes: VOLUMES, podLabels, nodeSelector };
       const preset = this.system === "spot" ? ["-f", join(CHART, "values-spot.yaml")] : [];
-      const args = ["install", this.name, CHART, "--namespace", NAMESPACE, ...preset, "-f", "-"];
-      await run(pathOf("helm"), args, { replicas: 0, image: { tag: "test" }, sidecar: { env }, workload });
+      const command = ["install", this.name, CHART, "--namespace", NAMESPACE, ...preset, "-f", "-"];
+      const values = { replicas: 0, image: { tag: "test" }, sidecar: { env }, workload };
+      if (witnessNode === undefined) await run(pathOf("helm"), command, values);
+      else {
+        // The number of witnesses depends on the number of replicas.
+        const witness = { enabled: true, nodeSelector: { "kubernetes.io/hostname": witnessNode } };
+        await run(pathOf("helm"), [...command, "--wait"], { ...values, replicas, witness });
+      }
     }
     const template = { spec: { schedulerName: nodes === undefined ? "default-scheduler" : "manual" } };
-    await kubectl(["patch", "statefulset", this.name, "-p", JSON.stringify({ spec: { replicas: 3, template } })]);
+    await kubectl(["patch", "statefulset", this.name, "-p", JSON.stringify({ spec: { replicas, template } })]);
     for (const [index, node] of (nodes ?? []).entries()) await this.#bind(`${this.name}-${index}`, node);
     await this.waitUntilHealthy();
   }
@@ -131,14 +150,14 @@ export class Election {
     };
   }
 
-  #clientGoObjects(worker: object): readonly object[] {
+  #clientGoObjects(worker: { readonly args: readonly string[] }, nodeSelector: object): readonly object[] {
     const { name } = this;
     const [metadata, labels] = [{ name }, { election: name }];
     const tuning = this.system === "tuned" ? TUNED_ARGUMENTS : [];
-    const containers = [
-      { ...worker, name: "app", args: [`-namespace=${NAMESPACE}`, `-lease-name=${name}`, ...tuning] },
-    ];
-    const template = { metadata: { labels }, spec: { serviceAccountName: name, containers, volumes: VOLUMES } };
+    const args = [`-namespace=${NAMESPACE}`, `-lease-name=${name}`, ...tuning, ...worker.args];
+    const containers = [{ ...worker, name: "app", args }];
+    const pod = { serviceAccountName: name, containers, volumes: VOLUMES, nodeSelector };
+    const template = { metadata: { labels }, spec: { ...pod, terminationGracePeriodSeconds: GRACE_PERIOD_SECONDS } };
     const rules = [{ apiGroups: ["coordination.k8s.io"], resources: ["leases"], verbs: ["get", "create", "update"] }];
     const [roleRef, subjects] = [{ apiGroup: RBAC, kind: "Role", name }, [{ kind: "ServiceAccount", name }]];
     const spec = { replicas: 0, podManagementPolicy: "Parallel", selector: { matchLabels: labels }, template };

@@ -3,7 +3,7 @@
  * row per fault. The arguments select rows by name; the default is all rows. `--runs N` repeats the row `api-outage`
  * and those of LANES. run.sh prepares the cluster.
  */
-import { existsSync } from "node:fs";
+import { appendFile } from "node:fs/promises";
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -11,6 +11,7 @@ import { cpuMs, residentMiB } from "../footprint.ts";
 import { ApiProxy } from "./api-proxy.ts";
 import { outcomeOf } from "./beats.ts";
 import {
+  haveExited,
   interruptApiServer,
   machine,
   nowMs,
@@ -54,6 +55,9 @@ const FORCE_DELETE_RUNS = 20;
 const TOKEN_CACHE_MS = 10_000;
 /** Far longer than the replacement pods need to start, and far shorter than the wait for a lost group. */
 const RELEASE_TIMEOUT_MS = 40_000;
+const STOP_TIMEOUT_MS = 90_000;
+/** Below the size at which the kubelet rotates a log. */
+const STORAGE_LIMIT_BYTES = 4 * 2 ** 20;
 
 /** The lanes run concurrently, each on its own pods, so that the waits for a lost group overlap. */
 const LANES: readonly Readonly<Record<string, PodFault>>[] = [
@@ -67,6 +71,13 @@ const LANES: readonly Readonly<Record<string, PodFault>>[] = [
   { "force-delete-all": (election, pods) => election.delete(pods, ...FORCE) },
   { "replace-all": replaceAll },
 ];
+
+/** Stops that leave a native sidecar only 2 s between SIGTERM and SIGKILL. */
+const HARD_STOPS: Readonly<Record<string, readonly [InstallOptions, PodFault]>> = {
+  eviction: [{ replicas: 1, limits: { "ephemeral-storage": String(STORAGE_LIMIT_BYTES) } }, overfillLog],
+  "ignore-sigterm": [{ replicas: 1, args: ["-ignore-sigterm"] }, (election, pods) => election.delete(pods)],
+  "ignore-sigterm-all": [{ args: ["-ignore-sigterm"] }, (election, pods) => election.delete(pods)],
+};
 
 /** The nodes of the leader and of its two followers. */
 const PLACEMENTS: Readonly<Record<string, readonly string[]>> = {
@@ -93,10 +104,12 @@ const REBOOTS: Readonly<Record<string, string>> = { "orderly-reboot": "shut-down
 
 const ROWS = [
   "idle",
-  ...[...LANES, SLOW_FAULTS, PLACEMENTS, REBOOTS].flatMap(Object.keys),
+  ...[...LANES, HARD_STOPS, SLOW_FAULTS, PLACEMENTS, REBOOTS].flatMap(Object.keys),
   "force-delete-rate",
   "api-outage",
   "api-replaced",
+  "vanished-node",
+  "vanished-node-witness",
 ];
 const { values, positionals } = parseArgs({
   options: { runs: { type: "string", default: "1" } },
@@ -118,6 +131,23 @@ async function replaceAll(election: Election, pods: readonly Pod[]): Promise<voi
   signal(processes, "SIGSTOP");
   await election.delete(pods, ...FORCE);
   signal(processes, "SIGKILL");
+}
+
+/** Writes to the worker's standard output, which counts as ephemeral storage, so that the kubelet evicts the pod. */
+function overfillLog(_election: Election, _pods: readonly Pod[], leader: Pod): Promise<void> {
+  const [id] = processesOf(leader, ["app"]);
+  return appendFile(`/proc/${id}/fd/1`, Buffer.alloc(STORAGE_LIMIT_BYTES + 1, "x"));
+}
+
+/** The old leader works until the kubelet stops it, so the measurement must not end earlier. */
+function untilStopped(fault: PodFault): PodFault {
+  return async (election, pods, leader) => {
+    const processes = pods.flatMap((pod) => processesOf(pod, WHOLE_POD));
+    await fault(election, pods, leader);
+    if (!(await waitUntil(() => haveExited(processes), STOP_TIMEOUT_MS))) {
+      throw new Error(`${election.name}: the kubelet did not stop the pods`);
+    }
+  };
 }
 
 async function install(suffix: string, options?: InstallOptions): Promise<readonly Election[]> {
@@ -191,6 +221,23 @@ async function runLane(lane: Readonly<Record<string, PodFault>>, index: number):
   );
 }
 
+/** The rows run concurrently, each on its own pods. */
+async function runHardStops(): Promise<void> {
+  const stops = Object.entries(HARD_STOPS).filter(isSelected);
+  if (stops.length === 0) return;
+  const rows = await Promise.all(
+    stops.map(async ([row, [options, fault]]) => [row, await install(row, options), untilStopped(fault)] as const),
+  );
+  await delay(WARM_UP_MS);
+  await Promise.all(
+    rows.map(async ([row, elections, fault], index) => {
+      const cells = elections.map((each, at) => applyPodFault(each, fault, (rows.length * at + index) * TURN_MS));
+      printRow(row, await Promise.all(cells));
+    }),
+  );
+  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+}
+
 /** Whether force-deleted pods release their group is a race, so `force-delete-all` shows only one of two outcomes. */
 async function runForceDeleteRate(): Promise<void> {
   if (!selected.includes("force-delete-rate")) return;
@@ -203,7 +250,7 @@ async function runForceDeleteRate(): Promise<void> {
     const pods = await election.pods();
     const processes = pods.flatMap((pod) => processesOf(pod, WHOLE_POD));
     await election.delete(pods, ...FORCE);
-    await waitUntil(() => !processes.some((id) => existsSync(`/proc/${id}`)), RELEASE_TIMEOUT_MS);
+    await waitUntil(() => haveExited(processes), RELEASE_TIMEOUT_MS);
     const stoppedMs = nowMs();
     const hasNewLeader = (): boolean => election.beatsSince(stoppedMs).some(({ atMs }) => atMs > stoppedMs);
     if (await waitUntil(hasNewLeader, RELEASE_TIMEOUT_MS)) releases += 1;
@@ -301,6 +348,33 @@ async function runNodeFailure(): Promise<void> {
   await machine("up");
 }
 
+/**
+ * The node of single replicas is powered off and deleted. Its pods are deleted at once, because the time that the pod
+ * garbage collector takes is the same for every election. The node does not return, so these rows run last.
+ */
+async function runVanishedNode(): Promise<void> {
+  const [hasPlain, hasWitness] = [selected.includes("vanished-node"), selected.includes("vanished-node-witness")];
+  if (!hasPlain && !hasWitness) return;
+  await run("kubectl", ["label", "node", FAILING_NODE, "pool=spot"]);
+  const options = { replicas: 1, nodeSelector: { pool: "spot" } };
+  const witnessed = hasWitness ? [new Election("tenure", "witnessed")] : [];
+  const [elections] = await Promise.all([
+    install("vanished", options),
+    ...witnessed.map((election) => election.install({ ...options, witnessNode: "node-1" })),
+  ]);
+  await run("kubectl", ["label", "node", "node-2", "pool=spot"]);
+  await delay(WARM_UP_MS);
+  const startMs = nowMs();
+  await machine("halt", FAILING_NODE);
+  await run("kubectl", ["delete", "node", FAILING_NODE]);
+  await run("kubectl", ["delete", "pods", "-A", `--field-selector=spec.nodeName=${FAILING_NODE}`, ...FORCE]);
+  await delay(SETTLE_MS);
+  const cells = await Promise.all([...elections, ...witnessed].map((election) => measure(election, startMs)));
+  const [tenure = "", spot = "", standard = "", tuned = "", withWitness = ""] = cells;
+  if (hasPlain) printRow("vanished-node", [tenure, spot, standard, tuned]);
+  if (hasWitness) printRow("vanished-node-witness", [withWitness, "-", standard, tuned]);
+}
+
 const unknown = selected.filter((row) => !ROWS.includes(row));
 if (unknown.length > 0) throw new Error(`unknown rows: ${unknown.join(", ")}; expected any of ${ROWS.join(", ")}`);
 if (runs.length === 0) throw new Error(`invalid --runs ${values.runs}: expected 1 or more`);
@@ -316,5 +390,7 @@ await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPAC
 await runReboots();
 await runApiReplacement();
 await runApiOutage();
+await runHardStops();
+await runVanishedNode();
 await run("kubectl", ["delete", "namespace", NAMESPACE, "--wait=false"]);
 await run("kubectl", ["delete", "flowschemas", `--selector=benchmark=${NAMESPACE}`]);

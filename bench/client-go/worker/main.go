@@ -5,9 +5,11 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
+	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
@@ -29,14 +31,20 @@ func main() {
 	flag.DurationVar(&config.LeaseDuration, "lease", 15*time.Second, "LeaseDuration")
 	flag.DurationVar(&config.RenewDeadline, "renew", 10*time.Second, "RenewDeadline")
 	flag.DurationVar(&config.RetryPeriod, "retry", 2*time.Second, "RetryPeriod")
+	ignoresSigterm := flag.Bool("ignore-sigterm", false, "work until SIGKILL; with tenure, poll without the library")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	if *name == "" {
-		runWithTenure(ctx)
-	} else {
+	if *ignoresSigterm {
+		ctx = context.WithoutCancel(ctx)
+	}
+	if *name != "" {
 		runWithClientGo(ctx, config, *namespace, *name)
+	} else if *ignoresSigterm {
+		runWithPolling(ctx)
+	} else {
+		runWithTenure(ctx)
 	}
 }
 
@@ -47,6 +55,31 @@ func runWithTenure(ctx context.Context) {
 		})
 		return nil
 	}))
+}
+
+// Unlike the library, a plain poller never confirms that it has stopped, so its sidecar must wait for its deadline.
+func runWithPolling(ctx context.Context) {
+	url := "http://127.0.0.1:4040/leader?client=" + rand.Text()
+	for ; ; time.Sleep(beatInterval) {
+		term, end := context.WithCancel(ctx)
+		beat(term, func() bool {
+			if !poll(url) {
+				end()
+			}
+			return term.Err() == nil
+		})
+		end()
+	}
+}
+
+func poll(url string) bool {
+	response, err := http.Get(url)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	var status struct{ IsLeader bool }
+	return json.NewDecoder(response.Body).Decode(&status) == nil && status.IsLeader
 }
 
 // Like a typical controller, the worker has a unique identity per process and exits when it loses the Lease.
