@@ -95,7 +95,8 @@ describe("shutdown", () => {
     world.setApiTiming(leader, UNREACHABLE);
     await world.kill(world.follower(), "lost");
     await world.until("one voter", () => world.core(leader)?.configuration.voters.length === 1);
-    void world.leave(leader);
+    // With such a drain timeout, the leader gives no notice, whose expiry would end the wait too.
+    void world.leave(leader, 600_000);
     world.groupLease.put({
       ...record,
       groupId: "f".repeat(32),
@@ -106,6 +107,16 @@ describe("shutdown", () => {
     world.setApiTiming(leader, IMMEDIATE);
     await world.until("the leader has left", () => world.hasLeft(leader), 25_000);
     expect(world.groupLease.object?.record).toMatchObject({ groupId: "f".repeat(32), isReleased: false });
+  });
+
+  it("admits no pod while its release is in flight", async () => {
+    world = await NodeWorld.formed(1, { groupLeaseDurationMs: 60_000 });
+    world.setApiTiming(0, { requestMs: 3_000, responseMs: 0, timeoutMs: 20_000 });
+    void world.leave(0);
+    await world.run(100);
+    await world.add(1, { groupLeaseDurationMs: 60_000 });
+    await world.run(2_000);
+    expect(world.core(1)).toBeNull();
   });
 
   it("releases the group with its last member, so that the next pod bootstraps immediately", async () => {

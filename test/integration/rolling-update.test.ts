@@ -35,12 +35,13 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
     [...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0);
 
   beforeAll(async () => {
-    for (const seed of seeds) {
+    for (const [index, seed] of seeds.entries()) {
       if (seed > REQUIRED_SEEDS && sizes.size === SIZES.length && missing().length === impossible.length) break;
-      const outcome = await outsideMicrotasks(() => simulateUpgrade(seed));
+      const size = SIZES[index % SIZES.length] ?? null;
+      const outcome = await outsideMicrotasks(() => simulateUpgrade(seed, size));
       addOutcome(totals, outcome);
       sizes.add(outcome.swarm.replicas);
-      if (outcome.violation !== null) failures.push(`seed ${seed}: ${outcome.violation.message}`);
+      if (outcome.violation !== null) failures.push(`seed ${seed} with ${size} pods: ${outcome.violation.message}`);
     }
   });
 
@@ -60,7 +61,8 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
   });
 });
 
-it.each(RELEASES)(
+// Version 0.9.0 reads the release too.
+it.each(RELEASES.filter(({ revision }) => revision < 7))(
   "$version opens a directory with a stored release as that of a pod without a group",
   async (older) => {
     const disk = new CrashDisk();
