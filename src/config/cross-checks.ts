@@ -23,6 +23,13 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
     const [key, other] = isGiven(second) ? [second, first] : [first, second];
     yield [key, `conflicts with ${VARIABLES[other].name}`, "a port that no other setting uses, or 0"];
   }
+  if (draft.witness === true && draft.locksOnly === true) {
+    yield [
+      "witness",
+      "a locks-only pod does not vote",
+      `either ${VARIABLES.witness.name} or ${VARIABLES.locksOnly.name}`,
+    ];
+  }
   const { insecurePeers, tlsDir, groupLease } = draft;
   // Running without TLS must be an explicit choice.
   const [{ name: tls, type: kind }, { name: insecure }] = [VARIABLES.tlsDir, VARIABLES.insecurePeers];

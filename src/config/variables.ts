@@ -264,6 +264,14 @@ export const VARIABLES = {
       "Whether this pod uses only named locks, as a Job does. It never becomes the leader, and votes only while " +
       "the group has no other pod that could.",
   }),
+  witness: setting({
+    name: "TENURE_WITNESS",
+    type: booleanType,
+    default: text("false"),
+    description:
+      "Whether this pod is a witness: it has no application and never becomes the leader, but votes, so that it can " +
+      "restore the group after the loss of all other pods.",
+  }),
   maxLocks: setting({
     name: "TENURE_MAX_LOCKS",
     type: integer(1, limits.MAX_CONFIGURED_LOCKS),

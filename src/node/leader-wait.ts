@@ -25,6 +25,7 @@ export interface LeaderWaitOptions {
   readonly groupLease: Pick<GroupLeaseManager, "bootstrapPlan" | "lastError" | "observed">;
   readonly search: Pick<PeerSearch, "incompatiblePeers" | "lastError">;
   readonly locksOnly: boolean | undefined;
+  readonly witness: boolean | undefined;
   readonly observe: (event: NodeEvent) => void;
 }
 
@@ -100,7 +101,8 @@ export class LeaderWaitMonitor {
     if (plan.obstacle === "incompatible-peers")
       return openEnded(describeIncompatiblePeers(search.incompatiblePeers.pods));
     const dnsProblem = search.lastError === null ? "" : `. DNS is failing: ${search.lastError}`;
-    if (plan.obstacle === "stranded") return openEnded(STRANDED + dnsProblem);
+    if (plan.obstacle === "stranded")
+      return openEnded((this.#options.witness === true ? LONE_WITNESS : STRANDED) + dnsProblem);
     return { reason: describePlan(plan, replica !== null) + dnsProblem, leftMs: leftMsUntil(plan.at, now) };
   }
 
@@ -144,6 +146,9 @@ const RECOVER =
   "if every other pod of the old group has stopped for good, `tenure recover` in this container can end the wait; " +
   "without --confirm, it changes nothing and explains the risk";
 const STRANDED = "this pod is ineligible and reaches no other pod, so a group of its own could not have a leader";
+const LONE_WITNESS =
+  "this pod is a witness, and waits for the application's pods. If they are running, check that NetworkPolicies " +
+  "allow the peer port in both directions";
 
 function openEnded(reason: string): LeaderWait {
   return { reason, leftMs: null };

@@ -125,9 +125,15 @@ export class TenureNode {
   }
 
   #createLeaderWait(): LeaderWaitMonitor {
-    const { clock, locksOnly, observer } = this.options;
+    const { clock, locksOnly, witness, observer } = this.options;
     const sources = { replica: () => this.replica, groupLease: this.#leaseManager, search: this.#search };
-    return new LeaderWaitMonitor({ ...sources, clock, locksOnly, observe: (event) => observer.observe(event) });
+    return new LeaderWaitMonitor({
+      ...sources,
+      clock,
+      locksOnly,
+      witness,
+      observe: (event) => observer.observe(event),
+    });
   }
 
   get self(): Member | null {
@@ -249,6 +255,11 @@ export class TenureNode {
     if (wait === null || record === null || !this.#needsGroup || this.#search.lastError !== null) return false;
     const hasSeenRenewal = this.#leaseManager.validityOf(record.groupId) !== null;
     return wait.overdueInMs === 0 || (!hasSeenRenewal && this.#search.isEveryPodWaiting);
+  }
+
+  /** Whether this pod is a witness that has no group to join, because the application has no pods. */
+  get isUnusedWitness(): boolean {
+    return this.options.witness === true && this.#search.isServiceEmpty;
   }
 
   /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */
@@ -376,12 +387,21 @@ export class TenureNode {
     const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
     this.#hasBeenMember ||= group !== null;
     const isCutOff = this.#hasBeenMember && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
-    const isStranded = isCutOff && !this.pod.eligible;
+    const isStranded = this.options.witness === true ? !this.#ownsPublishedTicket : isCutOff && !this.pod.eligible;
     // Without a response from any pod, every pod is waiting only if the Service lists no other.
     const defersBootstrap = isCutOff && this.pod.locksOnly && !this.#search.isEveryPodWaiting;
     const maxReadIntervalMs = this.options.handoverOnApiLoss === true ? API_PROBE_INTERVAL_MS : undefined;
     const findings = this.#search.findings(now);
     return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, defersBootstrap, isBusy, ...findings };
+  }
+
+  /**
+   * A witness bootstraps a group only with its ticket, because one that the other pods cannot reach would keep them
+   * from forming theirs. It does not wait for a peer, because the replacements can find it only through the Lease.
+   */
+  get #ownsPublishedTicket(): boolean {
+    const [id, { observed, isTicketInUse }] = [this.replicas.current?.core.ticket.id, this.#leaseManager];
+    return isTicketInUse || observed?.object?.record?.tickets?.some((ticket) => ticket === id) === true;
   }
 
   #onGroupLeaseOutcome(outcome: GroupLeaseOutcome): Promise<void> | void {

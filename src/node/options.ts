@@ -64,6 +64,8 @@ export interface NodeOptions {
   readonly handoverOnApiLoss?: boolean;
   /** The pod uses named locks, but never holds the default lock. */
   readonly locksOnly?: boolean;
+  /** The pod has no application. It is ineligible, and bootstraps a group only with its recovery ticket. */
+  readonly witness?: boolean;
   /** The hash of this pod's template, from its labels. */
   readonly podRevision?: string | null;
   readonly drainTimeoutMs: number;

@@ -19,7 +19,7 @@ export interface Failure {
   readonly silentClient: string | null;
 }
 
-type Settings = "applicationTimeoutMs" | "clock" | "locksOnly" | "name" | "podRevision" | "timing";
+type Settings = "applicationTimeoutMs" | "clock" | "locksOnly" | "name" | "podRevision" | "timing" | "witness";
 
 export class PodState {
   readonly activity: ApplicationActivity;
@@ -33,7 +33,7 @@ export class PodState {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #features: readonly Hooks[];
   #failure: Failure | null = null;
-  #eligible = true;
+  #eligible: boolean;
   #stopping = false;
 
   constructor(options: Pick<NodeOptions, Settings>, features: readonly Hooks[]) {
@@ -42,6 +42,7 @@ export class PodState {
     this.#features = features;
     this.revision = options.podRevision ?? revisionInName(options.name);
     this.locksOnly = options.locksOnly ?? false;
+    this.#eligible = options.witness !== true;
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, timing);
   }
 

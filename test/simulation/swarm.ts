@@ -213,6 +213,7 @@ export interface NodeSettings {
       | "groupLeaseDurationMs"
       | "fastRecovery"
       | "locksOnly"
+      | "witness"
       | "drainTimeoutMs"
       | "hasGracePeriod"
       | "applicationTimeoutMs"

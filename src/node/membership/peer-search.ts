@@ -130,6 +130,11 @@ export class PeerSearch {
     return this.#foundNoGroup && this.#hasEveryPodResponded;
   }
 
+  /** Whether the Service listed no other pod in the last round, whose first result is that of the leader's address. */
+  get isServiceEmpty(): boolean {
+    return this.#lastRound.fullProbeAt !== null && this.#lastRound.results.length === 1;
+  }
+
   /** Whether another pod responded to the last round of probes. */
   get hasReachedPeer(): boolean {
     return this.#lastRound.results.some((result) => result?.kind === "peer");

@@ -145,7 +145,8 @@ export class NodeApplication implements Application {
     // Lease, because the update could otherwise end with no pod that is able to hold the lock.
     const hasGroupLease = (replica?.groupLeaseLeftMs(options.clock.now()) ?? null) !== null;
     this.#ready ||= hasGroupLease || (awaitsIncompatiblePeers && groupLease.observed !== null);
-    return this.#ready;
+    // An installation must not wait for a witness whose application is deployed later.
+    return this.#ready || this.#node.isUnusedWitness;
   }
 
   /** Why the pod must not be ready although it has joined the group, or null. */

@@ -52,7 +52,7 @@ export class NodeOverview implements Overview {
   }
 
   #cluster(now: Now): ClusterResponse {
-    const { name, group, timing, version } = this.#node.options;
+    const { name, group, timing, version, witness = false } = this.#node.options;
     const { replica, groupId, tokenBase, peers, self, pod } = this.#node;
     const status = this.#application.status();
     const { leaseDurationMs } = timing;
@@ -74,7 +74,8 @@ export class NodeOverview implements Overview {
     const priority = this.#application.priority();
     const members = membersOf(view, { self, version, priority, peers }, pod, now);
     const hasLeader = view.leader !== null && replica.lock.status(now).reason !== "no-quorum";
-    const mayBeIdle = pod.locksOnly || this.#node.features.some((feature) => feature.isInUse?.(now) === true);
+    const mayBeIdle =
+      witness || pod.locksOnly || this.#node.features.some((feature) => feature.isInUse?.(now) === true);
     return {
       ...base,
       term: view.term,

@@ -99,3 +99,8 @@ describe("the group lease", () => {
     expect(readSettings(env, "app-0").kind).toBe("settings");
   });
 });
+
+it("a witness cannot be locks-only", () => {
+  expect(invalidNames(`${INSECURE} WITNESS=true`)).toEqual([]);
+  expect(invalidNames(`${INSECURE} WITNESS=true LOCKS_ONLY=true`)).toEqual(["TENURE_WITNESS"]);
+});
