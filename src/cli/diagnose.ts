@@ -32,6 +32,11 @@ export function expectsConnection(member: ClusterMember, members: readonly Clust
   return member.voter || members.some(({ self, voter }) => self && voter);
 }
 
+/** The peer protocol shows a witness only as ineligible, so it is recognized by the name that the chart gives it. */
+export function isWitness(pod: string, { group, members }: ClusterResponse): boolean {
+  return pod.startsWith(`${group}-witness-`) && members.find(({ name }) => name === pod)?.eligible !== true;
+}
+
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
   return [
     checkPeers,
@@ -45,6 +50,7 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
     checkWait,
     checkBootstrapWait,
     checkRedundancy,
+    checkWitnesses,
     checkThisPod,
     checkVersions,
   ]
@@ -140,8 +146,13 @@ function checkWorkloads({ members }: ClusterResponse): Diagnosis | null {
 }
 
 /** No pod holds the default lock, and eligibility is or may be the cause. */
-function checkVacancy({ holder, leader, trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
+function checkVacancy(cluster: ClusterResponse): Diagnosis | null {
+  const { holder, leader, trouble, members, self, standing } = cluster;
   if (holder !== null || members.length === 0) return null;
+  if (members.every(({ name }) => isWitness(name, cluster))) {
+    const text = "no pod holds the lock: only witnesses are in the group. Check the application's pods:";
+    return { kind: "trouble", text, hints: ["kubectl get pods -o wide"] };
+  }
   // No other problem hides this one, because the lock stays vacant after that problem has been fixed.
   if (members.every(({ eligible }) => eligible === false)) {
     const names = members.map(({ name }) => name).toSorted();
@@ -242,14 +253,28 @@ function checkRedundancy({ members }: ClusterResponse): Diagnosis | null {
   return { kind: "note", text, hints: ["kubectl get pods -o wide"] };
 }
 
-function checkThisPod({ standing: { reason }, self }: ClusterResponse): Diagnosis | null {
+/** Only a voter has a recovery ticket, and the application's pods get the seats first. */
+function checkWitnesses(cluster: ClusterResponse): Diagnosis | null {
+  const witnesses = cluster.members.filter(({ name }) => isWitness(name, cluster));
+  if (witnesses.length === 0 || witnesses.some(({ voter }) => voter)) return null;
+  const text =
+    "no witness is a voter, so none could restore the group after the loss of the other pods. " +
+    "Three or four pods need two witnesses, and a larger group has no seat for one";
+  return { kind: "note", text, hints: [] };
+}
+
+function checkThisPod(cluster: ClusterResponse): Diagnosis | null {
+  const {
+    self,
+    standing: { reason },
+  } = cluster;
   if (reason === "draining") {
     const text =
       "this pod is draining, and its application has not confirmed that it has stopped. The lease is kept until " +
       "the confirmation or the drain timeout. If the application has stopped, run:";
     return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- tenure resign`] };
   }
-  if (reason !== "ineligible") return null;
+  if (reason !== "ineligible" || isWitness(self, cluster)) return null;
   const text = 'this pod cannot become the leader until its application sends {"eligible":true} with PUT /eligibility';
   return { kind: "note", text, hints: [] };
 }

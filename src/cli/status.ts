@@ -10,7 +10,7 @@ import type { LockListResponse } from "../features/locks/api.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
-import { diagnose, expectsConnection } from "./diagnose.ts";
+import { diagnose, expectsConnection, isWitness } from "./diagnose.ts";
 import { outcomeOf, programSummary } from "./program.ts";
 import { describeTickets } from "./tickets.ts";
 
@@ -107,7 +107,8 @@ function holderLine(holder: Holder | null, self: string): string {
   return `${holder.name}${isSelf ? " (this pod)" : ""}${token}${time}`;
 }
 
-function podStatusLine({ standing, leaseDurationMs, currentLeaseDurationMs }: ClusterResponse): string {
+function podStatusLine(cluster: ClusterResponse): string {
+  const { standing, leaseDurationMs, currentLeaseDurationMs, self } = cluster;
   const { reason, remainingMs, client } = standing;
   const ofLease = currentLeaseDurationMs > leaseDurationMs ? "" : ` of the ${leaseDurationMs} ms lease`;
   const forClient = client === null ? "" : ` for client ${client}`;
@@ -119,7 +120,9 @@ function podStatusLine({ standing, leaseDurationMs, currentLeaseDurationMs }: Cl
     "no-quorum": "no contact with a Raft leader that has a quorum",
     "no-group-lease": "cannot hold the lock without a valid group lease",
     draining: "draining; holds the lock until its application has stopped",
-    ineligible: "ineligible; its application has opted out of leadership",
+    ineligible: isWitness(self, cluster)
+      ? "a witness; never holds the lock"
+      : "ineligible; its application has opted out of leadership",
     "locks-only": "uses only named locks, and never becomes the leader",
     joining: "waiting to join the group",
     starting: "starting; no contact with a Raft leader yet",
@@ -134,12 +137,13 @@ function stretchLines({ standing, leaseDurationMs, currentLeaseDurationMs }: Clu
 
 export const MEMBER_HEADERS = ["NAME", "ROLE", "MEMBER", "CONTACT", "VERSION", "MATCH"];
 
-export function memberRow(member: ClusterMember, { holder, members }: ClusterResponse): readonly string[] {
+export function memberRow(member: ClusterMember, cluster: ClusterResponse): readonly string[] {
+  const { holder, members } = cluster;
   const { name, role, voter, self, connected, lastContactMs, version, matchIndex, eligible } = member;
   const labels = [
     role,
     ...(name === holder ? ["holder"] : []),
-    ...(eligible === false ? ["ineligible"] : []),
+    ...(isWitness(name, cluster) ? ["witness"] : eligible === false ? ["ineligible"] : []),
     ...(member.locksOnly === true ? ["locks only"] : []),
   ];
   const lost = lastContactMs === null ? "never" : `lost, ${formatElapsed(lastContactMs)} ago`;

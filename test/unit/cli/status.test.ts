@@ -458,3 +458,24 @@ it("suggested commands name the pod's namespace", () => {
   expect(output).toContain("kubectl -n shop logs app-1");
   expect(output).not.toMatch(/kubectl (?!-n shop )/u);
 });
+
+describe("status with a witness", () => {
+  const witness = (fields: Partial<ClusterMember> = {}): ClusterMember =>
+    member(9, { name: "app-witness-7c9d-x2", eligible: false, ...fields });
+  const leader = member(1, { role: "leader", self: true });
+
+  it("names the witness, and reports a problem only if it has no seat", () => {
+    expect(text({ cluster: { members: [leader, witness()] } })).toMatch(/follower, witness +voter .* 41\n$/u);
+    const members = [member(0), leader, member(2), witness({ voter: false, role: "learner" })];
+    expect(text({ cluster: { members } })).toContain("no witness is a voter");
+  });
+
+  it("refers to the application's pods if only the witness is left", () => {
+    const alone = witness({ role: "leader", self: true });
+    const cluster = { self: alone.name, members: [alone] };
+    const shown = text({ holder: null, leader: { reason: "ineligible" }, cluster });
+    expect(shown).toContain("a witness; never holds the lock");
+    expect(shown).toContain("only witnesses are in the group");
+    expect(shown).not.toContain("/eligibility");
+  });
+});
