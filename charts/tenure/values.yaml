@@ -32,6 +32,28 @@ verifyRollouts: false
 # @schema {additionalProperties: {type: [object, "null"], additionalProperties: false, properties: {serviceAccount: {type: [string, "null"]}, locksOnly: {type: [boolean, "null"]}, priority: {type: [integer, "null"], minimum: 0, maximum: 100}, verifyRollouts: {type: [boolean, "null"]}, hook: {type: [boolean, "null"]}}}}
 workloads: {}
 
+witness:
+  # Adds pods that run only the sidecar, and restore the group after the loss of all other pods: one if `replicas` is 1
+  # or 2, and otherwise two. Place them on stable nodes; see docs/operations/tuning.md#witnesses.
+  enabled: false
+  # Node selector of the witnesses.
+  # @schema {additionalProperties: {type: string}}
+  nodeSelector: {}
+  # Tolerations of the witnesses.
+  # @schema {items: {type: object}}
+  tolerations: []
+  # Affinity rules of the witnesses. Without a `podAntiAffinity`, they prefer nodes that run no other pod of the group.
+  # @schema {additionalProperties: true}
+  affinity: {}
+  # Priority class of the witnesses.
+  priorityClassName: ""
+  # Additional labels of the witnesses.
+  # @schema {additionalProperties: {type: string}}
+  podLabels: {}
+  # Additional annotations of the witnesses.
+  # @schema {additionalProperties: {type: string}}
+  podAnnotations: {}
+
 image:
   # Sidecar image repository. There is no public image yet.
   # @schema {minLength: 1}

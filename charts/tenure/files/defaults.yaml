@@ -15,6 +15,13 @@ replicas: {"default":3,"nullable":true}
 inject: {"default":false}
 verifyRollouts: {"default":false}
 workloads: {"default":{}}
+witness.enabled: {"default":false}
+witness.nodeSelector: {"default":{}}
+witness.tolerations: {"default":[]}
+witness.affinity: {"default":{}}
+witness.priorityClassName: {"default":""}
+witness.podLabels: {"default":{}}
+witness.podAnnotations: {"default":{}}
 image.repository: {"default":"tenure"}
 image.tag: {"default":""}
 image.digest: {"default":""}

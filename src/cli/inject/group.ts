@@ -110,7 +110,7 @@ export function supportingObjects(group: Group, members: readonly Workload[]): M
   for (const { manifest, pod } of workloadsIn(group.objects)) {
     // The Jobs run the sidecar's image, so they need the credentials with which the members pull it.
     if (pullSecrets.length > 0) pod.spec.imagePullSecrets = [...new Set(pullSecrets)].map((name) => ({ name }));
-    if (members[0] !== undefined) placeLike(pod, members[0].pod);
+    if (members[0] !== undefined && manifest.group === "batch") placeLike(pod, members[0].pod);
     // A Job is immutable, so its name ends with a hash of its pod template.
     const hash = createHash("sha256").update(toJson(pod)).digest("hex").slice(0, 8);
     if (manifest.kind === "Job") manifest.as(AnyObject).metadata.name = manifest.name.replace(/[^-]+$/u, hash);

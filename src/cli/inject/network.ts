@@ -18,6 +18,8 @@ export interface Pods {
   readonly workload: Workload;
   readonly group: Group;
   readonly labels: Labels;
+  /** The labels of the pods at the other end of the peer connections, if they differ. */
+  readonly peerLabels?: Labels;
   readonly routes: readonly Route[];
   /** The names of the pod's TCP ports. */
   readonly portNames: ReadonlyMap<string, number>;
@@ -107,16 +109,17 @@ function blockedRoutes(pods: Pods): { policy: Policy; rule: NetworkRule; route: 
 
 /** For each direction in which a policy blocks traffic between the pods, the rules that would allow it. */
 function missingPeerRules(pods: Pods): Map<Direction, NetworkRule[]> {
-  const { group, routes } = pods;
+  const { group, routes, peerLabels: labels = pods.labels } = pods;
+  const matchLabels = { ["tenure/witness" in labels ? "tenure/witness" : "tenure/group"]: group.name };
   const needed = routes.length > 0 ? [group.ports.peer, group.ports.relay] : [group.ports.peer];
   const missing = new Map<Direction, NetworkRule[]>();
   for (const direction of DIRECTIONS) {
     const policies = isolating(pods, direction);
-    const rules = rulesOf(policies, direction).filter((rule) => matchesPods(rule, pods));
+    const rules = rulesOf(policies, direction).filter((rule) => matchesPods(rule, { ...pods, labels }));
     const blocked = needed.filter((port) => !rules.some((rule) => matchesPort(rule, port, pods.portNames)));
     if (policies.length === 0 || blocked.length === 0) continue;
     const allow = (port: number): NetworkRule => ({
-      [direction === "ingress" ? "from" : "to"]: [{ podSelector: { matchLabels: { "tenure/group": group.name } } }],
+      [direction === "ingress" ? "from" : "to"]: [{ podSelector: { matchLabels } }],
       ports: [{ protocol: "TCP", port }],
     });
     missing.set(direction, blocked.map(allow));
@@ -130,7 +133,8 @@ export function checkNetwork(pods: Pods, remedy: string, report: Report): void {
   for (const [direction, rules] of missingPeerRules(pods)) {
     const titles = isolating(pods, direction).map(({ title }) => title);
     const ports = rules.map((rule) => rule.ports?.[0]?.port).join(" and ");
-    const problem = `${titles.join(", ")} blocks ${direction} between the pods on port ${ports}.`;
+    const ends = pods.peerLabels === undefined ? "the pods" : "the pods and the witness";
+    const problem = `${titles.join(", ")} blocks ${direction} between ${ends} on port ${ports}.`;
     report.found("network-policy", pods.workload.title, `${problem} ${remedy}`);
   }
   for (const { policy, route } of blockedRoutes(pods)) {

@@ -26,6 +26,7 @@ export const FINDINGS = {
   "unknown-port": "warning",
   "other-containers": "warning",
   "mutable-config": "advice",
+  witness: "advice",
   "no-fallback": "warning",
   "no-trial": "warning",
   "unprotected-account": "advice",

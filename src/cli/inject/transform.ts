@@ -17,7 +17,17 @@ import { addSidecar, checkSidecar } from "./sidecar.ts";
 import { makeSingleton, type Singleton } from "./singleton.ts";
 import { checkStorage } from "./storage.ts";
 import { checkValues } from "./values.ts";
-import { allContainers, annotationOf, isScalable, labelsOf, titleOf, type Workload, workloadsIn } from "./workload.ts";
+import { adaptWitness } from "./witness.ts";
+import {
+  allContainers,
+  annotationOf,
+  isScalable,
+  isWitness,
+  labelsOf,
+  titleOf,
+  type Workload,
+  workloadsIn,
+} from "./workload.ts";
 
 const INPUT = "input";
 
@@ -116,7 +126,10 @@ function injectWorkload(workload: Workload, group: Group, context: Context): voi
 /** Modifies the objects in place, and returns the new ones. The result is meaningless if the report is a refusal. */
 export function transform(objects: readonly Manifest[], context: Context): unknown[] {
   const { options, rendered, report } = context;
-  const selected = selectWorkloads(workloadsIn(objects), context);
+  const selected = selectWorkloads(
+    workloadsIn(objects).filter((each) => !isWitness(each)),
+    context,
+  );
   if (options.group === undefined) {
     for (const workload of selected) {
       if (policyGroupOf(workload) === undefined) report.needs(workload.title, "The pod has no label tenure/inject.");
@@ -131,6 +144,7 @@ export function transform(objects: readonly Manifest[], context: Context): unkno
   if (namespaces.size > 1) report.needs(INPUT, `A group has one namespace, but got ${[...namespaces].join(" and ")}.`);
   const group = createGroup(rendered, { name: options.group, namespace: [...namespaces][0], image: options.image });
   for (const workload of members) injectWorkload(workload, group, context);
+  adaptWitness(group, members, options, report);
 
   const subject = `group ${group.name}`;
   if (options.image === undefined && /^tenure[:@]/u.test(group.sidecar.image ?? "")) {

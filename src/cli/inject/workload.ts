@@ -48,6 +48,10 @@ export function isScalable({ manifest }: Workload): boolean {
   return manifest.kind === "Deployment" || manifest.kind === "StatefulSet";
 }
 
+export function isWitness(workload: Workload): boolean {
+  return "tenure/witness" in labelsOf(workload);
+}
+
 /** @param kind the API group and the kind, as in `policy/PodDisruptionBudget` or `/Service` */
 export function neighborsOfKind({ neighbors }: Workload, kind: string): Manifest[] {
   return neighbors.filter((other) => `${other.group}/${other.kind}` === kind);

@@ -1,0 +1,82 @@
+{{- include "tenure.accept" . -}}
+{{- if .Values.witness.enabled -}}
+{{- include "tenure.validateWitness" . -}}
+{{- $witness := .Values.witness -}}
+{{- $name := printf "%s-witness" (include "tenure.fullname" .) -}}
+{{- $selector := include "tenure.witnessSelector" . | fromYaml -}}
+{{- $members := list (include "tenure.selectorLabels" . | fromYaml) $selector -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "tenure.metadata" (list . $name) | nindent 2 }}
+spec:
+  replicas: {{ include "tenure.witnessCount" . }}
+  selector:
+    matchLabels:
+      {{- toYaml $selector | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- /* A Service may select the application by its name and instance. */}}
+        {{- merge dict $selector $witness.podLabels (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
+      annotations:
+        {{- merge dict $witness.podAnnotations (include "tenure.podAnnotations" . | fromYaml) | toYaml | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ include "tenure.terminationGracePeriodSeconds" . }}
+      serviceAccountName: {{ include "tenure.serviceAccountName" . | quote }}
+      {{- with $witness.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      containers:
+        {{- include "tenure.witnessContainer" . | nindent 8 }}
+      volumes:
+        {{- include "tenure.volumes" . | nindent 8 }}
+      {{- with $witness.nodeSelector }}
+      nodeSelector:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $witness.tolerations }}
+      tolerations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- $affinity := deepCopy $witness.affinity }}
+      {{- if not $affinity.podAntiAffinity }}
+      {{- /* Avoiding the application's nodes matters more than avoiding the other witness. */}}
+      {{- $terms := list }}
+      {{- range $index, $labels := $members }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels) }}
+      {{- $terms = append $terms (dict "weight" (index (list 100 50) $index) "podAffinityTerm" $term) }}
+      {{- end }}
+      {{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" $terms) }}
+      {{- end }}
+      affinity:
+        {{- toYaml $affinity | nindent 8 }}
+{{- if .Values.networkPolicy.enabled }}
+{{- /* The group's own policy admits only pods with its label. These two add the traffic to and from the witnesses. */}}
+{{- range $suffix, $labels := dict "" $selector "-peers" (first $members) }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "tenure.metadata" (list $ (print $name $suffix)) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- toYaml $labels | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        {{- range $members }}
+        - podSelector: { matchLabels: {{ toJson . }} }
+        {{- end }}
+      ports:
+        - { protocol: TCP, port: {{ $.Values.sidecar.ports.peer }} }
+{{- end }}
+{{- end }}
+{{- end }}

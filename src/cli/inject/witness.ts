@@ -1,0 +1,46 @@
+/** Adapts the witnesses that `--values` requests to the workloads. */
+import { MAX_VOTERS } from "../../base/limits.ts";
+import type { Group } from "./group.ts";
+import { checkNetwork, openPorts, portNamesOf } from "./network.ts";
+import type { Options } from "./options.ts";
+import type { Report } from "./report.ts";
+import { Autoscaler } from "./schemas.ts";
+import { accountOf, isWitness, labelsOf, neighborsOfKind, type Workload, workloadsIn } from "./workload.ts";
+
+/** The number of pods that the workload runs, or NaN if its manifest does not determine it. */
+function podsOf(workload: Workload): number {
+  const { manifest, spec } = workload;
+  // The pods of a Job do not vote.
+  if (manifest.group === "batch") return 0;
+  const isAutoscaled = neighborsOfKind(workload, "autoscaling/HorizontalPodAutoscaler").some(
+    (each) => each.as(Autoscaler).spec.scaleTargetRef.name === manifest.name,
+  );
+  return isAutoscaled ? Number.NaN : spec.replicas || Number.NaN;
+}
+
+export function adaptWitness(group: Group, members: readonly Workload[], options: Options, report: Report): void {
+  const [witness, first] = [workloadsIn(group.objects).find(isWitness), members[0]];
+  if (witness === undefined || first === undefined) return;
+  if (/:v?0\.\d(?:[-.@]|$)/u.test(options.image ?? "")) {
+    report.needs(witness.title, `--image is "${options.image}", but a witness requires tenure 0.10.0 or later.`);
+  }
+  const pods = members.reduce((sum, member) => sum + podsOf(member), 0);
+  witness.spec.replicas = pods <= 2 ? 1 : 2;
+  if (pods >= MAX_VOTERS) {
+    const problem = `It does not protect ${pods} pods, because they can take all five voters' seats.`;
+    report.found("witness", witness.title, `${problem} Run at most four, or remove witness.enabled.`);
+  }
+  // Only the members' accounts get the sidecar's permissions.
+  witness.pod.spec.serviceAccountName = accountOf(first);
+  const placed = { ...witness, neighbors: first.neighbors };
+  const links = members.flatMap((member): [Workload, Workload][] => [
+    [member, placed],
+    [placed, member],
+  ]);
+  for (const [workload, peer] of [...links, [placed, placed] as const]) {
+    const [labels, peerLabels] = [labelsOf(workload), labelsOf(peer)];
+    const link = { workload, group, labels, peerLabels, routes: [], portNames: portNamesOf(workload) };
+    if (options.opensPorts) openPorts(link, report);
+    checkNetwork(link, "Pass --network-policy to allow that traffic.", report);
+  }
+}

@@ -1,0 +1,142 @@
+/** Tests the witnesses in the chart and in `tenure inject`. test/integration/witness.test.ts shows their effect. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, it } from "vitest";
+import { pathOf } from "../../scripts/tools.ts";
+import { runInject } from "../support/inject.ts";
+import { findingsOf, GROUP, injected, networkPolicy, object, refused, workload } from "../unit/cli/inject/support.ts";
+import { at, CHART, environmentOf, needs, podOf, podSpecOf, render, renderError, runHelm } from "./support/helm.ts";
+import { parentChart } from "./support/parent-chart.ts";
+
+const witness = { enabled: true };
+
+describe("witness.enabled", () => {
+  needs("helm");
+  const chart = parentChart("examples/shop");
+  const witnessOf = (values: object) => render({ values: { witness, ...values } }).get("Deployment", "app-witness");
+
+  it.each([
+    [0, 0],
+    [1, 1],
+    [2, 1],
+    [3, 2],
+    [4, 2],
+    [null, 2],
+  ])("gives %s replicas %i witnesses", (replicas, count) => {
+    expect(at(witnessOf({ replicas }), "spec", "replicas")).toBe(count);
+  });
+
+  it("changes no other object, and no selector of those objects matches a witness", () => {
+    const values = {
+      workload: { image: "server", command: ["server"], ports: [{ containerPort: 80 }], singleton: true, relay: true },
+      networkPolicy: { enabled: true },
+      monitoring: { podMonitor: { enabled: true } },
+    };
+    const { objects } = render({ values: { ...values, witness } });
+    const others = objects.filter(({ metadata }) => !metadata.name.startsWith("app-witness"));
+    expect(others).toEqual(render({ values }).objects);
+    const labels = at(podOf(witnessOf(values)), "metadata", "labels");
+    expect(labels).toEqual({
+      "app.kubernetes.io/instance": "app",
+      "app.kubernetes.io/name": "tenure-witness",
+      "tenure/witness": "app",
+    });
+  });
+
+  it("opens the peer port between the witnesses and the other pods", () => {
+    const rendering = render({ values: { witness, networkPolicy: { enabled: true } } });
+    const from = ["tenure/group", "tenure/witness"].map((key) => ({ podSelector: { matchLabels: { [key]: "app" } } }));
+    const specs = ["app-witness-peers", "app-witness"].map((name) => at(rendering.get("NetworkPolicy", name), "spec"));
+    const ingress = [{ from, ports: [{ protocol: "TCP", port: 7400 }] }];
+    expect(specs).toEqual(from.map((pods) => Object.assign({ policyTypes: ["Ingress"], ingress }, pods)));
+  });
+
+  it("passes on the group's settings, but not those that describe an application", () => {
+    const env = ["TENURE_VERIFY_ROLLOUTS", "TENURE_LOCKS_ONLY"].map((name) => ({ name, value: "true" }));
+    const settings = environmentOf(witnessOf({ lease: { duration: "5s" }, sidecar: { env, native: false } }), "pod");
+    expect(settings).toMatchObject({ TENURE_WITNESS: "true", TENURE_LEASE_DURATION: "5s", TENURE_SIGTERM: "handover" });
+    expect(env.filter(({ name }) => name in settings)).toEqual([]);
+  });
+
+  it("places the witnesses independently of the application", () => {
+    const placement = { nodeSelector: { pool: "stable" }, tolerations: [{ key: "stable" }] };
+    const values = { witness: { ...witness, ...placement }, workload: { nodeSelector: { spot: "true" } } };
+    const spec = podSpecOf(witnessOf(values));
+    expect([at(spec, "nodeSelector"), at(spec, "tolerations")]).toEqual(Object.values(placement));
+    expect(JSON.stringify(at(spec, "affinity", "podAntiAffinity"))).toContain('"tenure/group":"app"');
+  });
+
+  it("works in a dependency and in a group for injection, with an account that has the sidecar's permissions", () => {
+    const dependency = render({ chart: chart(), release: "shop", values: { tenure: { witness } } });
+    const group = render({ values: { witness, inject: true } });
+    for (const [rendering, name] of [
+      [dependency, "shop-tenure"],
+      [group, "app"],
+    ] as const) {
+      const deployment = rendering.get("Deployment", `${name}-witness`);
+      expect(environmentOf(deployment, "pod")["TENURE_GROUP"]).toBe(name);
+      const account = expect.objectContaining({ name: at(podSpecOf(deployment), "serviceAccountName") }) as unknown;
+      expect(at(rendering.get("RoleBinding", name), "subjects")).toContainEqual(account);
+    }
+  });
+
+  it("warns at installation about a group that is too large", () => {
+    const notesOf = (replicas: number): string =>
+      runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], JSON.stringify({ witness, replicas })).stdout;
+    expect(notesOf(5)).toContain("Warning: witness.enabled does not protect 5 replicas");
+    expect(notesOf(4)).not.toContain("does not protect");
+  });
+
+  it.each([
+    [{ image: { tag: "0.9.0" } }, "requires 0.10.0 or later"],
+    [{ lease: { fastRecovery: false } }, "needs fast recovery"],
+    [{ witness: { ...witness, podLabels: { "tenure/group": "app" } } }, "selects the application's pods"],
+  ])("rejects %j", (values, message) => {
+    expect(renderError({ values: { witness, ...values } })).toContain(message);
+  });
+});
+
+describe("tenure inject with witness.enabled", () => {
+  needs("helm");
+  const directory = mkdtempSync(join(tmpdir(), "tenure-witness-"));
+  afterAll(() => rmSync(directory, { recursive: true }));
+  const values = join(directory, "values.yaml");
+  writeFileSync(values, JSON.stringify({ witness }));
+  const args = [...GROUP, `--values=${values}`];
+  const env = () => ({ HELM_BIN: pathOf("helm"), HOME: directory });
+  const autoscaler = object("autoscaling/v2", "HorizontalPodAutoscaler", {
+    scaleTargetRef: { kind: "Deployment", name: "wiki" },
+  });
+
+  it.each([
+    [1, [], 1, []],
+    [1, [autoscaler], 2, []],
+    [3, [], 2, []],
+    [5, [], 2, ["witness"]],
+  ])("counts the witnesses for %i replicas (%#)", async (replicas, more, count, findings) => {
+    const { output, report } = await injected([workload({ spec: { replicas } }), ...more], args, env());
+    expect(at(output.get("Deployment", "lock-witness"), "spec", "replicas")).toBe(count);
+    expect(findingsOf(report)).toEqual(findings);
+  });
+
+  it("gives the witness the workload's account and pull secrets, but not its nodes", async () => {
+    const shared = { serviceAccountName: "wiki", imagePullSecrets: [{ name: "registry" }] };
+    const { output } = await injected([workload({ pod: { ...shared, nodeSelector: { spot: "true" } } })], args, env());
+    const spec = podSpecOf(output.get("Deployment", "lock-witness"));
+    expect(spec).toMatchObject(shared);
+    expect(at(spec, "nodeSelector")).toBeUndefined();
+    expect(await runInject(output.text, args, env())).toMatchObject({ status: 0, stdout: output.text });
+  });
+
+  it("opens a NetworkPolicy for the witness, and refuses an image without witnesses", async () => {
+    const from = [{ podSelector: { matchLabels: { "tenure/group": "lock" } } }];
+    const input = [workload(), networkPolicy({ ingress: [{ from }] })];
+    expect(await refused(input, args, env())).toContain("blocks ingress between the pods and the witness on port 7400");
+    const { output } = await injected(input, [...args, "--network-policy"], env());
+    expect(at(output.get("NetworkPolicy"), "spec", "ingress", 1, "from")).toEqual([
+      { podSelector: { matchLabels: { "tenure/witness": "lock" } } },
+    ]);
+    expect(await refused([workload()], [...args, "--image=tenure:0.9.0"], env())).toContain("0.10.0 or later");
+  });
+});
