@@ -1,6 +1,6 @@
 /**
  * One node fails, with the default settings. The first group loses both followers, the second its leader and one
- * follower, and the third its only pod.
+ * follower, and the third its only pod. So does the fourth, which has a witness on another node.
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -19,10 +19,10 @@ const RECOVERY_MS = 30_000;
 const PLUGIN = join(import.meta.dirname, "../../clients/kubectl/kubectl-tenure");
 
 /** Installs a group whose pod i runs on `nodes[i]`. Pod 0 starts first and so becomes the leader. */
-async function installOn(name: string, nodes: readonly string[]): Promise<Group> {
+async function installOn(name: string, nodes: readonly string[], ...args: readonly string[]): Promise<Group> {
   const group = await Group.prepare(name, STABLE);
   const { namespace } = group;
-  await group.install("StatefulSet", "--set=replicas=0");
+  await group.install("StatefulSet", "--set=replicas=0", ...args);
   const spec = { replicas: nodes.length, template: { spec: { schedulerName: "manual" } } };
   await namespace.kubectl("patch", "statefulset/app", "-p", JSON.stringify({ spec }));
   for (const [index, node] of nodes.entries()) {
@@ -32,10 +32,20 @@ async function installOn(name: string, nodes: readonly string[]): Promise<Group>
   return group;
 }
 
-async function waitForTickets({ namespace }: Group): Promise<void> {
+async function installWithWitness(): Promise<Group> {
+  const selector = `--set-json=witness.nodeSelector={"kubernetes.io/hostname":"${STABLE}"}`;
+  const values = ["--set=witness.enabled=true,networkPolicy.enabled=true,networkPolicy.openOtherPorts=true", selector];
+  const group = await installOn("tenure-witness", [FAILING], ...values);
+  await group.namespace.kubectl("scale", "deployment/app-witness", "--replicas=1");
+  await group.namespace.kubectl("rollout", "status", "deployment/app-witness");
+  await waitForTickets(group, 2);
+  return group;
+}
+
+async function waitForTickets({ namespace }: Group, count: number): Promise<void> {
   const path = "jsonpath={.metadata.annotations.tenure/tickets}";
   const check = async (): Promise<void> => {
-    expect((await namespace.kubectl("get", "lease", "app-peers", "-o", path)).split(" ")).toHaveLength(3);
+    expect((await namespace.kubectl("get", "lease", "app-peers", "-o", path)).split(" ")).toHaveLength(count);
   };
   await waitFor(check, 120_000, 500);
 }
@@ -43,10 +53,12 @@ async function waitForTickets({ namespace }: Group): Promise<void> {
 describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reason})`}`, () => {
   let groups: readonly Group[];
   let lost: Group;
+  let witnessed: Group;
 
   beforeAll(async () => {
-    [lost, ...groups] = await Promise.all([
+    [lost, witnessed, ...groups] = await Promise.all([
       installOn("tenure-lost", [FAILING]),
+      installWithWitness(),
       installOn("tenure-followers", [STABLE, FAILING, FAILING]),
       installOn("tenure-leader", [FAILING, FAILING, STABLE]),
     ]);
@@ -54,11 +66,11 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
 
   afterAll(async () => {
     await machine("up");
-    await Promise.all([lost, ...groups].map((group) => group.checkAndRemove()));
+    await Promise.all([lost, witnessed, ...groups].map((group) => group.checkAndRemove()));
   });
 
   it("recovers long before the group lease expires, whether the survivor was the leader or a follower", async () => {
-    await Promise.all(groups.map(waitForTickets));
+    await Promise.all(groups.map((group) => waitForTickets(group, 3)));
     const holders = await Promise.all(groups.map((group) => group.nextHolder(null)));
     expect(holders.map(({ name }) => name)).toEqual(["app-0", "app-0"]);
     await machine("halt", FAILING);
@@ -70,6 +82,20 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
       return next.name;
     });
     expect(await Promise.all(successors)).toEqual(["app-0", "app-2"]);
+  });
+
+  it("lets the replacement of the only pod lead without a wait if the group has a witness", async () => {
+    const { namespace } = witnessed;
+    const holder = await witnessed.nextHolder(null);
+    await machine("halt", FAILING);
+    await namespace.kubectl("delete", "pod", "app-0", "--force", "--grace-period=0");
+    await namespace.bind("app-0", STABLE);
+    await witnessed.nextHolder(holder);
+    const path = "jsonpath={.status.initContainerStatuses[0].state.running.startedAt}";
+    const startedAt = Date.parse(await namespace.kubectl("get", "pod", "app-0", "-o", path));
+    expectWithin("the recovery", Date.now() - startedAt, RECOVERY_MS);
+    const status = await namespace.kubectl("exec", "statefulset/app", "-c", "tenure", "--", "tenure", "status");
+    expect(status).toMatch(/^app-witness-\S+ +follower, witness +voter/mu);
   });
 
   it("starts the application after the loss of all pods, and recover ends the wait", async () => {
