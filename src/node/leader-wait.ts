@@ -6,6 +6,7 @@ import { MIN_RECOVERABLE_WAIT_MS } from "../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../base/types.ts";
 import type { LeaderWait } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
+import { NOTICE_GROUP_ID } from "../ports/group-lease.ts";
 import type { NodeEvent } from "../ports/observer.ts";
 import { leftMsUntil } from "./group-lease/bootstrap-wait.ts";
 import type { GroupLeaseManager } from "./group-lease/manager.ts";
@@ -82,7 +83,8 @@ export class LeaderWaitMonitor {
   /** Whether this pod has a long wait for a group that the Lease names, which is what `tenure recover` ends. */
   #isRecoverable({ leftMs }: LeaderWait, now: Now): boolean {
     const { groupLease } = this.#options;
-    const namesGroup = groupLease.observed?.object?.record?.isReleased === false;
+    const record = groupLease.observed?.object?.record;
+    const namesGroup = record?.isReleased === false && record.groupId !== NOTICE_GROUP_ID;
     return namesGroup && groupLease.bootstrapPlan(now) !== null && (leftMs ?? 0) >= MIN_RECOVERABLE_WAIT_MS;
   }
 

@@ -57,6 +57,8 @@ export class ReplicaManager {
   /** The job records of the group that this pod has left, until it enters another (J5). */
   #carriedJobs: readonly JobRecord[] = [];
   #isInTransition = false;
+  /** The disk had no room for a notice, and so has none for the release. */
+  #isWiped = false;
   #lastTransition: Promise<void> = Promise.resolve();
 
   constructor(options: ReplicaManagerOptions) {
@@ -219,6 +221,7 @@ export class ReplicaManager {
   /** Replaces the retired member on disk. A restart begins as a new incarnation, and first completes the release. */
   async storeRelease(release: Release): Promise<"stored" | "wiped"> {
     const { storage } = this.#options.node;
+    if (this.#isWiped) return "wiped";
     try {
       await storage.saveIdentity(this.#newIdentity(), release);
       return "stored";
@@ -226,6 +229,7 @@ export class ReplicaManager {
       if (!(error instanceof TenureError)) throw error;
       // A full disk must not prevent the release, for which the member only has to be gone.
       await storage.wipe();
+      this.#isWiped = true;
       return "wiped";
     }
   }

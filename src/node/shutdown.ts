@@ -61,7 +61,7 @@ class Departure {
   readonly #replica: Replica;
   readonly #options: ShutdownOptions;
   readonly #startedAtMs: number;
-  /** Runs while this member has neither a Raft leader nor responses from the API server. */
+  /** Runs while this member has neither a Raft leader nor a way to release the group. */
   readonly #timeout: RunningTimeout;
   #hasReportedWait = false;
 
@@ -83,7 +83,8 @@ class Departure {
     while (outcome === null && !replica.hasLeft) {
       const wasDraining: boolean | null = isDraining;
       isDraining = wasDraining !== false && features.some((each) => each.mayLeave?.(node.clock.now()) === false);
-      if (isDraining !== wasDraining) await replica.perform({ kind: "leave", isDraining });
+      if (isDraining !== wasDraining)
+        await replica.perform({ kind: "leave", drainMs: isDraining ? drainTimeoutMs : undefined });
       const now = node.clock.now();
       const hasStopped = !isDraining && !lock.drainer.isWaiting && lock.outstandingDeadline(now) === null;
       outcome = hasStopped ? this.#outcome(now) : null;
@@ -125,9 +126,9 @@ class Departure {
     if (isStoreAvailable && isTicketUsable) return "releaseWithTicket";
     // A stalled quorum can return at any time, but only the kubelet would end a wait for it.
     const isVoter = core.configuration.voters.some(({ name }) => name === node.name);
-    const hasProspect = hasTicket || core.isSoleVoter || (isVoter && node.hasGracePeriod === true);
-    if (!hasProspect && lock.leaderlessMs(now) > SHUTDOWN_TIMEOUT_MS) return "exit";
-    this.#timeout.setRunning(!isStoreAvailable);
+    const awaitsElection = core.isSoleVoter || (isVoter && node.hasGracePeriod === true);
+    if (!hasTicket && !awaitsElection && lock.leaderlessMs(now) > SHUTDOWN_TIMEOUT_MS) return "exit";
+    this.#timeout.setRunning(!isStoreAvailable || !(awaitsElection || nowMs < pledgeEnd));
     if (!this.#hasReportedWait) node.observer.observe({ kind: "waitingForLeader", why: NO_LEADER, leftMs: null });
     this.#hasReportedWait = true;
     return this.#timeout.hasExpired ? "exit" : null;
@@ -155,20 +156,29 @@ class Departure {
     const { core } = this.#replica;
     const { role, peers } = core.view(now);
     if (core.isClosed || !core.isSoleVoter || (role !== "leader" && core.members.length > 1)) return false;
-    // A closed group cannot renew its group lease, which therefore has to last for the drain.
-    if (this.#options.drainTimeoutMs > (this.#replica.groupLeaseLeftMs(now) ?? 0)) return false;
-    // A new leader knows nothing of a learner that was killed while it drained.
+    const { node, groupLease } = this.#options;
+    // Closing turns a replacement away, so a drain is worth that only if a kubelet could cut it short. A closed group
+    // cannot renew its group lease, which therefore has to last for the drain.
+    const longestDrainMs = node.hasGracePeriod === true ? (this.#replica.groupLeaseLeftMs(now) ?? 0) : 0;
+    if (this.#drainMs(now) > longestDrainMs || groupLease.lastError !== null) return false;
+    // A learner may have been killed, for example while it drained under the previous leader.
     const isLate = now.monotonicMs >= this.#startedAtMs + SHUTDOWN_REPLY_TIMEOUT_MS;
-    return peers.every(({ leaving, lastContactAt }) => leaving || (isLate && lastContactAt === null));
+    return peers.every(({ leaving, lastContactAt }) => leaving || (isLate && (lastContactAt ?? 0) < this.#startedAtMs));
+  }
+
+  /** The longest drain timeout in the group. */
+  #drainMs(now: Now): number {
+    const { peers } = this.#replica.core.view(now);
+    return Math.max(this.#options.drainTimeoutMs, ...peers.map(({ drainMs = 0 }) => drainMs));
   }
 
   /** Step 3. The member keeps running in memory, so that its applications can finish their drain. */
   async #giveNotice(now: Now): Promise<void> {
-    const { node, replicas, groupLease, drainTimeoutMs } = this.#options;
+    const { node, replicas, groupLease } = this.#options;
     const replica = this.#replica;
     const { leaseDurationMs, clockDrift } = node.timing;
     const longestLeaseMs = Math.max(replica.core.promise.largestMs, leaseDurationMs);
-    const durationMs = noticeDurationMs(longestLeaseMs, drainTimeoutMs, clockDrift);
+    const durationMs = noticeDurationMs(longestLeaseMs, this.#drainMs(now), clockDrift);
     const end = holderMs(now.holderMs + usableLeaseMs(durationMs, clockDrift));
     await replica.perform({ kind: "close", end, longestLeaseMs });
     if (!replica.core.isClosed) return;

@@ -1,6 +1,7 @@
 /** The last voter closes its group and shortens the Lease while its application may still be working (G9). */
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NOTICE_GROUP_ID } from "../../src/ports/group-lease.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
@@ -53,6 +54,47 @@ describe("the notice", () => {
     expect([hasNotice(world), world.core(0)?.lockView(world.clock.now()).held]).toEqual([false, expect.anything()]);
   });
 
+  it("is not written during a drain outside Kubernetes, so that a new pod can take over", async () => {
+    const options = { ...withDefaults(), hasGracePeriod: false };
+    const world = await NodeWorld.formed(1, options);
+    startWorkers(world);
+    void world.leave(0, DRAIN_MS);
+    await world.run(1_000);
+    await world.add(1, options);
+    await world.until("the new pod has joined", () => world.core(1) !== null, 3_000);
+  });
+
+  it("is not attempted while the API server fails, so that a new pod can take over", async () => {
+    const { world } = await working();
+    startWorkers(world);
+    world.setApiTiming(0, { ...UNREACHABLE, timeoutMs: 200 });
+    await world.until("a request has failed", () => world.node(0).groupLease.lastError !== null);
+    void world.leave(0, DRAIN_MS);
+    await world.run(1_000);
+    await world.add(1, withDefaults());
+    await world.until("the new pod leads", () => world.holders().includes(1), DRAIN_MS);
+  });
+
+  it("is written although a learner has just died", async () => {
+    const { world, application } = await working(5_000);
+    await world.add(1, { ...withDefaults(5_000), locksOnly: true });
+    await world.run(5_000);
+    await world.kill(1, "lost");
+    await world.run(3_500);
+    application.leader();
+    evict(world, 0);
+    expect(await replaceAll(world, 1)).toBeLessThanOrEqual(14_000);
+  });
+
+  it("is written, and followed by the release, although the disk is full", async () => {
+    const { world } = await working();
+    const full = new TenureError("storage_unreadable", "no space left on device");
+    vi.spyOn(world.node(0).options.storage, "saveIdentity").mockRejectedValue(full);
+    void world.leave(0);
+    await world.until("the group has given notice", () => hasNotice(world), 100);
+    await world.until("the group is released", () => recordOf(world)?.isReleased === true, 2_000);
+  });
+
   it("gives way to the release as soon as the last deadline has passed", async () => {
     const { world, deadlineMs } = await working(5_000);
     void world.leave(0);
@@ -99,17 +141,30 @@ describe("a closed group", () => {
     await world.until("the new pod leads", () => world.holders().includes(1), 1_600);
   });
 
-  it("grants nothing beyond its notice, although a member drains for longer", async () => {
-    const world = await FeatureWorld.formed(2, withDefaults());
-    const [leader, follower] = [world.leader(), world.follower()];
-    startWorkers(world, (pod) => pod === follower);
-    await world.run(15_000, 1_000);
-    evict(world, follower, 60_000, 90_000);
-    evict(world, leader, 0, 90_000);
-    await world.until("the group has given notice", () => hasNotice(world), 100);
-    await world.until("the group is released", () => recordOf(world)?.isReleased === true, 5_000);
+  it("lasts for the longest drain of its members", async () => {
+    const jobs = await JobPods.start(2, withDefaults());
+    const { world } = jobs;
+    const [leader = 0, follower = 0] = jobs.byRole;
+    await jobs.run(follower, { dueAt: jobs.now(), workMs: 8_000, outcome: "succeeded" });
+    evict(world, follower, DRAIN_MS, 30_000);
     await world.run(100);
-    expect(world.machine(follower).sidecar?.locks.local.holds ?? []).toEqual([]);
+    evict(world, leader, 0, 30_000);
+    await replaceAll(world, 2);
+    expect(jobs.records(world.leader()).map(({ state }) => state)).toEqual(["succeeded"]);
+  });
+
+  it("grants nothing beyond its notice to a learner that returns from a network partition", async () => {
+    const world = await FeatureWorld.formed(1, withDefaults());
+    await world.add(1, { ...withDefaults(), locksOnly: true });
+    startWorkers(world, (pod) => pod === 1);
+    await world.run(15_000, 1_000);
+    world.setApiTiming(1, UNREACHABLE);
+    world.isolate(1);
+    await world.run(100);
+    evict(world, 0, DRAIN_MS, 90_000);
+    await world.until("the group has given notice", () => hasNotice(world), 1_200);
+    world.heal();
+    await world.until("the group is released", () => recordOf(world)?.isReleased === true, 13_000);
   });
 
   it("does not stretch its lease beyond the one that it has stored", async () => {

@@ -79,6 +79,18 @@ describe("a member without a quorum or a ticket", () => {
   });
 });
 
+it("a survivor outside Kubernetes exits if it can read the group lease, but not write it", async () => {
+  const world = await NodeWorld.formed(2, { ...withDefaults(), hasGracePeriod: false });
+  await world.run(15_000, 1_000);
+  const survivor = world.follower();
+  const error = new TenureError("group_lease_unavailable", "no space left on device");
+  vi.spyOn(world.node(survivor).options.groupLease, "write").mockRejectedValue(error);
+  await world.kill(world.leader(), "lost");
+  await world.run(5_000);
+  const running = terminate(world, [survivor]);
+  await world.until("the pod has exited", () => running.size === 0, 11_000);
+});
+
 describe.each([true, false])("the last pod, with hasGracePeriod %s,", (hasGracePeriod) => {
   it.each([-100, 0, 5, 15])("releases the group after a stall of 25 s that begins %i ms after SIGTERM", async (ms) => {
     const world = await NodeWorld.formed(1, { ...withDefaults(), hasGracePeriod });

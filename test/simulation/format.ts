@@ -38,7 +38,7 @@ export function formatInput(input: Input): string {
     case "setTicketPolicy":
       return `ticket policy ${JSON.stringify(input.policy)}`;
     case "leave":
-      return input.isDraining === true ? "leave after the drain" : "leave";
+      return input.drainMs === undefined ? "leave" : "leave after the drain";
     case "close":
       return "close";
     case "change":

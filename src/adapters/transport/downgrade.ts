@@ -30,7 +30,7 @@ const FIELD_PROTOCOL_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["cause", 6],
   ["failedAgoMs", 6],
   ["podRevision", 6],
-  ["isDraining", 8],
+  ["drainMs", 8],
 ]);
 
 /** Returns null if the peer does not support the kind. */
@@ -39,7 +39,7 @@ export function downgradeMessage(protocolRevision: number, message: ElectionMess
   if (protocolRevision < MIN_PROTOCOL_REVISION_JOBS && isPart) return null;
   const isEarlyHandover = message.kind === "handover" && message.waitMs !== undefined;
   if (protocolRevision < MIN_PROTOCOL_REVISION_EARLY_HANDOVER && isEarlyHandover) return null;
-  const isDraining = message.kind === "appendReply" && message.isDraining === true;
+  const isDraining = message.kind === "appendReply" && message.drainMs !== undefined;
   if (protocolRevision < MIN_PROTOCOL_REVISION_DRAINING && isDraining && message.leaving)
     return downgradeMessage(protocolRevision, { ...message, leaving: false });
   const unpledged = protocolRevision < MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE ? withoutSnapshotPledge(message) : message;

@@ -6,6 +6,7 @@
 import * as v from "valibot";
 import {
   MAX_APPEND_ENTRIES,
+  MAX_DRAIN_TIMEOUT_MS,
   MAX_GROUP_LEASE_DURATION_MS,
   MAX_LEASE_DURATION_MS,
   MAX_MEMBERS,
@@ -92,7 +93,7 @@ const appendReply: Schema<AppendReply> = v.object({
   failedAgoMs: v.exactOptional(count),
   podRevision: v.exactOptional(podRevision),
   leaving: flag,
-  isDraining: v.exactOptional(v.literal(true)),
+  drainMs: v.exactOptional(durationUpTo(MAX_DRAIN_TIMEOUT_MS)),
   groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
   pledge: v.exactOptional(v.object({ ticket, leftMs: durationMs, discarded: list(ticket, 0, MAX_MEMBERS) })),

@@ -345,7 +345,7 @@ export class Core {
         return;
       case "leave":
         state.leaving = true;
-        state.isDraining = input.isDraining === true;
+        state.drainMs = input.drainMs;
         return replyToLeader(state, now, out);
       case "close":
         return state.close(input.end, input.longestLeaseMs);

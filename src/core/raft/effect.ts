@@ -71,7 +71,7 @@ export type Input =
       readonly prefersOwnRevision: boolean;
     }
   /** This node is shutting down permanently. Its replies request its demotion while it drains, and then its removal. */
-  | { readonly kind: "leave"; readonly isDraining?: boolean }
+  | { readonly kind: "leave"; readonly drainMs?: number | undefined }
   /**
    * The group takes no new members or voters, and grants nothing beyond `end` (G9). Ignored unless this node is the
    * only voter, and has promised no longer lease than `longestLeaseMs`.

@@ -162,7 +162,7 @@ function reply(
     ...(failedAgoMs < FAILURE_MEMORY_MS && { failedAgoMs }),
     ...(state.revision !== null && { podRevision: state.revision }),
     leaving,
-    ...(state.isDraining && { isDraining: state.isDraining }),
+    ...(state.drainMs !== undefined && { drainMs: state.drainMs }),
     groupLeaseLeftMs,
     origin,
   };

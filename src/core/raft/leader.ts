@@ -118,7 +118,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   // The next append has a leaving voter discard its ticket, which its removal waits for (R5).
   const needsWaiver = reply.leaving && !progress.leaving && reply.pledge !== undefined;
   progress.leaving = reply.leaving;
-  progress.isDraining = reply.isDraining === true;
+  progress.drainMs = reply.drainMs;
   progress.origin = reply.origin;
   progress.originReceivedAt = now.holderMs;
   if (!reply.accepted) {

@@ -150,8 +150,8 @@ export interface AppendReply {
   readonly podRevision?: string;
   /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
-  /** The leaving sender still uses named locks, so it requests only to lose its vote for now. Added in 0.10.0. */
-  readonly isDraining?: true;
+  /** The leaving sender may use named locks for this long, and requests only its demotion for now. Added in 0.10.0. */
+  readonly drainMs?: number;
   /**
    * The remaining validity of the sender's group lease at the time of the reply, or 0. It lets a leader that cannot
    * reach the API server continue (docs/internals/group-lease.md#g2).

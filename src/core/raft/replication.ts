@@ -63,7 +63,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
       isLegacy: false,
       supportsStretch: false,
       supportsEarlyHandover: false,
-      isDraining: false,
+      drainMs: undefined,
       ticket: null,
       origin: null,
       originReceivedAt: holderMs(0),

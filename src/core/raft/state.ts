@@ -91,7 +91,7 @@ export interface Progress {
   revision: string | null;
   readonly joinOrder: number;
   leaving: boolean;
-  isDraining: boolean;
+  drainMs: number | undefined;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   isLegacy: boolean;
   /** The member runs 0.7.0 or later, which does not pass a stretched TTL on to its clients. */
@@ -229,8 +229,8 @@ export class CoreState {
   hasClientId = false;
   /** Whether this node has requested its removal from the group. */
   leaving = false;
-  /** Whether that removal has to wait for its named locks. */
-  isDraining = false;
+  /** The drain timeout, while that removal has to wait for named locks. */
+  drainMs: number | undefined;
   /** See the input `close`. */
   isClosed = false;
   /** No lock is held after this time (docs/internals/group-lease.md#g4). */

@@ -51,8 +51,8 @@ export interface PeerView {
   /** Identifies the member's process. Null before its first reply. */
   readonly bootId: number | null;
   readonly leaving: boolean;
-  /** The leaving member still uses named locks. */
-  readonly isDraining: boolean;
+  /** The drain timeout of a leaving member that still uses named locks. */
+  readonly drainMs?: number | undefined;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   readonly isLegacy: boolean;
 }
@@ -168,7 +168,7 @@ function peersOf(state: CoreState, { progress, lease }: Leadership, now: Now): r
     revision: peer.revision,
     bootId: peer.origin?.bootId ?? null,
     leaving: peer.leaving,
-    isDraining: peer.isDraining,
+    drainMs: peer.drainMs,
     isLegacy: peer.isLegacy,
   }));
 }

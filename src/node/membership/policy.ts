@@ -238,11 +238,11 @@ function awaitsTicket({ view, voters, publishedTickets }: Group): boolean {
 
 /** A member that is draining its named locks only loses its vote, so that no quorum depends on it if it is killed. */
 function removeLeaver(group: Group): MemberChange | null {
-  const leavers = group.others.filter(({ leaving, isDraining, isVoter }) => leaving && (isVoter || !isDraining));
+  const leavers = group.others.filter(({ leaving, drainMs, isVoter }) => leaving && (isVoter || drainMs === undefined));
   if (leavers.length === 0) return null;
   const removable = leavers.find((leaver) => canDrop(group.voters, leaver));
   if (removable === undefined) return demoteUnresponsive(group);
-  return { kind: removable.isDraining ? "demote" : "remove", id: removable.member.id };
+  return { kind: removable.drainMs === undefined ? "remove" : "demote", id: removable.member.id };
 }
 
 function addJoiner({ others, joiners, self, timing }: Group): MemberChange | null {

@@ -161,7 +161,7 @@ it("0.9.0 is sent no early handover, and no request to remove a member that is s
   );
   assert(handover !== undefined && reply !== undefined, "the golden frames exist");
   expect(downgradeMessage(7, messageOf(handover))).toBeNull();
-  expect(sentTo(7, messageOf(reply))).toEqual({ ...reply.value, leaving: false, isDraining: undefined });
+  expect(sentTo(7, messageOf(reply))).toEqual({ ...reply.value, leaving: false, drainMs: undefined });
   expect([handover, reply].map((frame) => sentTo(8, messageOf(frame)))).toEqual([handover.value, reply.value]);
 });
 

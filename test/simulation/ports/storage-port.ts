@@ -79,6 +79,7 @@ export class SimulatedStorage implements Storage {
   #loaded = false;
   #busy = false;
   #closed = false;
+  #isWiped = false;
   #failure: TenureError | null = null;
 
   constructor(sidecar: NodeProcess, disk: Disk, env: Environment) {
@@ -134,6 +135,8 @@ export class SimulatedStorage implements Storage {
   }
 
   wipe(): Promise<void> {
+    check(!this.#isWiped, "storage", () => `n${this.#sidecar.machine.position} wipes its disk twice`);
+    this.#isWiped = true;
     this.#failure = null;
     return this.#write(() => {
       this.#disk = this.#sidecar.machine.wipe();

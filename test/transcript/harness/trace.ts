@@ -130,7 +130,7 @@ export function describeInput(input: Input): string {
     case "setTicketPolicy":
       return "ticket policy";
     case "leave":
-      return input.isDraining === true ? "leave after the drain" : "leave";
+      return input.drainMs === undefined ? "leave" : "leave after the drain";
     case "close":
       return "close";
     case "change":

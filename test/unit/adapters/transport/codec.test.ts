@@ -117,7 +117,6 @@ describe("frame validation", () => {
     "podRevision",
     "view",
     "pledge",
-    "isDraining",
   ]);
 
   it.each(strict)("$what: rejects a missing or mistyped field", (each) => {

@@ -123,7 +123,6 @@ export function inputOf(scenario: Scenario): MembershipInput {
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
         durableStretch: 1,
         supportsStretch: true,
-        isDraining: false,
         eligible: true,
         locksOnly: false,
         wantsLock: true,
