@@ -157,10 +157,10 @@ class Departure {
     const { role, peers } = core.view(now);
     if (core.isClosed || !core.isSoleVoter || (role !== "leader" && core.members.length > 1)) return false;
     const { node, groupLease } = this.#options;
-    // Closing turns a replacement away, so a drain is worth that only if a kubelet could cut it short. A closed group
-    // cannot renew its group lease, which therefore has to last for the drain.
-    const longestDrainMs = node.hasGracePeriod === true ? (this.#replica.groupLeaseLeftMs(now) ?? 0) : 0;
-    if (this.#drainMs(now) > longestDrainMs || groupLease.lastError !== null) return false;
+    // A replacement could take over during a drain, so the group closes then only if a notice is likely to help.
+    // A closed group cannot renew its group lease, which therefore has to last for the drain.
+    const isUseful = node.hasGracePeriod === true && groupLease.lastError === null;
+    if (this.#drainMs(now) > (isUseful ? (this.#replica.groupLeaseLeftMs(now) ?? 0) : 0)) return false;
     // A learner may have been killed, for example while it drained under the previous leader.
     const isLate = now.monotonicMs >= this.#startedAtMs + SHUTDOWN_REPLY_TIMEOUT_MS;
     return peers.every(({ leaving, lastContactAt }) => leaving || (isLate && (lastContactAt ?? 0) < this.#startedAtMs));

@@ -75,6 +75,35 @@ describe("the notice", () => {
     await world.until("the new pod leads", () => world.holders().includes(1), DRAIN_MS);
   });
 
+  it("is written 3 s after the response to a renewal was lost", async () => {
+    const { world } = await working(5_000);
+    startWorkers(world);
+    await world.run(70_000, 1_000);
+    const store = world.node(0).options.groupLease;
+    const write = store.write.bind(store);
+    vi.spyOn(store, "write").mockImplementationOnce(async (...request) => {
+      await write(...request);
+      throw new TenureError("group_lease_unavailable", "the request timed out");
+    });
+    await world.until("a write has failed", () => world.node(0).groupLease.lastError !== null, 120_000);
+    await world.run(3_000);
+    evict(world, 0, DRAIN_MS);
+    expect(await replaceAll(world, 1)).toBeLessThanOrEqual(14_000);
+  });
+
+  it("is written by a native sidecar whose last request failed just before SIGTERM", async () => {
+    const { world } = await working(5_000);
+    startWorkers(world);
+    world.setApiTiming(0, UNREACHABLE);
+    await world.run(30_000, 500);
+    const read = vi.spyOn(world.node(0).options.groupLease, "read");
+    await world.until("a request has been sent", () => read.mock.calls.length > 0, 3_000);
+    await world.run(1);
+    world.setApiTiming(0, { requestMs: 30, responseMs: 30, timeoutMs: 20_000 });
+    evict(world, 0);
+    expect(await replaceAll(world, 1)).toBeLessThanOrEqual(14_000);
+  });
+
   it("is written although a learner has just died", async () => {
     const { world, application } = await working(5_000);
     await world.add(1, { ...withDefaults(5_000), locksOnly: true });

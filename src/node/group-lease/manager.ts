@@ -312,7 +312,8 @@ export class GroupLeaseManager {
     const observedExpiry = groupId === undefined ? null : this.#tracker.expiryOf(groupId);
     const [observed, retryAt, random] = [this.observed, this.#retryAt, this.#random];
     const group = this.#withLatestExpiry(state.group);
-    return { ...state, group, observed, retryAt, random, observedExpiry, clockDrift };
+    const hasWriteFailed = this.#errors.write !== null;
+    return { ...state, group, observed, retryAt, hasWriteFailed, random, observedExpiry, clockDrift };
   }
 
   async #execute(action: Exclude<GroupLeaseAction, { readonly kind: "wait" }>): Promise<void> {

@@ -74,6 +74,8 @@ export interface PolicyInput extends LocalState {
   readonly observed: ObservedLease | null;
   /** When to read again after a failed request or a write conflict. Null if `observed` is believed to be current. */
   readonly retryAt: MonotonicMs | null;
+  /** Only another write can show that the store accepts them again. */
+  readonly hasWriteFailed?: boolean;
   /** Jitter in [0, 1), so that pods do not read in lockstep. */
   readonly random: number;
   /** The expiry of the group that the Lease names, which may be another group. Null if it is unknown. */
@@ -251,7 +253,7 @@ function mayRenew(group: LocalGroup, record: GroupRecord | null, now: Now): bool
 
 /** The Raft leader renews first. Followers wait longer, so they write only if the leader cannot (G3). */
 function isRenewalDue(
-  { observed, clockDrift, durationMs }: ObservedInput,
+  { observed, clockDrift, durationMs, hasWriteFailed }: ObservedInput,
   group: LocalGroup,
   record: GroupRecord | null,
   now: Now,
@@ -269,6 +271,7 @@ function isRenewalDue(
   const { holder, isVacant } = group;
   const isNewHolder = holder === null ? isVacant && record.holder !== null : holder.token !== record.holder?.token;
   return (
+    hasWriteFailed === true ||
     group.leader !== record.leader ||
     ageMs >= renewalIntervalMs(group, record, clockDrift) ||
     // An early probe refreshes the token as well as a read would, and saves that request.
