@@ -268,16 +268,18 @@ function isRenewalDue(
   if (group.role === "follower") return leftMs <= usableMs / 4 || ageMs >= usableMs / 2;
   if (needsTicketWrite(group.ticketPlan, record) || leftMs <= usableMs / 2) return true;
   if (group.expectsRevocation) return false;
-  const { holder, isVacant } = group;
-  const isNewHolder = holder === null ? isVacant && record.holder !== null : holder.token !== record.holder?.token;
   return (
     hasWriteFailed === true ||
     group.leader !== record.leader ||
     ageMs >= renewalIntervalMs(group, record, clockDrift) ||
     // An early probe refreshes the token as well as a read would, and saves that request.
     (now.monotonicMs >= observed.tokenCachedUntil && ageMs >= group.probeIntervalMs / 2) ||
-    ((isNewHolder || durationMs > record.durationMs) && ageMs >= MIN_WRITE_INTERVAL_MS)
+    ((isNewHolder(group, record) || durationMs > record.durationMs) && ageMs >= MIN_WRITE_INTERVAL_MS)
   );
+}
+
+function isNewHolder({ holder, isVacant }: LocalGroup, record: GroupRecord): boolean {
+  return holder === null ? isVacant && record.holder !== null : holder.token !== record.holder?.token;
 }
 
 function renewal({ observed, durationMs }: ObservedInput, group: LocalGroup, now: Now): GroupLeaseAction {
