@@ -10,6 +10,12 @@ import { at, CHART, environmentOf, needs, podOf, podSpecOf, render, renderError,
 import { parentChart } from "./support/parent-chart.ts";
 
 const witness = { enabled: true };
+const pinned = { ...witness, nodeSelector: { pool: "stable" } };
+const AVOIDS_STABLE_POOL = {
+  preferredDuringSchedulingIgnoredDuringExecution: [
+    { weight: 100, preference: { matchExpressions: [{ key: "pool", operator: "NotIn", values: ["stable"] }] } },
+  ],
+};
 
 describe("witness.enabled", () => {
   needs("helm");
@@ -65,6 +71,22 @@ describe("witness.enabled", () => {
     const spec = podSpecOf(witnessOf(values));
     expect([at(spec, "nodeSelector"), at(spec, "tolerations")]).toEqual(Object.values(placement));
     expect(JSON.stringify(at(spec, "affinity", "podAntiAffinity"))).toContain('"tenure/group":"app"');
+  });
+
+  it("keeps the application off the witness's nodes, unless it has a node affinity", () => {
+    const affinityOf = (affinity: object): unknown => {
+      const rendering = render({ values: { witness: pinned, workload: { kind: "Deployment", affinity } } });
+      return at(podSpecOf(rendering.get("Deployment", "app")), "affinity", "nodeAffinity");
+    };
+    expect(affinityOf({})).toEqual(AVOIDS_STABLE_POOL);
+    const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [] };
+    expect(affinityOf({ nodeAffinity })).toEqual(nodeAffinity);
+  });
+
+  it("reports a node selector for a witness that is not enabled", () => {
+    const values = JSON.stringify({ witness: { ...pinned, enabled: false } });
+    const { stdout } = runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], values);
+    expect(stdout).toContain("witness.nodeSelector has no effect");
   });
 
   it("works in a dependency and in a group for injection, with an account that has the sidecar's permissions", () => {
@@ -127,6 +149,13 @@ describe("tenure inject with witness.enabled", () => {
     expect(spec).toMatchObject(shared);
     expect(at(spec, "nodeSelector")).toBeUndefined();
     expect(await runInject(output.text, args, env())).toMatchObject({ status: 0, stdout: output.text });
+  });
+
+  it("keeps the workload off the witness's nodes", async () => {
+    const file = join(directory, "pinned.yaml");
+    writeFileSync(file, JSON.stringify({ witness: pinned }));
+    const { output } = await injected([workload()], [...GROUP, `--values=${file}`], env());
+    expect(at(podSpecOf(output.get("Deployment", "wiki")), "affinity", "nodeAffinity")).toEqual(AVOIDS_STABLE_POOL);
   });
 
   it("opens a NetworkPolicy for the witness, and refuses an image without witnesses", async () => {

@@ -90,6 +90,15 @@ spec:
       {{- $term := dict "weight" 100 "podAffinityTerm" (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector) }}
       {{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list $term)) }}
       {{- end }}
+      {{- if and .Values.witness.enabled .Values.witness.nodeSelector (not $affinity.nodeAffinity) }}
+      {{- /* A pod that is scheduled before the witness could otherwise take the only node that the witness can use. */}}
+      {{- $terms := list }}
+      {{- range $key, $value := .Values.witness.nodeSelector }}
+      {{- $expression := dict "key" $key "operator" "NotIn" "values" (list (toString $value)) }}
+      {{- $terms = append $terms (dict "weight" 100 "preference" (dict "matchExpressions" (list $expression))) }}
+      {{- end }}
+      {{- $_ := set $affinity "nodeAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" $terms) }}
+      {{- end }}
       {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}

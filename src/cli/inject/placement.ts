@@ -27,6 +27,17 @@ export function spreadPods(workload: Workload, group: string, report: Report): v
   report.changed(workload.title, "the scheduler now spreads the pods across nodes and zones where it can");
 }
 
+/** Adds the chart's preference for nodes that the witness does not select, unless the pod has a node affinity. */
+export function avoidNodesOf({ spec: witness }: Pod, { spec }: Pod): void {
+  if (!isRecord(witness.nodeSelector) || !isEmpty(fieldOf(spec.affinity, "nodeAffinity"))) return;
+  const terms = Object.entries(witness.nodeSelector).map(([key, value]) => ({
+    weight: 100,
+    preference: { matchExpressions: [{ key, operator: "NotIn", values: [value] }] },
+  }));
+  const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: terms };
+  spec.affinity = Object.assign(isRecord(spec.affinity) ? spec.affinity : {}, { nodeAffinity });
+}
+
 /** The pods cannot start before the certificate Job has run. A choice of nodes in the group's values is kept. */
 export function placeLike({ spec: job }: Pod, { spec: member }: Pod): void {
   const own = itemsOf(job.tolerations);

@@ -3,6 +3,7 @@ import { MAX_VOTERS } from "../../base/limits.ts";
 import type { Group } from "./group.ts";
 import { checkNetwork, openPorts, portNamesOf } from "./network.ts";
 import type { Options } from "./options.ts";
+import { avoidNodesOf } from "./placement.ts";
 import type { Report } from "./report.ts";
 import { Autoscaler } from "./schemas.ts";
 import { accountOf, isWitness, labelsOf, neighborsOfKind, type Workload, workloadsIn } from "./workload.ts";
@@ -32,6 +33,7 @@ export function adaptWitness(group: Group, members: readonly Workload[], options
   }
   // Only the members' accounts get the sidecar's permissions.
   witness.pod.spec.serviceAccountName = accountOf(first);
+  for (const member of members) avoidNodesOf(witness.pod, member.pod);
   const placed = { ...witness, neighbors: first.neighbors };
   const links = members.flatMap((member): [Workload, Workload][] => [
     [member, placed],
