@@ -163,7 +163,9 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
     await deleteWorkload();
     await apply(plain(4));
     const kinds = "service,pdb,job,cronjob,role,rolebinding,serviceaccount";
-    await kubectl("delete", kinds, "--selector=app.kubernetes.io/name=tenure,app.kubernetes.io/instance=store-lock");
+    const group = "--selector=app.kubernetes.io/name=tenure,app.kubernetes.io/instance=store-lock";
+    await kubectl("delete", "deployment", group, "--cascade=foreground");
+    await kubectl("delete", kinds, group);
     await waitUntilServing(4, 1);
     expect(await kubectl("get", kinds, "-o=name")).not.toContain("store-lock");
     expect(await findViolations()).toEqual([]);
