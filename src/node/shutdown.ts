@@ -159,7 +159,8 @@ class Departure {
     const { node, groupLease } = this.#options;
     // A replacement could take over during a drain, so the group closes then only if a notice is likely to help.
     // A closed group cannot renew its group lease, which therefore has to last for the drain.
-    const isUseful = node.hasGracePeriod === true && groupLease.lastError === null;
+    const isStoreAvailable = groupLease.lastError === null && groupLease.failingMs(now) < RECENT_RESPONSE_MS;
+    const isUseful = node.hasGracePeriod === true && isStoreAvailable;
     if (this.#drainMs(now) > (isUseful ? (this.#replica.groupLeaseLeftMs(now) ?? 0) : 0)) return false;
     // A learner may have been killed, for example while it drained under the previous leader.
     const isLate = now.monotonicMs >= this.#startedAtMs + SHUTDOWN_REPLY_TIMEOUT_MS;

@@ -75,6 +75,17 @@ describe("the notice", () => {
     await world.until("the new pod leads", () => world.holders().includes(1), DRAIN_MS);
   });
 
+  it("is not attempted while a request hangs, so that a new pod can take over", async () => {
+    const { world } = await working();
+    startWorkers(world);
+    world.setApiTiming(0, { ...UNREACHABLE, timeoutMs: 20_000 });
+    await world.until("a request hangs", () => world.node(0).groupLease.failingMs(world.clock.now()) > 3_000, 60_000);
+    void world.leave(0, DRAIN_MS);
+    await world.run(1_000);
+    await world.add(1, withDefaults());
+    await world.until("the new pod leads", () => world.holders().includes(1), DRAIN_MS);
+  });
+
   it("is written 3 s after the response to a renewal was lost", async () => {
     const { world } = await working(5_000);
     startWorkers(world);
@@ -100,6 +111,8 @@ describe("the notice", () => {
     await world.until("a request has been sent", () => read.mock.calls.length > 0, 3_000);
     await world.run(1);
     world.setApiTiming(0, { requestMs: 30, responseMs: 30, timeoutMs: 20_000 });
+    const error = new TenureError("group_lease_unavailable", "the server is starting");
+    vi.spyOn(world.node(0).options.groupLease, "write").mockRejectedValueOnce(error);
     evict(world, 0);
     expect(await replaceAll(world, 1)).toBeLessThanOrEqual(14_000);
   });

@@ -218,6 +218,8 @@ export class GroupLeaseManager {
   /** Shortens the Lease of a closed group (G9), in the background until the next `stop`. The loop must have stopped. */
   giveNotice(release: Release, durationMs: number): void {
     this.#isStopped = false;
+    // The backoff from an earlier outage could outlast the pod.
+    this.#retryMs = MIN_RETRY_MS;
     const notice = (record: GroupRecord): GroupRecord | null => noticeOver(record, release, durationMs);
     this.#running = this.#endGroup(notice, () => this.#isStopped).catch((error: unknown) => this.#options.fail(error));
   }
