@@ -283,7 +283,8 @@ describe("waivers (R5)", () => {
     voter.step({ kind: "leave" });
     expect(voter.core.ticket.id).toBe(ticketOf(0));
     const node = leader();
-    const effects = node.receive(1, appendReply(node.view.term, { round: 0, leaving: true }));
+    const pledge = { ticket: ticketOf(1), leftMs: W, discarded: [] };
+    const effects = node.receive(1, { ...appendReply(node.view.term, { round: 0, leaving: true }), pledge });
     expect(only(effects, "appendRequest").pledge?.waive).toBe(true);
   });
 
