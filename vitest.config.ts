@@ -14,8 +14,11 @@ const PROCESS_TESTS = [
   "test/{process,chaos,clients,bank}/**/*.test.ts",
   "test/unit/adapters/transport/rotation.test.ts",
 ];
-/** These tests keep two cores busy while they renew leases, so only tests at the lowest priority run beside them. */
-const CAPACITY_TESTS = ["test/process/{capacity,limits}.test.ts", "test/clients/pauses/pauses.test.ts"];
+/**
+ * Only tests at the lowest priority run beside these. Most keep two cores busy while they renew leases, and the quick
+ * start has the fixed waits of its page.
+ */
+const CAPACITY_TESTS = ["test/process/{capacity,limits,quick-start}.test.ts", "test/clients/pauses/pauses.test.ts"];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "quorum-loss", "reboot", "restricted", "singleton", "workloads"].map(
