@@ -70,7 +70,7 @@ const SHARED_PROCESS = {
 };
 
 /** These tests run at the lowest priority, so they can take many times longer than on an idle machine. */
-const SIMULATED_TIMEOUT_MS = 1_800_000;
+const SIMULATED_TIMEOUT_MS = 3_600_000;
 
 const SIMULATED = {
   ...SHARED_PROCESS,
