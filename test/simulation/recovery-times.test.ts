@@ -5,8 +5,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { evict, replaceAll, startWorkers } from "../integration/support/kubelet.ts";
 import { UNREACHABLE } from "./ports/memory-group-lease.ts";
-import { NodeWorld } from "./node-world.ts";
+import { FeatureWorld, NodeWorld } from "./node-world.ts";
 
 const PAGE = join(import.meta.dirname, "..", "..", "docs", "concepts", "failure-modes.md");
 const D = 2_000;
@@ -21,12 +22,13 @@ const TOLERANCE_MS = 50;
 const TOLERANCE = 0.01;
 const IMMEDIATE_MS = 100;
 const LONGEST_MS = 700_000;
+const EVICTED = "All pods are killed 2 s after SIGTERM";
 
 /** Returns the time without a leader in ms or, for a "No interruption for" cell, how long leadership continues. */
 type Scenario = (world: NodeWorld, size: number) => Promise<number>;
 
-async function settled(size: number, agedMs = 0): Promise<NodeWorld> {
-  const world = await NodeWorld.formed(size, DEFAULTS);
+async function settled(size: number, agedMs: number, usesLocks: boolean): Promise<NodeWorld> {
+  const world = await (usesLocks ? FeatureWorld : NodeWorld).formed(size, DEFAULTS);
   await world.run(SETTLED_MS + agedMs);
   return world;
 }
@@ -98,6 +100,13 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     await replace(world, size);
     return untilHeld(world);
   },
+  [EVICTED]: async (world, size) => {
+    // Without named locks, the default lease is short enough for an ordinary release.
+    startWorkers(world, () => true);
+    await world.run(5 * D);
+    for (const ordinal of world.ordinals()) evict(world, ordinal);
+    return replaceAll(world, size);
+  },
   "The API server is unavailable": async (world) => {
     const fromMs = world.clock.nowMs;
     for (const ordinal of world.ordinals()) world.setApiTiming(ordinal, UNREACHABLE);
@@ -159,7 +168,7 @@ describe("the documented recovery times", () => {
     const measured: number[] = [];
     // Inject the failure at several points in the renewal cycle.
     for (const agedMs of [0, 13_700, 31_300, 54_900])
-      measured.push((await scenario?.(await settled(size, agedMs), size)) ?? Infinity);
+      measured.push((await scenario?.(await settled(size, agedMs, row === EVICTED), size)) ?? Infinity);
     const stated = timeIn(text);
     const [least, most] = [Math.min(...measured), Math.max(...measured)];
     if (text.startsWith("No interruption for"))
