@@ -2,7 +2,7 @@
  * The demo's safety check: at most one holder at a time, and increasing fencing tokens. The check compares the
  * intervals in which workers were allowed to write, so an overlap is a violation even if no two writes collided.
  */
-import { violationsOf } from "../test/chaos/oracle.ts";
+import { violationsOf } from "../test/support/oracle.ts";
 import type { Tenure } from "./history.ts";
 
 /** Returns one message for each violation in the history. */

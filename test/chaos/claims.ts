@@ -5,7 +5,8 @@
  * application continues, because the sidecar still reserves the lock for it. The next application in the same pod can
  * end that claim.
  */
-import type { Claim, Keep } from "./record.ts";
+import type { Keep } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 import type { Report } from "./witness-protocol.ts";
 
 interface Held extends Claim {

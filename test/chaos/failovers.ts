@@ -3,7 +3,8 @@
  * application claims a new token. A gap is any interval that no claim covers.
  */
 import { type FaultKind, SLOW_KINDS } from "./kinds.ts";
-import type { Claim, FaultRecord, Interval } from "./record.ts";
+import type { FaultRecord, Interval } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 
 export interface Failover {
   /** "several" means that other faults were also active during the failover. */

@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { failoversOf, gapsOf } from "./failovers.ts";
 import type { FaultKind } from "./kinds.ts";
 import { livenessOf } from "./liveness.ts";
-import type { Claim, FaultRecord } from "./record.ts";
+import type { FaultRecord } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 
 const NAMES = ["a", "b", "c"];
 const BOUNDS = { faultMs: 1_000, healMs: 2_000, settleMs: 500 };

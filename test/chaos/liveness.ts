@@ -6,7 +6,8 @@
  * impaired. The bound is longer if the quorum was only just restored, because its pods must reconnect first. An
  * interval that ends without a holder before its bound is counted as cut short, and is not a failure.
  */
-import type { Claim, FaultRecord, Interval } from "./record.ts";
+import type { FaultRecord, Interval } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 
 export interface Bounds {
   /** The bound if the quorum was already intact. */

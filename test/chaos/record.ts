@@ -4,15 +4,6 @@
  */
 import type { FaultKind } from "./kinds.ts";
 
-/** The interval during which one application considered itself the holder of one token. A stop report shortens it. */
-export interface Claim {
-  /** See `holderName`. */
-  readonly name: string;
-  readonly token: number;
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
-
 /** After a release with a keep time, no client may acquire the lock before `untilMs`. */
 export interface Keep {
   readonly name: string;

@@ -14,7 +14,7 @@ import { LockHistory } from "./lock-history.ts";
 import { type MissingCapabilities, missingCapabilities } from "./capabilities.ts";
 import { type Host, Network } from "./network.ts";
 import { Pod } from "./pod.ts";
-import type { Claim } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 import { Sandbox } from "./sandbox.ts";
 import { run, tryRun } from "./shell.ts";
 import { within } from "./wait.ts";

@@ -4,7 +4,8 @@
  */
 import { gapsOf } from "./failovers.ts";
 import { type FaultKind, isBurst, rowOf } from "./kinds.ts";
-import type { Claim, FaultRecord, Interval } from "./record.ts";
+import type { FaultRecord, Interval } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 
 export interface TimelineInput {
   readonly title: string;

@@ -1,7 +1,8 @@
 /** The histories of all named locks and partitions of a run, with the progress and coverage checks. */
 import { isBurst } from "./kinds.ts";
 import { LockHistory } from "./lock-history.ts";
-import { type Claim, type FaultRecord, podOf } from "./record.ts";
+import { type FaultRecord, podOf } from "./record.ts";
+import type { Claim } from "../support/oracle.ts";
 import {
   burstNames,
   MAX_BURST_LOCKS,

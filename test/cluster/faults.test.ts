@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Claim } from "../chaos/record.ts";
+import type { Claim } from "../support/oracle.ts";
 import { Group } from "./support/group.ts";
 import { machine, faultSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";

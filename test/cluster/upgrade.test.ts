@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
-import type { Claim } from "../chaos/record.ts";
+import type { Claim } from "../support/oracle.ts";
 import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
 import { Group } from "./support/group.ts";
 import { IMAGE, loadReleased, faultSkipReason } from "./support/kubernetes.ts";

@@ -2,8 +2,7 @@
 import { expect } from "vitest";
 import { CHART } from "../../chart/support/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
-import { violationsOf } from "../../chaos/oracle.ts";
-import type { Claim } from "../../chaos/record.ts";
+import { type Claim, violationsOf } from "../../support/oracle.ts";
 import type { Report } from "../../chaos/witness-protocol.ts";
 import { CODE, IMAGE, machine, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";

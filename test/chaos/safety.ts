@@ -1,11 +1,11 @@
 /**
- * The safety checker. It verifies that a lock never has more than one holder, that tokens increase, that no stale write
- * is accepted, and that an isolated holder stops in time. Even a microsecond of overlap is a violation, because a slow
- * machine can delay responses but cannot make two grants valid at the same time.
+ * The safety checks of a chaos run. Besides the rules of the oracle, they verify that keep times are respected, that no
+ * stale write is accepted, and that an isolated holder stops in time.
  */
+import { type Claim, title, violationsOf } from "../support/oracle.ts";
 import type { Ledger } from "./ledger.ts";
 import type { LockHistory } from "./lock-history.ts";
-import { type Claim, type FaultRecord, type Keep, podOf } from "./record.ts";
+import { type FaultRecord, type Keep, podOf } from "./record.ts";
 
 /**
  * Every safety check for one lock: the default lock, a named lock or a partition.
@@ -23,43 +23,6 @@ export function violationsOfLock(
     ...violationsOfLedger(ledger),
     ...violationsOfCuts(all, faults, usableMs),
   ];
-}
-
-/** Describes each violation of mutual exclusion or token order. Claims that merely touch do not overlap. */
-export function violationsOf(claims: readonly Claim[]): readonly string[] {
-  const ordered = claims.toSorted((a, b) => a.fromMs - b.fromMs || a.token - b.token);
-  return [...overlaps(ordered), ...fallenTokens(ordered)];
-}
-
-/** Compares each claim with the earlier claim that ends latest. */
-function overlaps(ordered: readonly Claim[]): readonly string[] {
-  const violations: string[] = [];
-  let reaching: Claim | null = null;
-  for (const claim of ordered) {
-    if (reaching !== null && claim.fromMs < reaching.untilMs) {
-      const commonMs = Math.min(claim.untilMs, reaching.untilMs) - claim.fromMs;
-      violations.push(
-        `two holders for ${commonMs.toFixed(3)} ms: ${title(reaching)} up to ${reaching.untilMs.toFixed(3)}, ` +
-          `${title(claim)} from ${claim.fromMs.toFixed(3)}`,
-      );
-    }
-    if (reaching === null || claim.untilMs > reaching.untilMs) reaching = claim;
-  }
-  return violations;
-}
-
-/** Equal tokens are also a violation, because a fenced store could not distinguish the writers. */
-function fallenTokens(ordered: readonly Claim[]): readonly string[] {
-  const violations: string[] = [];
-  let highest: Claim | null = null;
-  for (const claim of ordered) {
-    if (highest !== null && claim.token <= highest.token) {
-      const verb = claim.token === highest.token ? "repeats" : "falls below";
-      violations.push(`a token ${verb} an earlier one: first ${title(highest)}, later ${title(claim)}`);
-    }
-    if (highest === null || claim.token > highest.token) highest = claim;
-  }
-  return violations;
 }
 
 /** Compares each keep time with the next holder, which is the one with the next higher token. */
@@ -135,8 +98,4 @@ export function faultsWithThreeVoters(faults: readonly FaultRecord[], pods: numb
     );
     return pods - absent.length >= 3;
   });
-}
-
-function title({ name, token }: { readonly name: string; readonly token: number }): string {
-  return `${name} with token ${token}`;
 }

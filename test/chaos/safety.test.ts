@@ -1,54 +1,15 @@
-/** Tests that the safety checker detects each kind of violation and reports no false positives. */
+/** Tests that the safety checks detect each kind of violation and report no false positives. */
 import { describe, expect, it } from "vitest";
+import { type Claim, violationsOf } from "../support/oracle.ts";
 import { Claims } from "./claims.ts";
 import { Ledger } from "./ledger.ts";
 import { LockHistory, type LockReport } from "./lock-history.ts";
-import {
-  faultsWithThreeVoters,
-  violationsOf,
-  violationsOfCuts,
-  violationsOfLedger,
-  violationsOfLock,
-} from "./oracle.ts";
-import type { Claim, FaultRecord } from "./record.ts";
+import { faultsWithThreeVoters, violationsOfCuts, violationsOfLedger, violationsOfLock } from "./safety.ts";
+import type { FaultRecord } from "./record.ts";
 
 function claim(name: string, token: number, fromMs: number, untilMs: number): Claim {
   return { name, token, fromMs, untilMs };
 }
-
-describe("violationsOf", () => {
-  it("accepts consecutive claims, even if they touch", () => {
-    expect(violationsOf([claim("a", 1, 0, 10), claim("b", 2, 10, 20), claim("a", 3, 25, 30)])).toEqual([]);
-  });
-
-  it("reports an overlap of one microsecond as two holders", () => {
-    const [violation, ...others] = violationsOf([claim("a", 1, 0, 10.001), claim("b", 2, 10, 20)]);
-    expect(violation).toBe("two holders for 0.001 ms: a with token 1 up to 10.001, b with token 2 from 10.000");
-    expect(others).toEqual([]);
-  });
-
-  it("detects an overlap regardless of the order of the claims", () => {
-    const claims = [claim("b", 2, 5, 8), claim("c", 3, 20, 30), claim("a", 1, 0, 10)];
-    expect(violationsOf(claims)).toEqual([expect.stringContaining("two holders for 3.000 ms")]);
-  });
-
-  it("compares each claim with the latest-ending earlier claim, not only the previous one", () => {
-    const claims = [claim("a", 1, 0, 100), claim("b", 2, 10, 20), claim("c", 3, 50, 60)];
-    expect(violationsOf(claims).filter((text) => text.startsWith("two holders"))).toHaveLength(2);
-  });
-
-  it("reports overlapping claims of one pod with different tokens", () => {
-    expect(violationsOf([claim("a", 1, 0, 10), claim("a", 2, 9, 20)])).toHaveLength(1);
-  });
-
-  it.each([
-    ["falls below", 1],
-    ["repeats", 2],
-  ])("reports a token that %s an earlier one", (verb, token) => {
-    const violations = violationsOf([claim("a", 2, 0, 10), claim("b", token, 20, 30)]);
-    expect(violations).toEqual([expect.stringContaining(`a token ${verb} an earlier one`)]);
-  });
-});
 
 describe("Claims", () => {
   it("keeps one claim per token, and extends it until the application stops", () => {
