@@ -4,6 +4,7 @@ import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, withNodes } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
+import { NO_SCENARIO } from "./swarm.ts";
 
 function run(seed: number, alter?: Alter): Promise<Outcome> {
   return outsideMicrotasks(() => simulate(seed, alter));
@@ -17,7 +18,16 @@ describe("the simulator", () => {
   });
 
   it("detects two holders when clocks exceed the drift bound, and shrinks the failure", async () => {
-    const dishonest: Alter = (swarm) => ({ ...withNodes(swarm, 3), start: "formed", rates: "dishonest" });
+    // Shrinking takes hundreds of runs, so each has only the election and a short phase of faults.
+    const dishonest: Alter = (swarm) => ({
+      ...withNodes(swarm, 3),
+      ...NO_SCENARIO,
+      start: "formed",
+      rates: "dishonest",
+      every: { partition: 4 * swarm.unitMs, crash: 20 * swarm.unitMs },
+      atHolder: 0.9,
+      faultPhaseMs: 40 * swarm.unitMs,
+    });
     let failed = await run(1, dishonest);
     for (let seed = 2; failed.violation?.rule !== "exclusion"; seed += 1) {
       expect(seed, "seeds without two holders").toBeLessThan(200);
