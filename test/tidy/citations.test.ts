@@ -20,8 +20,8 @@ const FOREIGN_CONSTANTS: ReadonlySet<string> = new Set(["EXT4_GOING_FLAGS_NOLOGF
 /** Keeps either the comments or the code of a file. The rest is replaced with spaces, which preserves offsets. */
 function partOf(text: string, part: "comments" | "rest"): string {
   const code = mask(text);
-  return text.replaceAll(/\S/gu, (character, offset: number) =>
-    (code[offset] === " ") === (part === "comments") ? character : " ",
+  return text.replaceAll(/\w+|\S/gu, (token, offset: number) =>
+    (code[offset] === " ") === (part === "comments") ? token : " ".repeat(token.length),
   );
 }
 

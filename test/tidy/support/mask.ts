@@ -4,8 +4,17 @@ import { parse } from "./parse.ts";
 
 export const FILL = "\u0000";
 
+/** Several checks mask every file of the project, and they share a process. */
+const cache = new Map<string, string>();
+
 /** Comments become spaces, and the contents of strings and templates become `FILL`. Offsets are preserved. */
 export function mask(text: string): string {
+  const masked = cache.get(text) ?? parseAndMask(text);
+  cache.set(text, masked);
+  return masked;
+}
+
+function parseAndMask(text: string): string {
   const { program, comments } = parse(text);
   const units = text.split("");
   const fill = (filler: string, start: number, end: number): void => {
