@@ -7,13 +7,11 @@ import { existsSync, globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { requireListed } from "./test/support/listed-files.ts";
-import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION } from "./test/short-run.ts";
+import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION, SOCKETS } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
-const PROCESS_TESTS = [
-  "test/{process,chaos,clients,bank}/**/*.test.ts",
-  "test/unit/adapters/transport/rotation.test.ts",
-];
+const PROCESS_TESTS = ["test/{process,chaos}/**/*.test.ts", "test/unit/adapters/transport/rotation.test.ts"];
+const CLIENT_TESTS = ["test/{clients,bank}/**/*.test.ts"];
 /**
  * Only tests at the lowest priority run beside these. Most keep two cores busy while they renew leases, and the quick
  * start has the fixed waits of its page.
@@ -25,10 +23,10 @@ const BREAK_NODES = ["faults", "quorum-loss", "reboot", "restricted", "singleton
   (name) => `test/cluster/${name}.test.ts`,
 );
 
-requireListed(
-  import.meta.dirname,
-  [PROCESS_TESTS, CAPACITY_TESTS, CLUSTER_TESTS, BREAK_NODES, COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION].flat(),
-);
+requireListed(import.meta.dirname, [
+  ...[PROCESS_TESTS, CLIENT_TESTS, CAPACITY_TESTS, CLUSTER_TESTS, BREAK_NODES].flat(),
+  ...[SOCKETS, COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION].flat(),
+]);
 
 /** A contract file runs as a test unless a `.test.ts` file of the same name runs it against its implementations. */
 const contracts = globSync("test/contract/**/*.contract.ts", { cwd: import.meta.dirname }).filter(
@@ -37,7 +35,7 @@ const contracts = globSync("test/contract/**/*.contract.ts", { cwd: import.meta.
 
 const fastTests = globSync("test/**/*.test.ts", {
   cwd: import.meta.dirname,
-  exclude: [...PROCESS_TESTS, CLUSTER_TESTS, ...EXTENDED, ...COMPUTING, "**/node_modules"],
+  exclude: [...PROCESS_TESTS, ...CLIENT_TESTS, CLUSTER_TESTS, ...EXTENDED, ...COMPUTING, "**/node_modules"],
 });
 
 /** Starts the slowest files first. Without cached timings, vitest would order files by size. */
@@ -81,6 +79,18 @@ const SIMULATED = {
   execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"],
 };
 
+const REAL_PROCESSES = {
+  exclude: [...CAPACITY_TESTS, ...EXTENDED],
+  pool: "forks",
+  // These tests mostly wait, but they also measure time. Four workers delay each other only briefly.
+  maxWorkers: 4,
+  // The client scenarios spend nearly all of their time waiting for deadlines.
+  maxConcurrency: 12,
+  testTimeout: 90_000,
+  hookTimeout: 60_000,
+  sequence: { groupOrder: 1 },
+};
+
 const CLUSTER = { pool: "forks", testTimeout: 400_000, hookTimeout: 300_000, sequence: { groupOrder: 2 } } as const;
 
 export default defineConfig({
@@ -91,9 +101,11 @@ export default defineConfig({
         test: {
           name: "fast",
           include: [...fastTests, ...QUICK_INTEGRATION, ...contracts],
+          exclude: [...SOCKETS],
           ...SHARED_PROCESS,
         },
       },
+      { test: { name: "sockets", include: [...SOCKETS], exclude: PROCESS_TESTS, ...SHARED_PROCESS } },
       {
         test: {
           name: "extended",
@@ -105,21 +117,8 @@ export default defineConfig({
         },
       },
       { test: { name: "computing", include: [...COMPUTING], exclude: [...QUICK_INTEGRATION], ...SIMULATED } },
-      {
-        test: {
-          name: "process",
-          include: PROCESS_TESTS,
-          exclude: [...CAPACITY_TESTS, ...EXTENDED],
-          pool: "forks",
-          // These tests mostly wait, but they also measure time. Four workers delay each other only briefly.
-          maxWorkers: 4,
-          // The client scenarios spend nearly all of their time waiting for deadlines.
-          maxConcurrency: 12,
-          testTimeout: 90_000,
-          hookTimeout: 60_000,
-          sequence: { groupOrder: 1 },
-        },
-      },
+      { test: { name: "process", include: PROCESS_TESTS, ...REAL_PROCESSES } },
+      { test: { name: "clients", include: CLIENT_TESTS, ...REAL_PROCESSES } },
       // Starting pods keeps two cores busy. A third file would add little throughput, and would starve the others.
       { test: { name: "cluster", include: [CLUSTER_TESTS], exclude: [...BREAK_NODES], maxWorkers: 2, ...CLUSTER } },
       {

@@ -24,6 +24,12 @@ export const QUICK_INTEGRATION: readonly string[] = ["application", "handover", 
   (name) => `test/integration/${name}.test.ts`,
 );
 
+/** These tests use real sockets with timeouts of a second or less, which a busy machine cannot meet. */
+export const SOCKETS: readonly string[] = [
+  "test/unit/adapters/{discovery,kubernetes,ops,transport}/**/*.test.ts",
+  "test/contract/{api-guard,api-session,discovery}.contract.ts",
+];
+
 /** These keep every core busy with compilers, which would delay the tests that measure time. */
 const COMPILING = [
   "packages",

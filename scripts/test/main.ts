@@ -26,7 +26,17 @@ const ROOT = dirname(dirname(import.meta.dirname));
 const BIN = join(ROOT, "node_modules", ".bin");
 
 /** The parts of CI, each of which is one project of vitest.config.ts. .ci/run and the test workflow list them too. */
-export const PARTS: readonly string[] = ["fast", "process", "cluster", "nodes", "extended", "capacity", "computing"];
+export const PARTS: readonly string[] = [
+  "fast",
+  "sockets",
+  "process",
+  "clients",
+  "cluster",
+  "nodes",
+  "extended",
+  "capacity",
+  "computing",
+];
 
 /** The number of files in each part's list of slowest tests. */
 const SLOWEST_FILE_COUNT = 10;
@@ -150,17 +160,22 @@ function shortRun(): Tests {
 }
 
 /**
- * Stages run in order. The fast, process and capacity tests include real timeouts of a second or less, so they share
- * the machine with neither the cluster nor the compilers. The tests in simulated time run at the lowest priority, and
- * use the CPU time that the others leave.
+ * Stages run in order. The socket, process, client and capacity tests include real timeouts of a second or less, so
+ * they share the machine with neither the cluster nor the compilers. The tests in simulated time run at the lowest
+ * priority, and use the CPU time that the others leave.
  */
 export function stagesOf(options: readonly string[]): readonly Stage[] {
   const alone = (tests: Tests): Stage => [[tests]];
   const part = partOf(options);
   if (part !== undefined) return [alone(testsOf(part))];
   if (options.includes("--all")) {
-    const inRealTime = [testsOf("process"), testsOf("cluster", "nodes"), testsOf("extended"), testsOf("capacity")];
-    return [alone(testsOf("fast")), [inRealTime, [testsOf("computing")]]];
+    const inRealTime = [
+      testsOf("process", "clients"),
+      testsOf("cluster", "nodes"),
+      testsOf("extended"),
+      testsOf("capacity"),
+    ];
+    return [alone(testsOf("fast", "sockets")), [inRealTime, [testsOf("computing")]]];
   }
   return options.length > 0 ? [alone({ name: "tests", args: options })] : [alone(testsOf("fast")), alone(shortRun())];
 }
@@ -263,7 +278,7 @@ export function failureLines(failures: readonly Failure[]): readonly string[] {
 
 function printTable(outcomes: readonly Outcome[], totalSeconds: number): void {
   const row = (name: string, ...cells: readonly (string | number)[]): string =>
-    name.padEnd(13) + cells.map((cell) => String(cell).padStart(10)).join("");
+    name.padEnd(16) + cells.map((cell) => String(cell).padStart(10)).join("");
   console.log(`\n${row("step", "passed", "failed", "skipped", "seconds")}`);
   for (const { name, passed, failed, skipped, seconds } of outcomes) {
     console.log(row(name, passed, failed, skipped, seconds.toFixed(1)));
