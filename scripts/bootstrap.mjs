@@ -32,6 +32,8 @@ const TASKS = {
     ["dist/main.js", "dev"],
   ],
   docs: [["scripts/docs.ts"]],
+  "set-owner": [["scripts/release/set-owner.ts"]],
+  "set-version": [["scripts/release/set-version.ts"]],
   tools: [["scripts/tools.ts"]],
   // npm runs this task before it packs the project or installs it from a Git URL.
   prepare: [["scripts/build.ts", "--package"]],

@@ -22,8 +22,17 @@ function splitArguments(options: string): readonly string[] {
   return words.filter((word) => !UPGRADE_FLAGS.has(word));
 }
 
+/** Substitutes the charts of this checkout for the published ones. */
+function withLocalCharts(page: string): string {
+  return page.replaceAll(/oci:\/\/\S+\/(charts\/[\w-]+) --version [\w.-]+/gu, "$1");
+}
+
 const commands = filesOf(readTree(), /\.md$|(?:^|\/)values-\w+\.yaml$/u).flatMap(([page, text]) =>
-  [...text.replaceAll(/\\\n\s*/gu, " ").matchAll(COMMAND)].map(({ 0: command, groups }) => ({
+  [
+    ...withLocalCharts(text)
+      .replaceAll(/\\\n\s*/gu, " ")
+      .matchAll(COMMAND),
+  ].map(({ 0: command, groups }) => ({
     page,
     command: command.trim(),
     release: groups?.["release"] ?? "",

@@ -132,7 +132,7 @@ describe("image.repository", () => {
 
   it("can include a registry port", () => {
     expect(render({ values: { image: { repository: "registry.example.org:5000/a/tenure" } } }).text).toContain(
-      "registry.example.org:5000/a/tenure:0.",
+      "registry.example.org:5000/a/tenure:",
     );
   });
 });

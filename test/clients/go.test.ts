@@ -4,6 +4,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:f
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { readNames } from "../../scripts/release/names.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -119,9 +120,10 @@ describe("the Go client", { timeout: TIMEOUT_MS }, () => {
     const commit = (await run(repository, env, "git", "rev-parse", "HEAD")).trim();
 
     mkdirSync(app);
-    const imports = 'import ("fmt"; tenure "example.com/tenure/clients/go")';
+    const module = `${readNames().goPrefix}/clients/go`;
+    const imports = `import ("fmt"; tenure "${module}")`;
     writeFileSync(join(app, "main.go"), `package main\n${imports}\nfunc main() { fmt.Print(tenure.ErrTimeout) }\n`);
-    const replacement = `example.com/tenure/clients/go=git.example.com/team/tenure.git/clients/go@${commit}`;
+    const replacement = `${module}=git.example.com/team/tenure.git/clients/go@${commit}`;
     await run(app, env, "go", "mod", "init", "app");
     await run(app, env, "go", "mod", "edit", "-replace", replacement);
     await run(app, env, "go", "mod", "tidy");

@@ -220,7 +220,7 @@ describe("dist/main.js", () => {
     const help = await runMain(["help"]);
     expect(help).toMatchObject({ status: 0, stderr: "" });
     expect(await runMain(["--help"])).toEqual(help);
-    expect((await runMain(["--version"])).stdout).toMatch(/^tenure \d+\.\d+\.\d+\n$/u);
+    expect((await runMain(["--version"])).stdout).toMatch(/^tenure \d+\.\d+\.\d+(?:-\w+\.\d+)?\n$/u);
   });
 
   it("exits with 2 for an unknown command, and with 1 if no sidecar is reachable", async () => {

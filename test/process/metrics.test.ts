@@ -83,7 +83,7 @@ describe("metrics", () => {
     expect(get(samples, "tenure_storage_sync_duration_seconds_sum")).toBeGreaterThan(0);
     expect(get(samples, "tenure_ready")).toBe(1);
     const build = [...samples.keys()].find((name) => name.startsWith("tenure_build_info"));
-    expect(build).toMatch(/version="\d+\.\d+\.\d+"/u);
+    expect(build).toMatch(/version="\d+\.\d+\.\d+(?:-\w+\.\d+)?"/u);
     for (const member of group.members) {
       const own = await scrape(member);
       const roles = ["leader", "follower", "candidate", "preCandidate", "learner", "none"];

@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
+import { readNames } from "../../scripts/release/names.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGE = /\.md$/u;
@@ -30,7 +31,11 @@ function anchorsOf(text: string): ReadonlySet<string> {
   return anchors;
 }
 
+/** The pages that registries display link to the repository with this prefix. */
+const OWN_FILES = `${readNames().url}/blob/${readNames().tag}`;
+
 function problemWithLink(tree: Tree, page: string, link: string): string | null {
+  if (link.startsWith(OWN_FILES)) return problemWithLink(tree, page, link.slice(OWN_FILES.length));
   if (/^[a-z][a-z0-9+.-]*:/iu.test(link)) return null;
   const [target = "", anchor = ""] = decodeURIComponent(link).split("#", 2);
   const path = target === "" ? page : posix.join(target.startsWith("/") ? "." : posix.dirname(page), target);

@@ -3,6 +3,10 @@
  * archive and dependency that the documentation and examples mention.
  */
 import { describe, expect, it } from "vitest";
+import { namesIn, readNames } from "../../scripts/release/names.ts";
+import { EXEMPT, literal } from "../../scripts/release/rewrite.ts";
+import { withOwner } from "../../scripts/release/set-owner.ts";
+import { parseVersion, withVersion } from "../../scripts/release/set-version.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 /** The files that declare the version. Each must have at least one match, whose capture group is the version. */
@@ -13,14 +17,10 @@ const DECLARATIONS: readonly (readonly [path: RegExp, version: RegExp])[] = [
   [/^openapi\.yaml$/u, /^ +version: (\d\S*)/gmu],
   [/^charts\/[\w-]+\/Chart\.yaml$/u, /^(?:v|appV)ersion: (\S+)/gmu],
   [/^clients\/typescript\/package\.json$/u, /^ {2}"version": "([^"]+)"/gmu],
-  [/^clients\/python\/pyproject\.toml$/u, /^version = "([^"]+)"/gmu],
   [/^clients\/python\/src\/tenure\/__init__\.py$/u, /^__version__ = "([^"]+)"/gmu],
-  // This excludes the XML declaration and the dependencies of other groups.
-  [
-    /^(?:clients|examples)\/java\/.*pom\.xml$/u,
-    /<groupId>com\.example\.tenure<\/groupId>\s+<artifactId>[\w-]+<\/artifactId>\s+<version>([^<]+)/gu,
-  ],
-  [/^(?:clients\/go\/(?:controller|gocron)|examples\/go(?:cron)?)\/go\.mod$/u, /example\.com\/tenure\S* v(\S+)/gu],
+  // This excludes the XML declaration and other projects' artifacts.
+  [/^(?:clients|examples)\/java\/.*pom\.xml$/u, /<artifactId>[\w-]*tenure[\w-]*<\/artifactId>\s+<version>(\d[^<]*)/gu],
+  [/^(?:clients\/go\/(?:controller|gocron)|examples\/go(?:cron)?)\/go\.mod$/u, /\/clients\/go\S* v(\S+)/gu],
   [/^manifests\/example\/kustomization\.yaml$/u, /newTag: (\S+)/gu],
 ];
 
@@ -42,8 +42,9 @@ const MENTIONING_FILES = /^(?:README\.md|Dockerfile|(?:docs|clients|examples|man
 
 export function findVersionMismatches(tree: Tree): readonly Finding[] {
   const findings: Finding[] = [];
-  const expected = /"version": "([^"]+)"/u.exec(tree.get("package.json") ?? "")?.[1] ?? "a version in package.json";
+  const names = namesIn(tree.get("package.json") ?? "");
   const check = (path: string, text: string, pattern: RegExp): number => {
+    const expected = path.endsWith(".py") ? names.pythonVersion : names.version;
     const found = [...text.matchAll(pattern)];
     for (const match of found) {
       const version = match.slice(1).find((group) => group !== undefined);
@@ -70,17 +71,71 @@ describe("version", () => {
     const example = treeOf({
       "package.json": '{\n  "version": "2.0.0"\n}',
       "charts/tenure/Chart.yaml": "version: 2.0.0\nappVersion: 1.9.0\n",
-      "clients/python/pyproject.toml": "[project]\n",
+      "clients/python/src/tenure/__init__.py": "",
       "docs/a.md": "tenure:2.0.0\ntenure:1.0.0\n--build-arg VERSION=1.1.0\n",
       "docs/b.md": "- name: tenure\n  version: 1.2.0\ntenure-client-1.3.0.tgz\n",
     });
     expect(findVersionMismatches(example)).toEqual([
       "charts/tenure/Chart.yaml:2: 1.9.0 should be 2.0.0",
-      "clients/python/pyproject.toml:1: has no version",
+      "clients/python/src/tenure/__init__.py:1: has no version",
       "docs/a.md:2: 1.0.0 should be 2.0.0",
       "docs/a.md:3: 1.1.0 should be 2.0.0",
       "docs/b.md:1: 1.2.0 should be 2.0.0",
       "docs/b.md:3: 1.3.0 should be 2.0.0",
     ]);
+  });
+});
+
+/** Finds a version beside the project's name in a data file or a page's code. Prose and source code cite history. */
+function findLeftovers(tree: Tree, version: string): readonly Finding[] {
+  const mention = new RegExp(`tenure.*(?<![\\d.])${literal(version)}(?![\\d-])`, "gu");
+  return filesOf(tree, /^(?!.*(?:CHANGELOG|upgrading|older-versions)|docs\/adr\/).*\.(?:md|ya?ml|json|mod|toml|diff)$/u)
+    .filter(([path, text]) => !EXEMPT.test(path) && text.includes(version))
+    .flatMap(([path, text]) =>
+      [...text.matchAll(path.endsWith(".md") ? /```[^]*?```|`[^`\n]+`|\]\(.+?\)/gu : /^(?!\s*#|.*description).+/gmu)]
+        .flatMap(({ 0: code, index }) => [...code.matchAll(mention)].map((match) => index + match.index))
+        .map((offset) => at(path, text, offset)),
+    );
+}
+
+describe("set-version", () => {
+  const tree = withOwner(readTree(), { owner: "some-org", name: "tenure" });
+  const { version } = readNames();
+  const candidate = withVersion(tree, "1.99.0-rc.1");
+
+  it("reaches every place (add a rule to scripts/release/set-version.ts for a new one)", () => {
+    expect(findVersionMismatches(candidate)).toEqual([]);
+    expect(findLeftovers(candidate, version)).toEqual([]);
+    expect(findLeftovers(tree, version)).toContainEqual(expect.stringMatching(/^README\.md/u));
+  });
+
+  it("spells a pre-release as Python does", () => {
+    expect(candidate.get("clients/python/src/tenure/__init__.py")).toContain('__version__ = "1.99.0rc1"');
+  });
+
+  it("can be reverted", () => {
+    const reverted = withVersion(candidate, version);
+    const changed = [...tree.keys()].filter((path) => tree.get(path) !== reverted.get(path));
+    expect(changed.filter((path) => !path.endsWith("CHANGELOG.md"))).toEqual([]);
+  });
+
+  it("keeps history, and the versions of other projects", () => {
+    const kept = {
+      "docs/a.md": "A witness requires tenure 1.0.0 or later. `shop:1.0.0` `tenure:1.0.0-rc.1`",
+      "go.mod": "golang.org/x/sync v1.0.0",
+      "examples/shop/Chart.yaml": "name: shop\nversion: 1.0.0\n",
+    };
+    const changelogs = { "CHANGELOG.md": "\n## 1.0.0 - 2027-01-01\n", "a/CHANGELOG.md": "\n## 1.0.0 - unreleased\n" };
+    const example = treeOf({ "package.json": '{ "name": "tenure", "version": "1.0.0" }', ...kept, ...changelogs });
+    expect(Object.fromEntries(withVersion(example, "1.1.0"))).toEqual({
+      "package.json": '{ "name": "tenure", "version": "1.1.0" }',
+      ...kept,
+      "CHANGELOG.md": "\n## 1.1.0 - unreleased\n\n## 1.0.0 - 2027-01-01\n",
+      "a/CHANGELOG.md": "\n## 1.1.0 - unreleased\n",
+    });
+  });
+
+  it.each(["1.0", "1.0.0rc1", "1.0.0-next.1", "1.0.0+build", "1.01.0", "2.0.0"])("rejects %s", (text) => {
+    expect(() => parseVersion(text)).toThrow(text);
   });
 });

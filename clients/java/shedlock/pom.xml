@@ -24,7 +24,7 @@
     <dependency>
       <groupId>com.example.tenure</groupId>
       <artifactId>tenure-client</artifactId>
-      <version>0.10.0</version>
+      <version>${project.version}</version>
     </dependency>
     <!-- The application has it, in a version of its own. -->
     <dependency>

@@ -355,7 +355,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: app-certs-931b2ca3
+  name: app-certs-(hash)
   namespace: default
   labels:
     app.kubernetes.io/instance: app

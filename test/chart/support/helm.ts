@@ -90,10 +90,11 @@ export class Rendering {
     return this.objects.filter((object) => object.kind === kind);
   }
 
-  /** The text without the embedded scripts and their hash, for snapshots. */
+  /** The text without the embedded scripts and the hashes, for snapshots. */
   get stable(): string {
     return this.text
       .replaceAll(/^(\s+tenure\/worker: )\S+$/gmu, "$1(hash)")
+      .replaceAll(/(?<=-certs-)[\da-f]{8}$/gmu, "(hash)")
       .replaceAll(/^(  \w+\.mjs: \|)\n(?:(?: {4}.*)?\n)+/gmu, "$1 (as in charts/tenure/scripts)\n");
   }
 }

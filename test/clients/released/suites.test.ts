@@ -4,6 +4,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFi
 import { join, relative } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { archiveLibraries, archiveTests } from "../../../scripts/release/client-archives.ts";
+import { namesOf, readNames } from "../../../scripts/release/names.ts";
 import { VERSIONS } from "../../compat/released/support/versions.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { sampleOfReleases } from "../../support/full-size.ts";
@@ -36,6 +37,11 @@ function assemble(root: string, archive: string): void {
     filter: (path) => !CURRENT_TESTS.test(relative(ROOT, path)),
   });
   execFileSync("tar", ["--keep-old-files", "-xzf", archive, "-C", root]);
+  // A release from before `npm run set-owner` imports the library by its placeholder path.
+  const [placeholder, prefix] = [namesOf(null, "").goPrefix, readNames().goPrefix];
+  for (const path of globSync(join(root, "clients/go/**/*_test.go"))) {
+    writeFileSync(path, readFileSync(path, "utf8").replaceAll(`"${placeholder}/`, `"${prefix}/`));
+  }
   symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
   cpSync(join(ROOT, "tsconfig.json"), join(root, "tsconfig.json"));
   writeFileSync(join(root, "package.json"), '{"type":"module"}');

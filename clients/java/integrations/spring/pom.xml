@@ -24,7 +24,7 @@
     <dependency>
       <groupId>com.example.tenure</groupId>
       <artifactId>shedlock-provider-tenure</artifactId>
-      <version>0.10.0</version>
+      <version>${project.version}</version>
     </dependency>
     <!-- The application supplies its own version. -->
     <dependency>

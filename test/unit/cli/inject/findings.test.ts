@@ -1,6 +1,7 @@
 /** Tests what `tenure inject` refuses and warns about, the overrides, and `--check`. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { readNames } from "../../../../scripts/release/names.ts";
 import { RUN_OPTIONS } from "../../../../src/cli/inject/options.ts";
 import { essentialWarningsIn, type Finding, FINDINGS } from "../../../../src/cli/inject/report.ts";
 import { at, ROOT } from "../../../chart/support/helm.ts";
@@ -164,8 +165,9 @@ describe("a finding", () => {
     expect(findingsOf((await injected(input, GROUP)).report)).toEqual([]);
   });
 
-  it("default-image is reported without --image", async () => {
-    expect(findingsOf((await injected([workload()], ["--group=lock"])).report)).toEqual(["default-image"]);
+  it("default-image is reported without --image, unless the image is published", async () => {
+    const expected = readNames().repository === null ? ["default-image"] : [];
+    expect(findingsOf((await injected([workload()], ["--group=lock"])).report)).toEqual(expected);
   });
 
   it("comes before those that cost less", async () => {

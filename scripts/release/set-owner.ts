@@ -1,0 +1,152 @@
+/**
+ * `npm run set-owner -- OWNER[/REPOSITORY]`: makes the repository refer to the artifacts that it publishes from GitHub.
+ *
+ * The first run also replaces the instructions for installing from a clone. In a page, the text between
+ * `<!-- once published: COMMAND -->` and `<!-- end -->` becomes that command.
+ */
+import { posix } from "node:path";
+import type { Tree } from "../../test/tidy/support/tree.ts";
+import { type Names, type Repository, namesIn, namesOf } from "./names.ts";
+import { EVERY_FILE, literal, type Rule, replacing, rewrite, runCommand } from "./rewrite.ts";
+
+/** Changelogs and decision records describe the past. */
+const CURRENT = /^(?!.*CHANGELOG\.md$|docs\/adr\/)/u;
+const PAGES = /^(?!.*CHANGELOG\.md$|docs\/adr\/).*\.md$/u;
+/** Registries display these pages outside the repository, where relative links do not work. */
+const PACKAGED_PAGES = /^(?:clients\/(?:python|typescript)|charts\/[\w-]+)\/README(?:\.template)?\.md$/u;
+
+/** Sentences that are true only while no image is published, and their replacements. */
+const SENTENCES: readonly (readonly [before: string, after: string])[] = [
+  ["There is no public image yet, so build one:", "Install the chart:"],
+  [" There is no public image yet.", ""],
+  [
+    "\n- The sidecar image in your own registry. There is no public image yet, so build and push it as described in " +
+      "the [project README](../../README.md).",
+    "",
+  ],
+  [
+    "There is no public image. [Build and push it](../../README.md#install), and set `image.repository`.",
+    "Allow the nodes to reach `ghcr.io`, or mirror the image and set `image.repository`.",
+  ],
+  [", and the [sidecar's image](../../README.md#install) in a registry.", "."],
+  ["Add the chart from your clone as", "Add the chart as"],
+  [
+    "push both images to your registry, and set `image.repository` and `workload.image`",
+    "push the poller's image to your\nregistry, and set `workload.image`",
+  ],
+  ["Set its `newName` to [your image](../README.md#install), and run", "Run"],
+  ["# Add `newName` with the repository to which you pushed the image.\n", ""],
+  ["In a clone of this repository, run `mvn install -f clients/java`. Then add", "Add"],
+  ["Run that command in your CI too, or deploy the artifacts to your own Maven repository.\n\n", ""],
+];
+
+/** The source metadata of each kind of package, and the position at which it is inserted. */
+function metadataOf(names: Names): readonly (readonly [files: RegExp, position: RegExp, text: string])[] {
+  const [url, owner] = [names.url ?? "", names.repository?.owner ?? ""];
+  const [profile, files] = [`https://github.com/${owner}`, `${url}/blob/${names.tag}`];
+  const npm = (directory: string): string =>
+    `  "homepage": "${url}",\n  "bugs": "${url}/issues",\n` +
+    `  "repository": {\n    "type": "git",\n    "url": "git+${url}.git"${directory}\n  },\n`;
+  const python = `Homepage = "${url}"\nDocumentation = "${files}/docs/README.md"\nChangelog = "${files}/CHANGELOG.md"`;
+  const maven = `  <url>${url}</url>
+  <developers><developer><id>${owner}</id><name>${owner}</name><url>${profile}</url></developer></developers>
+  <scm><url>${url}</url><connection>scm:git:${url}.git</connection></scm>\n`;
+  const chart = `home: ${url}\nsources: [${url}]\nmaintainers:\n  - name: "${owner}"\n    url: ${profile}\n`;
+  return [
+    [/^package\.json$/u, /^(?= {2}"license")/mu, npm("")],
+    [/^clients\/typescript\/package\.json$/u, /^(?= {2}"license")/mu, npm(',\n    "directory": "clients/typescript"')],
+    [/^clients\/python\/pyproject\.toml$/u, /^(?=\[project\.)/mu, `[project.urls]\n${python}\n\n`],
+    [/^clients\/java\/.+\/pom\.xml$/u, /^(?= {2}<licenses>)/mu, maven],
+    [/^charts\/[\w-]+\/Chart\.yaml$/u, /^(?=keywords:)/mu, chart],
+    [/^Dockerfile$/u, /^(?= +org\.opencontainers\.image\.licenses)/mu, `      ${SOURCE_LABEL}="${url}" \\\n`],
+  ];
+}
+const SOURCE_LABEL = "org.opencontainers.image.source";
+
+function metadataRules(from: Names, to: Names): readonly Rule[] {
+  const old = metadataOf(from);
+  return metadataOf(to).map(([files, position, metadata], index) => [
+    files,
+    (text) => text.replace(from.repository === null ? position : (old[index]?.[2] ?? position), metadata),
+  ]);
+}
+
+function withAbsoluteLinks(page: string, path: string, { url, tag }: Names): string {
+  return page.replaceAll(/```[^]*?```|`[^`\n]+`|\]\((?!https?:|#)([^)\s]+)\)/gu, (match, target: string | undefined) =>
+    target === undefined ? match : `](${url}/blob/${tag}/${posix.join(posix.dirname(path), target)})`,
+  );
+}
+
+/** Replaces the instructions and defaults for a clone with those for the published artifacts. */
+function publicationRules(to: Names): readonly Rule[] {
+  const { image, version, goPrefix, mavenGroup } = to;
+  const [charts, current] = [`oci://${to.chartRepository}`, literal(version)];
+  const wrapped = (sentence: string): RegExp => new RegExp(literal(sentence).replaceAll(" ", "(?: |\\n *)"), "gu");
+  return [
+    replacing(PAGES, /<!-- once published: (.+?) -->\n[^]*?<!-- end -->/gu, "```sh\n$1\n```"),
+    ...SENTENCES.map(([before, after]) => replacing(/\.(?:md|yaml|json)$/u, wrapped(before), after)),
+    replacing(PAGES, /^docker (?:build .*-t|push) (?:registry\.example\.com\/)?tenure:\d.*\n/gmu, ""),
+    replacing(PAGES, /(kind load docker-image) tenure:\d\S+/gu, "$1"),
+    replacing(PAGES, /(?: \\\n)? +--set (?:tenure\.)?image\.repository=registry\.example\.com\/tenure\b/gu, ""),
+    replacing(PAGES, /,? "?--image=registry\.example\.com\/tenure:[\w.-]+"?/gu, ""),
+    replacing(PAGES, "registry.example.com/tenure", image),
+    // A command that reads a values file from the clone uses the clone's chart too.
+    replacing(
+      PAGES,
+      /(helm (?:install|upgrade)(?: --install)? [\w-]+) charts\/(tenure[\w-]*)(?![\w-]|.* -f (?:charts|examples)\/)/gu,
+      `$1 ${charts}/$2 --version ${version}`,
+    ),
+    replacing(PAGES, "file://../tenure/charts/tenure", charts),
+    replacing(PAGES, /git\.example\.com\/team\/tenure|github\.com\/OWNER\/(?:tenure|REPOSITORY)/gu, goPrefix),
+    replacing(PAGES, "ghcr.io/OWNER", posix.dirname(image)),
+    replacing(PAGES, "io.github.OWNER", mavenGroup),
+    replacing(/^charts\/tenure\/values\.yaml$/u, /^ {2}repository: tenure$/gmu, `  repository: ${image}`),
+    // The Kustomize components keep the name `tenure`, because users' `images` entries select the image by it.
+    replacing(/^(?!manifests\/)/u, new RegExp(`(image"?: "?)tenure(?=:${current})`, "gu"), `$1${image}`),
+    replacing(/^manifests\/example\//u, /^( +)newTag:/gmu, `$1newName: ${image}\n$&`),
+    [PACKAGED_PAGES, (text, path) => withAbsoluteLinks(text, path, to)],
+  ];
+}
+
+/** Sorts the imports or requirements around a renamed one, as gofmt and `go mod tidy` do. */
+function withSortedPaths(text: string, prefix: string): string {
+  const pathOf = (line: string): string => (/"(.+?)"/u.exec(line) ?? /(\S+)/u.exec(line))?.[1] ?? "";
+  return text.replaceAll(/^(?:import|require) \(\n[^]*?^\)/gmu, (block) =>
+    block.replaceAll(/(?:^\t(?!\/\/).+\n)+/gmu, (run) => {
+      const lines = run.split(/(?<=\n)/u);
+      return run.includes(prefix) ? lines.toSorted((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1)).join("") : run;
+    }),
+  );
+}
+
+function renamingRules(from: Names, to: Names): readonly Rule[] {
+  const whole = (name: string, next = ""): RegExp => new RegExp(`(?<![\\w.-])${literal(name)}(?![\\w-])${next}`, "gu");
+  const isFirst = from.repository === null;
+  return [
+    // Tests also use the placeholder as the name of an image, which has no further path.
+    replacing(CURRENT, whole(from.goPrefix, isFirst ? "(?=/)" : ""), to.goPrefix),
+    replacing(CURRENT, whole(from.mavenGroup), to.mavenGroup),
+    ...(isFirst ? [] : [replacing(EVERY_FILE, whole(from.image), to.image)]),
+    ...(isFirst ? [] : [replacing(EVERY_FILE, whole(from.chartRepository ?? ""), to.chartRepository ?? "")]),
+    [/\.(?:go|mod)$/u, (text) => withSortedPaths(text, to.goPrefix)],
+  ];
+}
+
+export function withOwner(tree: Tree, repository: Repository): Tree {
+  const from = namesIn(tree.get("package.json") ?? "");
+  const to = namesOf(repository, from.version);
+  const publication = from.repository === null ? publicationRules(to) : [];
+  return rewrite(tree, [...metadataRules(from, to), ...publication, ...renamingRules(from, to)]);
+}
+
+/** Accepts `OWNER`, `OWNER/REPOSITORY`, or the repository's address. */
+export function parseRepository(text: string): Repository {
+  const path = text.replace(/^(?:https:\/\/|git@)?github\.com[/:]/u, "").replace(/(?:\.git)?\/?$/u, "");
+  const [, owner, name = "tenure"] = /^([a-z\d](?:-?[a-z\d]){0,38})(?:\/(\w(?:[\w.-]*\w)?))?$/iu.exec(path) ?? [];
+  if (owner === undefined) {
+    throw new Error(`"${text}" is not on GitHub: expected a user or organization, optionally with a repository`);
+  }
+  return { owner, name };
+}
+
+if (import.meta.main) runCommand("npm run set-owner -- OWNER[/REPOSITORY]", parseRepository, withOwner);
