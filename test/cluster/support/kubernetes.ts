@@ -138,7 +138,8 @@ export class Namespace {
 
   /** Assigns a pod that no scheduler is responsible for to a node. */
   async bind(pod: string, node: string): Promise<void> {
-    await this.kubectl("wait", "--for=create", `pod/${pod}`, "--timeout=120s");
+    // Poll, because `kubectl wait --for=create` requires kubectl 1.31.
+    await waitFor(() => this.kubectl("get", "pod", pod), 120_000, 200);
     await this.create({ apiVersion: "v1", kind: "Binding", metadata: { name: pod }, target: { name: node } });
   }
 
