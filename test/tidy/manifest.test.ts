@@ -1,6 +1,6 @@
 /** Checks package.json and its lock file: only approved runtime dependencies, and a reproducible, portable install. */
 import { describe, expect, it } from "vitest";
-import { type Finding, type Tree, readTree, treeOf } from "./support/tree.ts";
+import { type Finding, type Tree, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 /** The approved runtime dependencies. Adding one requires a decision record in docs/adr. */
 const RUNTIME = [
@@ -95,5 +95,16 @@ describe("package.json and its lock file", () => {
       "package-lock.json:1: node_modules/b has no integrity",
       "package-lock.json:1: e of node_modules/c is not locked, so `npm ci` fails",
     ]);
+  });
+});
+
+describe("every client package", () => {
+  it("contains the project's license", () => {
+    const tree = readTree();
+    const copies = filesOf(tree, /^clients\/(?:\w+\/(?:package\.json|pyproject\.toml)|java\/.+\/pom\.xml)$/u).map(
+      ([path]) => path.replace(/[^/]+$/u, path.endsWith(".xml") ? "src/main/resources/META-INF/LICENSE" : "LICENSE"),
+    );
+    expect(copies).toContain("clients/java/client/src/main/resources/META-INF/LICENSE");
+    expect(copies.filter((path) => tree.get(path) !== tree.get("LICENSE"))).toEqual([]);
   });
 });

@@ -6,7 +6,7 @@
   <artifactId>tenure-client</artifactId>
   <version>0.10.0</version>
   <name>tenure client</name>
-  <description>Run a function in one process at a time, by the word of the tenure sidecar</description>
+  <description>Distributed locks, leader election and scheduled jobs with the tenure sidecar</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

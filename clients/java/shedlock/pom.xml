@@ -6,7 +6,7 @@
   <artifactId>shedlock-provider-tenure</artifactId>
   <version>0.10.0</version>
   <name>ShedLock provider for tenure</name>
-  <description>ShedLock without a database: the tenure sidecar says where a job runs</description>
+  <description>A ShedLock lock provider that uses the tenure sidecar instead of a database</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
