@@ -18,6 +18,7 @@ function contextsOf({ goPrefix, mavenGroup }: Names): readonly (readonly [files:
     [/^(?:clients\/typescript\/)?package(?:-lock)?\.json$/u, /"name": "tenure[\w-]*",\s+"version": "/u],
     [/^openapi\.yaml$/u, /^ +version: /u],
     [/^charts\/[\w-]+\/Chart\.yaml$/u, /^(?:v|appV)ersion: /u],
+    [/^clients\/go\/cmd\/tenure-run\/version\.go$/u, /^const version = "/u],
     [/^test\/.*\.ts$/u, /image: "(?:ghcr\.io\/[\w-]+\/)?tenure:/u],
     // Image tags, chart labels, and the names of archives.
     [DOCUMENTS, /\b(?:kubectl-)?tenure(?::|(?:-[a-z]+)*[-@]v?)/u],

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { readNames } from "../../scripts/release/names.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { type Singleton, type WorkInterval, workIntervalsOf } from "../support/singletons.ts";
@@ -248,6 +249,13 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       expect(singleton.output).toMatch(/it lasts [\d.]+m?s\. Reduce --stop-time, or increase TENURE_LEASE_DURATION/u);
       expect(singleton.output).not.toContain("started");
     });
+  });
+
+  it("prints its version, unless the option belongs to the program", async () => {
+    const own = startTenureRun("", ["--version"]);
+    expect(await own.exited).toBe(0);
+    await waitForOutput(own, `tenure-run ${readNames().version}\n`);
+    expect(await startTenureRun("", ["no-such-program", "--version"]).exited).toBe(127);
   });
 
   it("exits on a signal while it waits, without starting the program", async () => {

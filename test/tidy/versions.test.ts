@@ -18,6 +18,7 @@ const DECLARATIONS: readonly (readonly [path: RegExp, version: RegExp])[] = [
   [/^charts\/[\w-]+\/Chart\.yaml$/u, /^(?:v|appV)ersion: (\S+)/gmu],
   [/^clients\/typescript\/package\.json$/u, /^ {2}"version": "([^"]+)"/gmu],
   [/^clients\/python\/src\/tenure\/__init__\.py$/u, /^__version__ = "([^"]+)"/gmu],
+  [/^clients\/go\/cmd\/tenure-run\/version\.go$/u, /^const version = "([^"]+)"/gmu],
   // This excludes the XML declaration and other projects' artifacts.
   [/^(?:clients|examples)\/java\/.*pom\.xml$/u, /<artifactId>[\w-]*tenure[\w-]*<\/artifactId>\s+<version>(\d[^<]*)/gu],
   [/^(?:clients\/go\/(?:controller|gocron)|examples\/go(?:cron)?)\/go\.mod$/u, /\/clients\/go\S* v(\S+)/gu],

@@ -29,6 +29,7 @@ import (
 const usage = `Runs a program only while holding a tenure lock, so that one instance runs across all pods.
 
   tenure-run [OPTION]... -- PROGRAM [ARGUMENT]...
+  tenure-run --version
 
 The fencing token is passed to the program in TENURE_TOKEN. If the lock is lost, the program receives its stop signal,
 and all of its processes are killed before another pod can acquire the lock. In a planned handover, they have the
@@ -96,6 +97,9 @@ func run(args []string) int {
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(os.Stderr, usage)
+		return 0
+	case errors.Is(err, errVersion):
+		fmt.Println("tenure-run", version)
 		return 0
 	case errors.Is(err, errNoProgram):
 		fmt.Fprint(os.Stderr, usage)

@@ -64,12 +64,16 @@ func parseOptions(args []string, now time.Time) (*options, error) {
 		o.stopSignal, err = parseStopSignal(text)
 		return err
 	})
+	wantsVersion := flags.Bool("version", false, "")
 	o.relay.RegisterFlags(flags, parseDuration)
 	parseProbes := o.registerProbes(flags)
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return nil, err
 	} else if err != nil {
 		return nil, fmt.Errorf("%s. See tenure-run --help", flagName.ReplaceAllString(err.Error(), "$1--$2"))
+	}
+	if *wantsVersion {
+		return nil, errVersion
 	}
 	flags.Visit(func(option *flag.Flag) { o.given[option.Name] = true })
 	o.command = flags.Args()
