@@ -1833,9 +1833,13 @@ components:
         self: { type: string }
         namespace: { type: string, description: "The pod's namespace. Absent outside of Kubernetes. Added in 0.8.0." }
         term: { type: integer, format: int64, minimum: 0 }
+        raftLeader:
+          type: [string, "null"]
+          description: The Raft leader, or null if this pod knows of none. Added in 0.10.0.
         leader:
           type: [string, "null"]
-          description: The Raft leader, or null if this pod knows of none.
+          deprecated: true
+          description: The earlier name of `raftLeader`. The application's leader is `holder`.
         holder:
           type: [string, "null"]
           description: The leader (the holder of the default lock), or null if this pod knows of none.
@@ -1971,6 +1975,7 @@ components:
         groupId: 00112233445566778899aabbccddeeff
         self: app-1
         term: 12
+        raftLeader: app-1
         leader: app-1
         holder: app-1
         holderForMs: 3723000

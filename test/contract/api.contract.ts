@@ -148,13 +148,14 @@ describe("GET /", () => {
 });
 
 describe("GET /cluster and /history", () => {
-  it("return the overview unchanged", async () => {
+  it("return the overview, with the Raft leader under both of its names", async () => {
     const { application, request: send } = await startApiFixture();
     application.follow("app-2");
-    expect(json(await send("/cluster"))).toEqual(application.cluster());
+    const cluster = { ...application.cluster(), leader: "app-2", raftLeader: "app-2" };
+    expect(json(await send("/cluster"))).toEqual(cluster);
     expect(json(await send("/history"))).toEqual(application.history());
     expect((await send({ path: "/cluster", method: "HEAD" })).headers["content-length"]).toBe(
-      String(JSON.stringify(application.cluster()).length),
+      String(JSON.stringify(cluster).length),
     );
   });
 });

@@ -77,7 +77,10 @@ export function createRoutes(context: RouteContext): Express {
     const { query } = await readParameters(req, PARAMETERS.watch);
     watch(res, callers.clientIdOf(req, query), application, waiters, limits);
   });
-  route(app, "/cluster", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.cluster()));
+  route(app, "/cluster", "GET, HEAD").get((_req, res) => {
+    const cluster = overview.cluster();
+    sendJson(res, 200, { ...cluster, raftLeader: cluster.leader });
+  });
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
   route(app, "/transfer", "POST").post(async (req, res) => {
     const { body } = await readParameters(req, PARAMETERS.transfer);
