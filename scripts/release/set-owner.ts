@@ -29,6 +29,7 @@ const SENTENCES: readonly (readonly [before: string, after: string])[] = [
     "Allow the nodes to reach `ghcr.io`, or mirror the image and set `image.repository`.",
   ],
   [", and the [sidecar's image](../../README.md#install) in a registry.", "."],
+  [", then [build and push](../../README.md#install) the new image.", ", if you use one."],
   ["Add the chart from your clone as", "Add the chart as"],
   [
     "push both images to your registry, and set `image.repository` and `workload.image`",
