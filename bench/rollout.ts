@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { run, withLock } from "../clients/typescript/src/index.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
+import { type Claim, violationsOf } from "../test/support/oracle.ts";
 import type { LogLine, Sidecar } from "../test/support/sidecar.ts";
 import { cpuMs, pidOf } from "./footprint.ts";
 
@@ -60,12 +61,12 @@ const READY_TIMEOUT_MS = 120_000;
 class Applications {
   readonly waitsMs: number[] = [];
   readonly errors: string[] = [];
-  violations = 0;
+  /** The holds of the shared lock. */
+  readonly claims: Claim[] = [];
   tenures = 0;
   readonly #timeoutMs: number;
   readonly #pauseMs: number;
   readonly #stops = new Map<Sidecar, () => Promise<unknown>>();
-  #shared = { isHeld: false, token: 0 };
 
   constructor(timeoutMs: number, pauseMs: number) {
     this.#pauseMs = pauseMs;
@@ -100,7 +101,7 @@ class Applications {
       const [isShared, startMs] = [call % 2 === 0, performance.now()];
       const work = async ({ token }: { readonly token: number }): Promise<void> => {
         this.waitsMs.push(performance.now() - startMs);
-        if (isShared) await this.#useShared(token);
+        if (isShared) await this.#useShared(pod.name, token);
       };
       await withLock(isShared ? "shared" : pod.name, work, { url: urlOf(pod), timeoutMs: this.#timeoutMs }).catch(
         (error: unknown) => this.errors.push(`${pod.name}: ${String(error)}`),
@@ -109,11 +110,10 @@ class Applications {
     }
   }
 
-  async #useShared(token: number): Promise<void> {
-    if (this.#shared.isHeld || token <= this.#shared.token) this.violations += 1;
-    this.#shared = { isHeld: true, token };
+  async #useShared(name: string, token: number): Promise<void> {
+    const fromMs = performance.now();
     await delay(HOLD_MS);
-    this.#shared.isHeld = false;
+    this.claims.push({ name, token, fromMs, untilMs: performance.now() });
   }
 }
 
@@ -146,8 +146,8 @@ export async function measureRollout(options: RolloutOptions): Promise<RolloutRe
       const [pod = leader] = group.othersThan(leader);
       leaves.push(await costOf(leader, group.members.length, () => stopPod(group, pod)));
     }
-    const { waitsMs, errors, violations } = applications;
-    return { ...update, waitsMs, errors, violations, joins, leaves };
+    const { waitsMs, errors, claims } = applications;
+    return { ...update, waitsMs, errors, violations: violationsOf(claims).length, joins, leaves };
   } finally {
     await Promise.allSettled(group.members.map((pod) => applications.stop(pod)));
     await group.stop();

@@ -64,8 +64,8 @@ describe("Ledger", () => {
     ledger.write({ ...write, name: "b", token: 1, atMs: 20 });
     ledger.write({ ...write, name: "a", token: 1, atMs: 30 });
     expect(violationsOfLedger(ledger)).toEqual([
-      "two writers with one token: a with token 1, b with token 1",
-      "a with token 1 wrote after b with token 1 had begun",
+      expect.stringContaining("in the ledger, two holders"),
+      expect.stringContaining("in the ledger, a token repeats"),
     ]);
   });
 });

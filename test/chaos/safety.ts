@@ -39,18 +39,15 @@ function violationsOfKeeps(claims: readonly Claim[], keeps: readonly Keep[]): re
   });
 }
 
-/** Checks that tokens increase, that each token has one writer, and that no valid holder was rejected. */
+/** Judges the accepted writes with the oracle, and checks that no valid holder was rejected. */
 export function violationsOfLedger({ writers, refusals }: Pick<Ledger, "writers" | "refusals">): readonly string[] {
-  const violations: string[] = [];
-  for (const [position, writer] of writers.entries()) {
-    const before = writers[position - 1];
-    if (before === undefined) continue;
-    if (writer.token < before.token) violations.push(`the ledger accepted ${title(writer)} after ${title(before)}`);
-    if (writer.token === before.token)
-      violations.push(`two writers with one token: ${title(before)}, ${title(writer)}`);
-    const lastAtMs = before.last.atMs;
-    if (lastAtMs > writer.first.atMs) violations.push(`${title(before)} wrote after ${title(writer)} had begun`);
-  }
+  const claims = writers.map(({ name, token, first, last }) => ({
+    name,
+    token,
+    fromMs: first.atMs,
+    untilMs: last.atMs,
+  }));
+  const violations = violationsOf(claims).map((violation) => `in the ledger, ${violation}`);
   for (const { name, token, atMs, untilMs, late } of refusals) {
     // Rejecting a write is correct after the writer's tenure, which a handover can end before the deadline.
     if (late || atMs >= untilMs) continue;

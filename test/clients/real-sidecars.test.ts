@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { deadlineMs } from "../support/holder-journal.ts";
+import { violationsOf } from "../support/oracle.ts";
 import { monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -15,7 +16,6 @@ import {
   areBalanced,
   CALLS_PER_PROCESS,
   contend,
-  findExclusionViolations,
   findSharedPartitions,
   type Section,
   startShare,
@@ -178,7 +178,7 @@ describe("with real sidecars", () => {
     const programs = languages.map(({ name, command }) => ({ name, program: programOf(command) }));
     const { members } = await startGroup({ size: 3, leaseDuration: `${LEASE_MS}ms`, heartbeatInterval: "200ms" });
     const sections: Section[] = [];
-    checkSafetyAtEnd(() => findExclusionViolations(sections));
+    checkSafetyAtEnd(() => violationsOf(sections));
     // With more processes than pods, there is contention between pods, within a pod and within a process.
     const runs = programs.map(({ name, program }, index) => {
       const driver = new Driver(program, `http://127.0.0.1:${members[index % members.length]?.ports.api}`);

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, on
 import { missingProgram } from "../support/example-worker.ts";
 import { sampleOfReleases } from "../support/full-size.ts";
 import { LocalGroup } from "../support/local-group.ts";
+import { violationsOf } from "../support/oracle.ts";
 import { unpackClients, unpackProgram } from "../support/released.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
@@ -17,7 +18,6 @@ import {
   areBalanced,
   CALLS_PER_PROCESS,
   contend,
-  findExclusionViolations,
   findSharedPartitions,
   type Section,
   startShare,
@@ -206,7 +206,7 @@ describe.each([
 
   it("a mutex excludes callers in all languages, with increasing tokens", async () => {
     const sections: Section[] = [];
-    checkSafetyAtEnd(() => findExclusionViolations(sections));
+    checkSafetyAtEnd(() => violationsOf(sections));
     await Promise.all(startEachLanguage().map(([name, driver]) => contend(name, driver, sections)));
     expect(sections).toHaveLength(programs.size * CALLS_PER_PROCESS);
   });

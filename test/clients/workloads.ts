@@ -1,5 +1,6 @@
 /** Workloads that drivers run against real sidecars, and their safety checks. */
 import { setTimeout as delay } from "node:timers/promises";
+import { type Claim, violationsByLock } from "../support/oracle.ts";
 import { monotonicMs } from "../support/process-test.ts";
 import { Timeout } from "../support/timeout.ts";
 import type { Driver } from "./driver.ts";
@@ -9,13 +10,16 @@ const PARTITIONS = 64;
 const CALLERS_PER_PROCESS = 3;
 export const CALLS_PER_PROCESS = 24;
 
-/** Starts a share, and returns the live set of its partitions. A partition is released when it is wanted or lost. */
-export function startShare(driver: Driver, share = "orders"): ReadonlySet<string> {
-  const locks = new Set<string>();
+/** The partitions that a driver holds at present. Their claims have no end yet. */
+type Share = ReadonlyMap<string, Claim>;
+
+/** Starts a share, and returns its live partitions. A partition is released when it is wanted or lost. */
+export function startShare(driver: Driver, share = "orders"): Share {
+  const locks = new Map<string, Claim>();
   const follow = async (): Promise<void> => {
     for (let event = await driver.next(); event !== null && event.seen !== "exit"; event = await driver.next()) {
-      const { lock = "" } = event;
-      if (event.seen === "held") locks.add(lock);
+      const [lock, token] = [event.lock ?? "", event.token ?? 0];
+      if (event.seen === "held") locks.set(lock, { name: "a driver", token, fromMs: monotonicMs(), untilMs: Infinity });
       else if (locks.delete(lock)) driver.send("returns", { lock });
     }
   };
@@ -24,24 +28,20 @@ export function startShare(driver: Driver, share = "orders"): ReadonlySet<string
   return locks;
 }
 
-export function findSharedPartitions(shares: readonly ReadonlySet<string>[]): readonly string[] {
-  const held = shares.flatMap((share) => [...share]);
-  return held.filter((lock, index) => held.indexOf(lock) !== index).map((lock) => `two processes hold ${lock}`);
+export function findSharedPartitions(shares: readonly Share[]): readonly string[] {
+  return violationsByLock(shares.flatMap((share) => [...share].map(([lock, claim]) => ({ lock, ...claim }))));
 }
 
 /** Returns true if the shares cover all partitions evenly, and otherwise null, as `LocalGroup.until` expects. */
-export function areBalanced(shares: readonly ReadonlySet<string>[]): true | null {
+export function areBalanced(shares: readonly Share[]): true | null {
   const sizes = shares.map(({ size }) => size);
-  const isComplete = new Set(shares.flatMap((share) => [...share])).size === PARTITIONS;
+  const isComplete = new Set(shares.flatMap((share) => [...share.keys()])).size === PARTITIONS;
   return (isComplete && Math.max(...sizes) - Math.min(...sizes) <= 1) || null;
 }
 
 /** A critical section as the test observes it. It lies within the time for which the body really runs. */
-export interface Section {
-  readonly caller: string;
-  readonly token: number;
-  readonly startMs: number;
-  endMs: number;
+export interface Section extends Claim {
+  untilMs: number;
 }
 
 /** Runs concurrent mutex calls for one lock in a driver, and appends their critical sections in order of entry. */
@@ -49,10 +49,10 @@ export async function contend(language: string, driver: Driver, sections: Sectio
   let started = 0;
   const startCall = (): void => driver.send("locks", { lock: "orders/7", call: `c${started++}` });
   const runBody = async (call: string, token: number): Promise<void> => {
-    const section = { caller: `${language} ${call}`, token, startMs: monotonicMs(), endMs: Infinity };
+    const section = { name: `${language} ${call}`, token, fromMs: monotonicMs(), untilMs: Infinity };
     sections.push(section);
     await delay(10);
-    section.endMs = monotonicMs();
+    section.untilMs = monotonicMs();
     driver.send("returns", { call });
   };
   for (let caller = 0; caller < CALLERS_PER_PROCESS; caller += 1) startCall();
@@ -66,13 +66,4 @@ export async function contend(language: string, driver: Driver, sections: Sectio
       if (started < CALLS_PER_PROCESS) startCall();
     } else if (event.seen !== "lost") throw new Error(`${language}: ${JSON.stringify(event)}\n${driver.stderr}`);
   }
-}
-
-export function findExclusionViolations(sections: readonly Section[]): readonly string[] {
-  return sections.flatMap(({ caller, token, startMs }, index) => {
-    const previous = sections[index - 1];
-    if (previous === undefined) return [];
-    if (startMs < previous.endMs) return [`${caller} overlapped ${previous.caller}`];
-    return token > previous.token ? [] : [`${caller} has token ${token} after ${previous.token}`];
-  });
 }

@@ -6,6 +6,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runInject } from "../support/inject.ts";
+import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { checkSafety, retryTimeouts } from "../support/safety.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { waitFor } from "../support/timeout.ts";
@@ -113,15 +114,14 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
     const { items, beats } = JSON.parse(state) as { items: string[]; beats: string };
     // Each writer starts with the same IDs, so every write needs an item of its own.
     const stored = Map.groupBy(items, (id) => id);
-    const runs = beats
-      .trim()
-      .split("\n")
-      .filter((run, index, all) => run !== all[index - 1]);
+    // A plain pod has no token, so the position of a run's first beat serves as one. Positions also serve as times.
+    const runs = beats.trim().split("\n");
+    const actions = runs.map((name, atMs) => ({ name, token: runs.indexOf(name), atMs }));
     return [
       ...acknowledged
         .filter(({ id }) => stored.get(id)?.pop() === undefined)
         .map(({ id }) => `the write ${id} was lost`),
-      ...runs.filter((run, index) => runs.indexOf(run) < index).map((run) => `${run} ran beside another copy`),
+      ...violationsOf(claimsOf(actions)),
     ];
   }
 

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
+import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { checkSafety, retryTimeouts } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { installInjection } from "./support/injection.ts";
@@ -97,15 +98,15 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
   });
 
   afterAll(async () => {
-    // A writer sends one request at a time, so it must never see an older program after a newer one.
+    // A writer sends one request at a time, so it must never see an older program after a newer one. The
+    // position of a write serves as its time.
     await checkSafety(async () => {
-      const latest = new Map<string | undefined, number>();
-      return writesOf(isWriting ? await readOutcomes() : []).flatMap(({ id, token }) => {
-        const [writer] = id.split("_");
-        const previous = latest.get(writer) ?? 0;
-        latest.set(writer, token);
-        return token < previous ? [`${id} was acknowledged with token ${token}, after token ${previous}`] : [];
-      });
+      const writers = Map.groupBy(writesOf(isWriting ? await readOutcomes() : []), ({ id }) => id.split("_")[0]);
+      return [...writers].flatMap(([writer, writes]) =>
+        violationsOf(
+          claimsOf(writes.map(({ token }, atMs) => ({ name: `the server of writer ${writer}`, token, atMs }))),
+        ),
+      );
     });
     await namespace.remove();
   });

@@ -108,7 +108,7 @@ describe("three sidecars", () => {
     });
     // No round that started after the pause can have been acknowledged, so no deadline can be more than one usable
     // lease after the pause.
-    expect((await journal.tenure(token)).lastDeadlineMs).toBeLessThan(stoppedAtMs + USABLE_MS);
+    expect((await journal.tenure(token)).untilMs).toBeLessThan(stoppedAtMs + USABLE_MS);
     expect(alone).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, name: null });
     await group.until("no-quorum", async () => ((await holder.leader()).reason === "no-quorum" ? true : null));
     const { text } = await holder.request("GET", "/cluster");

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
+import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
@@ -54,6 +55,11 @@ it("the quick start fails over, and rejects the late write", async (context) => 
   const tokens = [...after.matchAll(ROW)].map(({ groups }) => groups?.["token"]);
   expect(tokens.length, output).toBeGreaterThan(1);
   expect(stderr).toMatch(new RegExp(`token ${tokens[0]} .* is superseded`, "u"));
-  const overlaps = "SELECT count(*) FROM work old JOIN work new ON old.token < new.token AND old.at >= new.at";
-  expect(await postgres.query(overlaps)).toBe("0");
+  const rows = (await postgres.query("SELECT token, extract(epoch FROM at) * 1000 FROM work")).split("\n");
+  const writes = rows.map((row) => {
+    const [token = 0, atMs = 0] = row.split("|").map(Number);
+    return { name: "a poller", token, atMs };
+  });
+  expect(claimsOf(writes).length).toBeGreaterThan(1);
+  expect(violationsOf(claimsOf(writes))).toEqual([]);
 });

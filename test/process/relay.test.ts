@@ -34,7 +34,7 @@ class Application {
     onTestFinished(() => pods.stop());
     onTestFinished(() => application.clients.stop());
     onTestFailed(() => console.error(pods.logs()));
-    checkSafetyAtEnd(() => application.clients.staleAcknowledgements());
+    checkSafetyAtEnd(() => application.clients.violations());
     await Promise.all(pods.group.members.map((sidecar) => application.addPod(sidecar)));
     return application;
   }

@@ -30,7 +30,8 @@ const WORKER = `
 import os, signal, sys, time
 journal = os.open(os.environ.get("JOURNAL", os.devnull), os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 def work():
-    os.write(journal, f"{os.environ['TENURE_TOKEN']} {os.getpid()} {time.monotonic_ns()}\\n".encode())
+    token, pod = os.environ["TENURE_TOKEN"], os.environ["TENURE_URL"]
+    os.write(journal, f"{token} {os.getpid()} {time.monotonic_ns()} {pod}\\n".encode())
 signal.signal(signal.SIGTERM, lambda *_: os._exit(7))
 os.setuid(${NOBODY})
 work()

@@ -6,21 +6,14 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { LocalGroup } from "./local-group.ts";
+import { type Claim, title, violationsOf } from "./oracle.ts";
 import type { Leader } from "./sidecar.ts";
 
 const POLL_MS = 10;
 const NS_PER_MS = 1_000_000;
 
-export interface Tenure {
-  readonly name: string;
-  readonly token: number;
-  /** When the first response was generated, as opposed to received. */
-  readonly firstResponseMs: number;
-  readonly lastDeadlineMs: number;
-}
-
 export class HolderJournal {
-  readonly #byToken = new Map<number, Tenure>();
+  readonly #tenures = new Map<string, Claim>();
   readonly #violations: string[] = [];
   readonly #confirmed = new Set<number>();
   readonly #stopped = new AbortController();
@@ -30,16 +23,11 @@ export class HolderJournal {
     this.#polls = group.names.map((name) => this.#poll(group, name));
   }
 
-  /** Sorted by token. */
-  get tenures(): readonly Tenure[] {
-    return [...this.#byToken.values()].toSorted((a, b) => a.token - b.token);
-  }
-
   /** Waits until the tenure with this token has been observed. */
-  async tenure(token: number | null): Promise<Tenure> {
+  async tenure(token: number | null): Promise<Claim> {
     if (token === null) throw new Error("expected a token, but got null");
     for (;;) {
-      const found = this.#byToken.get(token);
+      const found = [...this.#tenures.values()].find((tenure) => tenure.token === token);
       if (found !== undefined) return found;
       await delay(POLL_MS, undefined, { signal: this.#stopped.signal });
     }
@@ -50,17 +38,12 @@ export class HolderJournal {
     if (token !== null) this.#confirmed.add(token);
   }
 
-  /** Describes each violation of mutual exclusion. */
+  /** Describes each inconsistent response, and each violation that the oracle finds. */
   violations(): readonly string[] {
-    const tenures = this.tenures;
-    const overlaps = tenures.flatMap((later, position) => {
-      const earlier = tenures[position - 1];
-      if (earlier === undefined || this.#confirmed.has(earlier.token)) return [];
-      if (later.firstResponseMs > earlier.lastDeadlineMs) return [];
-      const overlapMs = Math.round(earlier.lastDeadlineMs - later.firstResponseMs);
-      return [`${later.name} held ${overlapMs} ms before the deadline given to ${earlier.name} (token ${later.token})`];
-    });
-    return [...this.#violations, ...overlaps];
+    const claims = [...this.#tenures.values()].map((tenure) =>
+      this.#confirmed.has(tenure.token) ? { ...tenure, untilMs: tenure.fromMs } : tenure,
+    );
+    return [...this.#violations, ...violationsOf(claims)];
   }
 
   async stop(): Promise<void> {
@@ -87,13 +70,13 @@ export class HolderJournal {
     if ((status === 200) !== isLeader) this.#violations.push(`${self} answered ${status} with isLeader ${isLeader}`);
     if (!isLeader || token === null) return;
     if (remainingMs < 0) this.#violations.push(`${self} reported leadership ${-remainingMs} ms after its deadline`);
-    const seen = this.#byToken.get(token);
-    if (seen !== undefined && seen.name !== self) this.#violations.push(`${seen.name} and ${self} had token ${token}`);
-    this.#byToken.set(token, {
+    const key = title({ name: self, token });
+    const seen = this.#tenures.get(key);
+    this.#tenures.set(key, {
       name: self,
       token,
-      firstResponseMs: seen?.firstResponseMs ?? respondedAtMs(response),
-      lastDeadlineMs: Math.max(seen?.lastDeadlineMs ?? 0, deadlineMs(response)),
+      fromMs: seen?.fromMs ?? respondedAtMs(response),
+      untilMs: Math.max(seen?.untilMs ?? 0, deadlineMs(response)),
     });
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type Claim, claimsOf, violationsOf } from "./oracle.ts";
+import { type Claim, claimsOf, violationsByLock, violationsOf } from "./oracle.ts";
 
 function claim(name: string, token: number, fromMs: number, untilMs: number): Claim {
   return { name, token, fromMs, untilMs };
@@ -36,6 +36,13 @@ describe("violationsOf", () => {
   ])("reports a token that %s an earlier one", (verb, token) => {
     const violations = violationsOf([claim("a", 2, 0, 10), claim("b", token, 20, 30)]);
     expect(violations).toEqual([expect.stringContaining(`a token ${verb} an earlier one`)]);
+  });
+});
+
+describe("violationsByLock", () => {
+  it("reports an overlap only within one lock", () => {
+    const claims = ["x", "y", "x"].map((lock, index) => ({ lock, ...claim("a", index, index, 10) }));
+    expect(violationsByLock(claims)).toEqual([expect.stringContaining('lock "x": two holders for 8.000 ms')]);
   });
 });
 

@@ -41,6 +41,12 @@ export function violationsOf(claims: readonly Claim[]): readonly string[] {
   return [...overlaps(ordered), ...fallenTokens(ordered)];
 }
 
+/** Judges the claims of each lock separately. */
+export function violationsByLock(claims: readonly (Claim & { readonly lock: string })[]): readonly string[] {
+  const locks = [...Map.groupBy(claims, ({ lock }) => lock)];
+  return locks.flatMap(([lock, own]) => violationsOf(own).map((violation) => `lock "${lock}": ${violation}`));
+}
+
 /** Compares each claim with the earlier claim that ends latest. */
 function overlaps(ordered: readonly Claim[]): readonly string[] {
   const violations: string[] = [];

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { type Action, claimsOf, violationsOf } from "./oracle.ts";
 
 /** Longer than a lease, so that all work has ended by then even without a sidecar. */
 const STOP_MS = 5_000;
@@ -51,35 +52,32 @@ export class Singleton {
   }
 }
 
-/** The interval during which processes worked under one token. */
+/** The processes that worked under one token. */
 export interface WorkInterval {
   readonly token: number;
   readonly pids: ReadonlySet<number>;
-  readonly firstMs: number;
-  readonly lastMs: number;
+}
+
+/**
+ * Each line has a token, a PID and a time in nanoseconds. A program whose processes share a token adds the name of its
+ * pod. Without that name, each process counts as a holder.
+ */
+function readJournal(journal: string): readonly (Action & { readonly pid: number })[] {
+  const lines = existsSync(journal) ? readFileSync(journal, "utf8").split("\n").slice(0, -1) : [];
+  return lines.map((line) => {
+    const [token, pid, ns, name = `process ${pid}`] = line.split(" ");
+    return { name, token: Number(token), pid: Number(pid), atMs: Number(ns) / 1e6 };
+  });
 }
 
 /** Sorted by token. */
 export function workIntervalsOf(journal: string): readonly WorkInterval[] {
-  const intervals = new Map<number, { token: number; pids: Set<number>; firstMs: number; lastMs: number }>();
-  const text = existsSync(journal) ? readFileSync(journal, "utf8") : "";
-  for (const line of text.split("\n").slice(0, -1)) {
-    const [token = 0, pid = 0, ns = 0] = line.split(" ").map(Number);
-    const interval = intervals.get(token) ?? { token, pids: new Set(), firstMs: Infinity, lastMs: 0 };
-    interval.pids.add(pid);
-    interval.firstMs = Math.min(interval.firstMs, ns / 1e6);
-    interval.lastMs = Math.max(interval.lastMs, ns / 1e6);
-    intervals.set(token, interval);
-  }
-  return [...intervals.values()].toSorted((a, b) => a.token - b.token);
+  return [...Map.groupBy(readJournal(journal), ({ token }) => token)]
+    .map(([token, lines]) => ({ token, pids: new Set(lines.map(({ pid }) => pid)) }))
+    .toSorted((a, b) => a.token - b.token);
 }
 
-/** Describes each token whose work began before the work of the preceding token had ended. */
+/** Describes each violation that the oracle finds in the journal. */
 export function overlapsOf(journal: string): readonly string[] {
-  const intervals = workIntervalsOf(journal);
-  return intervals.flatMap(({ token, firstMs }, index) => {
-    const earlier = intervals[index - 1];
-    if (earlier === undefined || firstMs > earlier.lastMs) return [];
-    return [`token ${earlier.token} was in use ${(earlier.lastMs - firstMs).toFixed(1)} ms after token ${token} began`];
-  });
+  return violationsOf(claimsOf(readJournal(journal)));
 }

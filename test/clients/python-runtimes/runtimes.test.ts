@@ -9,6 +9,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, on
 import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../../process/support/python-packages.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
+import { type Claim, violationsOf } from "../../support/oracle.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
 
@@ -77,12 +78,8 @@ const RUNTIMES: readonly Runtime[] = [
   ...["prefork", "threads", "solo", "gevent", "eventlet"].map(celery),
 ];
 
-/** Returns the sections that began before the one with the previous token had ended. */
-function overlapsOf(sections: readonly AppEvent[]): readonly string[] {
-  const sorted = sections.toSorted((a, b) => a.token - b.token);
-  return sorted
-    .filter(({ start }, index) => start < (sorted[index - 1]?.end ?? 0))
-    .map(({ seen, token }) => `the section "${seen}" with token ${token} overlaps its predecessor`);
+function claimOf({ seen, pid, token, start, end }: AppEvent): Claim {
+  return { name: `process ${pid} (${seen})`, token, fromMs: start * 1_000, untilMs: end * 1_000 };
 }
 
 /** A running program. It is killed with all its processes when the test ends. */
@@ -118,8 +115,7 @@ class Application {
       await closed;
     });
     checkSafetyAtEnd(() => [
-      ...overlapsOf(this.events("locked")),
-      ...overlapsOf(this.events("led")),
+      ...["locked", "led"].flatMap((kind) => violationsOf(this.events(kind).map((event) => claimOf(event)))),
       ...(this.events("ran").length > 1 ? ["the job ran more than once"] : []),
       ...(this.events("leading").length > 0 ? ["a worker has inherited the leadership of its master"] : []),
     ]);

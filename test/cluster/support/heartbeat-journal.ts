@@ -1,6 +1,6 @@
 /**
  * Tracks where stubborn.mjs runs, using the heartbeats that it writes to a volume shared by all nodes. The heartbeats
- * of two tokens must never overlap.
+ * of two pods or two tokens must never overlap.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -7,6 +7,7 @@ import { CHART, ROOT } from "../../chart/support/helm.ts";
 import { Group } from "./group.ts";
 import { CODE, IMAGE } from "./kubernetes.ts";
 import type { MutexCall } from "./mutex-load.ts";
+import { violationsByLock } from "../../support/oracle.ts";
 
 export const MUTEX_LOAD = ["node", "/opt/load/mutex-load.mjs"];
 /** The pods of the group, including those of Jobs. */
@@ -82,15 +83,9 @@ export class Shop {
     return calls.filter((call) => "token" in call).toSorted((a, b) => a.fromMs - b.fromMs);
   }
 
-  /** Describes each hold of a named lock that overlaps its predecessor or does not have a higher token. */
+  /** Describes each violation of mutual exclusion or token order among the named locks. */
   async violations(): Promise<readonly string[]> {
-    return [...Map.groupBy(await this.holds(), ({ lock }) => lock).values()].flatMap((holds) =>
-      holds.flatMap((hold, index) => {
-        const last = holds[index - 1];
-        const isValid = last === undefined || (last.untilMs <= hold.fromMs && last.token < hold.token);
-        return isValid ? [] : [`${JSON.stringify(hold)} follows ${JSON.stringify(last)}`];
-      }),
-    );
+    return violationsByLock(await this.holds());
   }
 
   removeFiles(): void {

@@ -46,11 +46,7 @@ describe("multi-process applications", () => {
       const env = { TENURE_APPLICATION_TIMEOUT: `${LEASE_MS}ms`, TENURE_MAX_LEASE_STRETCH: "1" };
       const group = await startGroup({ size, leaseDuration: `${LEASE_MS}ms`, env });
       const journal = join(group.directory, "journal");
-      checkSafetyAtEnd(() => {
-        const shared = workIntervalsOf(journal).filter(({ pids }) => pids.size > 1);
-        const sharers = shared.map(({ token, pids }) => `processes ${[...pids].join(", ")} all used token ${token}`);
-        return [...overlapsOf(journal), ...sharers, ...store.faults];
-      });
+      checkSafetyAtEnd(() => [...overlapsOf(journal), ...store.violations()]);
       const pods = group.members.map(({ name, ports }) => {
         const url = `http://127.0.0.1:${ports.api}`;
         return new Pod(name, { HOME: group.directory, JOURNAL: journal, STORE_PORT: String(port), TENURE_URL: url });

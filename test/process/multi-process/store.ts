@@ -1,5 +1,6 @@
 /** The fenced store that all programs write to. It rejects stale tokens, and records which process used each token. */
 import { createStore } from "../../../examples/store/http-store.ts";
+import { type Action, claimsOf, violationsOf } from "../../support/oracle.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 
 export interface Write {
@@ -12,8 +13,7 @@ export class Store {
   /** The most recent accepted write. */
   last: Write = { token: 0, pid: 0, atMs: 0 };
   refused = 0;
-  readonly #writers = new Map<number, number>();
-  readonly #faults: string[] = [];
+  readonly #accepted: Action[] = [];
   readonly #server = createStore({
     read: () => ({ token: this.last.token, value: String(this.last.pid) }),
     claim: () => {
@@ -30,9 +30,9 @@ export class Store {
     return address.port;
   }
 
-  /** Describes each token that two processes used. */
-  get faults(): readonly string[] {
-    return this.#faults;
+  /** Rejected writes do not count, because a paused process may send one after its tenure. */
+  violations(): readonly string[] {
+    return violationsOf(claimsOf(this.#accepted));
   }
 
   close(): void {
@@ -41,12 +41,12 @@ export class Store {
   }
 
   #write(token: number, pid: number): boolean {
-    const writer = this.#writers.get(token) ?? pid;
-    if (writer !== pid) this.#faults.push(`${writer} and ${pid} wrote with token ${token}`);
-    this.#writers.set(token, writer);
-    const isAccepted = token >= this.last.token;
-    if (isAccepted) this.last = { token, pid, atMs: monotonicMs() };
-    else this.refused += 1;
-    return isAccepted;
+    if (token < this.last.token) {
+      this.refused += 1;
+      return false;
+    }
+    this.last = { token, pid, atMs: monotonicMs() };
+    this.#accepted.push({ ...this.last, name: `process ${pid}` });
+    return true;
   }
 }

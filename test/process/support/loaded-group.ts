@@ -10,7 +10,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import type { LocalGroup } from "../../support/local-group.ts";
-import { startGroup } from "../../support/process-test.ts";
+import { type Claim, violationsOf } from "../../support/oracle.ts";
+import { monotonicMs, startGroup } from "../../support/process-test.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
 import { Timeout } from "../../support/timeout.ts";
@@ -42,8 +43,8 @@ export class LoadedGroup {
   readonly #watched = new Set<Sidecar>();
   readonly #peakMib = new Map<string, number>();
   readonly #lostLocks = new Map<string, number>();
-  readonly #lastTokens = new Map<string, number>();
-  readonly #fallenTokens: string[] = [];
+  readonly #lastClaims = new Map<string, Claim>();
+  readonly #lockViolations: string[] = [];
   readonly #memoryLimitMib = memoryLimitMib();
   #unresponsive: Timeout | null = null;
 
@@ -132,14 +133,17 @@ export class LoadedGroup {
   #record(pod: string, { kind, name, token }: HolderEvent): void {
     if (kind === "lost") this.#lostLocks.set(pod, (this.#lostLocks.get(pod) ?? 0) + 1);
     if (kind !== "acquired") return;
-    const last = this.#lastTokens.get(name) ?? 0;
-    if (token <= last) this.#fallenTokens.push(`${pod} acquired ${name} with token ${token}, after token ${last}`);
-    this.#lastTokens.set(name, token);
+    // Events arrive in batches, too late to show when a hold ended. Only the order of the acquisitions is judged.
+    const atMs = monotonicMs();
+    const claim = { name: `${pod} (${name})`, token, fromMs: atMs, untilMs: atMs };
+    const last = this.#lastClaims.get(name);
+    if (last !== undefined) this.#lockViolations.push(...violationsOf([last, claim]));
+    this.#lastClaims.set(name, claim);
   }
 
   #violations(): readonly string[] {
     return [
-      ...this.#fallenTokens,
+      ...this.#lockViolations,
       ...[...this.#lostLocks].map(([pod, count]) => `the application in ${pod} lost ${count} locks`),
       ...[...this.#applications].flatMap(([pod, { failure }]) =>
         failure === null ? [] : [`the application in ${pod} failed: ${failure}`],

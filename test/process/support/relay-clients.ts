@@ -1,5 +1,6 @@
 /** Clients of relay-store.ts, and a model of the Service through which they reach it. */
 import { request } from "node:http";
+import { violationsOf } from "../../support/oracle.ts";
 import { RELAY_PORTS } from "../../support/relay-pods.ts";
 
 const INTERVAL_MS = 40;
@@ -75,14 +76,14 @@ export class Clients {
     return write;
   }
 
-  /** Describes the writes that a program acknowledged although they were sent after a response from its successor. */
-  staleAcknowledgements(): readonly string[] {
-    const firstResponses = new Map<number, number>();
-    for (const { token = 0, endedAtMs = 0 } of this.acknowledged) {
-      firstResponses.set(token, Math.min(firstResponses.get(token) ?? Infinity, endedAtMs));
-    }
-    const isStale = ({ token = 0, sentAtMs }: Write): boolean =>
-      [...firstResponses].some(([other, atMs]) => other > token && atMs < sentAtMs);
-    return this.acknowledged.filter(isStale).map(({ id, token }) => `write ${id} was acknowledged with token ${token}`);
+  /** A program was certainly serving from its first response until the last write that it acknowledged was sent. */
+  violations(): readonly string[] {
+    const claims = [...Map.groupBy(this.acknowledged, ({ token = 0 }) => token)].map(([token, writes]) => ({
+      name: "the program",
+      token,
+      fromMs: Math.min(...writes.map(({ endedAtMs = Infinity }) => endedAtMs)),
+      untilMs: Math.max(...writes.map(({ sentAtMs }) => sentAtMs)),
+    }));
+    return violationsOf(claims.filter(({ fromMs, untilMs }) => fromMs <= untilMs));
   }
 }

@@ -1,5 +1,6 @@
-// Command driver is a manager with a task that writes to the file JOURNAL all the time: its token, its process, and
-// the time. For each name in CONTROLLERS, a controller does the same in JOURNAL-NAME. It asks nothing of API_SERVER.
+// Command driver is a manager with a task that writes to the file JOURNAL all the time: its token, its process, the
+// time and its sidecar. For each name in CONTROLLERS, a controller does the same in JOURNAL-NAME. It asks nothing of
+// API_SERVER.
 // With ENDING, it uses ConfigureContext, and each task needs that long to end.
 package main
 
@@ -118,7 +119,8 @@ func taskOf(path string) (func(context.Context) error, error) {
 		if ctx.Value(baseKey{}) == nil {
 			return errors.New("the base context was replaced")
 		}
-		write := func() { fmt.Fprintln(journal, hold.Token(), os.Getpid(), time.Now().UnixNano()) }
+		pod := os.Getenv("TENURE_URL")
+		write := func() { fmt.Fprintln(journal, hold.Token(), os.Getpid(), time.Now().UnixNano(), pod) }
 		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
 			write()
 		}
