@@ -15,7 +15,21 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        profile: [swarm, upgrade]
+        profile:
+          - swarm
+          - churn
+          - processes
+          - formation
+          - members
+          - scale
+          - healing
+          - recovery
+          - disk
+          - network
+          - clocks
+          - years
+          - quiet
+          - upgrade
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }
@@ -25,6 +39,45 @@ jobs:
       - run: >-
           npm run verify -- simulate --profile ${{ matrix.profile }} --minutes 30
           --first $((1000000 + GITHUB_RUN_NUMBER * 100000))
+
+  fuzz:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with: { node-version: 24, cache: npm }
+      - run: npm run verify -- fuzz --seconds 120 --seed "$GITHUB_RUN_NUMBER"
+      # Each failing input is saved as a file, which the printed replay command needs.
+      - if: failure()
+        run: tail --verbose --lines=+1 /tmp/tenure-fuzz/*
+
+  maelstrom:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        workload: [lin-kv, unique-ids]
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with: { node-version: 24, cache: npm }
+      - run: npm ci
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends gnuplot-nox graphviz
+      - name: Install Maelstrom
+        working-directory: ${{ runner.temp }}
+        run: |
+          curl --fail --location --remote-name \
+            https://github.com/jepsen-io/maelstrom/releases/download/v0.2.4/maelstrom.tar.bz2
+          echo "301ec71d6b12af0d765edb413f5cf5aa1046b5609bd4e31376a0b549548e5799  maelstrom.tar.bz2" | sha256sum --check
+          tar --extract --file maelstrom.tar.bz2
+      - run: >-
+          LEASE_MS=1500 "$RUNNER_TEMP/maelstrom/maelstrom" test -w ${{ matrix.workload }}
+          --bin "$PWD/test/maelstrom/node" --node-count 3 --concurrency 6n --rate 20 --time-limit 100
+          --latency 10 --latency-dist exponential --nemesis partition --nemesis-interval 5
 
   # The test workflow again, with every released version and every seed of the samples.
   full-size:

@@ -3,8 +3,10 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../chart/support/helm.ts";
+import { PROFILES } from "../simulation/profiles.ts";
 
 /** ShellCheck is disabled so that the result does not depend on whether it is installed. */
 const lint = (args: readonly string[], input = ""): string =>
@@ -32,4 +34,9 @@ it("the test workflow names the cluster suites that it skips", () => {
     .map((name) => name.replace(".test.ts", ""));
   const workflow = readFileSync(join(ROOT, ".github", "workflows", "test.yml"), "utf8");
   expect(/requires cgroup v1:\n +# (.*)\./u.exec(workflow)?.[1]?.split(/, | and /u)).toEqual(skipped.toSorted());
+});
+
+it("the nightly workflow runs every simulation profile", () => {
+  const workflow: unknown = parse(readFileSync(join(ROOT, ".github", "workflows", "search.yml"), "utf8"));
+  expect(workflow).toHaveProperty("jobs.simulation.strategy.matrix.profile", [...Object.keys(PROFILES), "upgrade"]);
 });
