@@ -12,6 +12,7 @@ import { SystemClock } from "../../src/adapters/clock/system-clock.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import { createMemoryDisk } from "../support/memory-storage.ts";
+import { NODE_DEFAULTS } from "../support/node-defaults.ts";
 import { MaelstromGroupLease } from "./group-lease.ts";
 import { type Body, Network } from "./network.ts";
 import { MaelstromTransport } from "./transport.ts";
@@ -48,16 +49,11 @@ class Server {
     const transport = new MaelstromTransport(network);
     const others = nodes.flatMap((name, at) => (name === self ? [] : [{ host: "0.0.0.0", port: at + 1 }]));
     const node = new TenureNode({
+      ...NODE_DEFAULTS,
       group: "maelstrom",
       name: self,
-      podUid: null,
-      fastRecovery: true,
       timing: { leaseDurationMs: LEASE_MS, clockDrift: 0.1, heartbeatIntervalMs: LEASE_MS / 5 },
       groupLeaseDurationMs: Number(process.env["GROUP_LEASE_MS"] ?? 0) || null,
-      priority: 0,
-      drainTimeoutMs: 0,
-      applicationTimeoutMs: 0,
-      version: "maelstrom",
       clock: new SystemClock(),
       storage: createMemoryDisk().open(),
       transport,

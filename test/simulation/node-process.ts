@@ -15,6 +15,7 @@ import { type PeerMessage, PROTOCOL_REVISION } from "../../src/ports/transport.t
 import type { Core } from "../../src/core/raft/core.ts";
 import type { Effects, Input } from "../../src/core/raft/effect.ts";
 import type { CoreView } from "../../src/core/raft/view.ts";
+import { NODE_DEFAULTS } from "../support/node-defaults.ts";
 import { type ClockReading, SimulatedClock } from "./ports/clock-port.ts";
 import { SimulatedGroupLease } from "./ports/group-lease-port.ts";
 import { LimitMonitor } from "./limit-monitor.ts";
@@ -86,6 +87,7 @@ export class NodeProcess {
     this.storage = new SimulatedStorage(this, machine.disk, env);
     this.transport = new SimulatedTransport(this, env);
     const options: SidecarOptions = {
+      ...NODE_DEFAULTS,
       group: "simulated",
       name,
       podUid: machine.uid,

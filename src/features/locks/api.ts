@@ -13,7 +13,9 @@ export const LOCK_REASONS = [...COMMON_REASONS, "free", "kept", "old-version"] a
 export type LockReason = (typeof LOCK_REASONS)[number];
 
 /** The response of `/locks/NAME/leader`: that of `/leader`, with more reasons and fewer fields. */
-export type LockResponse = Omit<LeaderResponse, "reason" | "leaseMs" | "address"> & { readonly reason: LockReason };
+export type LockResponse = Pick<LeaderResponse, HolderFields | DeadlineFields> & { readonly reason: LockReason };
+type HolderFields = "isLeader" | "name" | "self" | "group" | "token" | "term" | "index" | "client";
+type DeadlineFields = "remainingMs" | "deadlineMonotonicNs" | "waitedMs";
 
 /** Why a client does or does not hold partitions of a set. */
 export const SHARE_REASONS = [...COMMON_REASONS, "old-version", "other-size"] as const;

@@ -9,6 +9,7 @@ import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import { HEADER_BYTES } from "../../../src/adapters/transport/frame.ts";
+import { NODE_DEFAULTS } from "../../support/node-defaults.ts";
 import { SimulatedTransport, type TransportOwner } from "../ports/transport-port.ts";
 import { Violation } from "../violation.ts";
 import type { Pod } from "./pod.ts";
@@ -39,13 +40,12 @@ export class Sidecar implements TransportOwner {
     const seed = (): number => prng.below(2 ** 32);
     const id = (): string => Array.from({ length: 4 }, () => seed().toString(16).padStart(8, "0")).join("");
     this.services = release.createServices({
+      ...NODE_DEFAULTS,
       group: "simulated",
       name: pod.name,
       podUid: `${pod.name} ${pod.generation}`,
       timing,
-      priority: 0,
       drainTimeoutMs: swarm.drainTimeoutMs,
-      applicationTimeoutMs: 0,
       groupLeaseDurationMs: swarm.groupLeaseMs,
       fastRecovery: swarm.fastRecovery,
       version: release.version,

@@ -8,6 +8,7 @@ import type { Snapshot, Storage, StoredState } from "../../../../src/ports/stora
 import type { PeerMessage, Transport } from "../../../../src/ports/transport.ts";
 import { baseOf, configurationOf, hardStateOf } from "../../../support/entries.ts";
 import { MemoryGroupLease } from "../../../simulation/ports/memory-group-lease.ts";
+import { NODE_DEFAULTS } from "../../../support/node-defaults.ts";
 import { FOREVER, TIMING } from "../../../support/timing.ts";
 
 export const GROUP_ID = "b".repeat(32);
@@ -40,16 +41,9 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
   const clock = manualClock();
   const defaults = { ...baseOf(configurationOf([0, 1, 2])), lock: [], removed: [], groupId: GROUP_ID };
   const node: NodeOptions = {
-    group: "app",
+    ...NODE_DEFAULTS,
     name: "m0",
-    podUid: null,
     timing: TIMING,
-    groupLeaseDurationMs: null,
-    fastRecovery: true,
-    priority: 0,
-    drainTimeoutMs: 0,
-    applicationTimeoutMs: 0,
-    version: "test",
     clock,
     storage: recordingStorage(saved),
     transport: recordingTransport(sent),
