@@ -5,7 +5,7 @@ import { LockLeader } from "../../src/features/locks/protocol/leader/leader.ts";
 import { LockSet } from "../../src/features/locks/protocol/leader/lock-set.ts";
 import { RenewalExpiries } from "../../src/features/locks/protocol/member/leader-session.ts";
 import { LocalLock } from "../../src/features/locks/protocol/member/local-lock.ts";
-import { LockStateMachine } from "../../src/features/locks/protocol/state-machine.ts";
+import { LockMember } from "../../src/features/locks/protocol/member/member.ts";
 import { PermitRequest } from "../../src/features/locks/session/permit.ts";
 import { D } from "../support/timing.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
@@ -15,7 +15,7 @@ const NAMES = Array.from({ length: 200 }, (_, at) => `tenants/${at}`);
 
 /** Returns a function that counts the holds that the pod has looked up since this call. */
 function countVisits(): () => number {
-  const { prototype } = LockStateMachine;
+  const { prototype } = LockMember;
   const [all, some] = [vi.spyOn(prototype, "holds", "get"), vi.spyOn(prototype, "holdsOf")];
   onTestFinished(() => void vi.restoreAllMocks());
   return () => all.mock.calls.length * NAMES.length + some.mock.calls.length;

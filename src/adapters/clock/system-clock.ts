@@ -12,6 +12,7 @@ import { TenureError } from "../../base/errors.ts";
 import { TIMER_LAG_WINDOW_MS } from "../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { EPOCH_2025_MS } from "../../ports/wall-clock.ts";
 import { HolderClock } from "./holder-clock.ts";
 
 /** A sliding window of how late timers have fired. */
@@ -39,7 +40,6 @@ function isOutsideWindow(at: MonotonicMs, now: MonotonicMs): boolean {
 }
 
 const NS_PER_MS = 1_000_000;
-const EPOCH_2025_MS = Date.UTC(2025, 0, 1);
 /** The maximum delay of setTimeout. A longer wait wakes up early. */
 const MAX_TIMER_MS = 2_147_483_647;
 /**

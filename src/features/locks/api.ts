@@ -6,6 +6,7 @@
  */
 import type { FencingToken, Term } from "../../base/types.ts";
 import { type ExtensionResponse, type LeaderResponse, COMMON_REASONS } from "../../ports/application.ts";
+import type { LockEvent } from "./protocol/effect.ts";
 import type { LockMessage } from "./protocol/message.ts";
 
 /** Why a client does or does not hold a named lock. */
@@ -140,17 +141,7 @@ export interface LockSample {
 }
 
 type NamedLockEvent =
-  /** A client in this pod acquired a named lock after waiting for `waitedMs`. */
-  | { readonly kind: "lockHeld"; readonly name: string; readonly token: FencingToken; readonly waitedMs: number }
-  | { readonly kind: "lockGivenBack"; readonly name: string; readonly token: FencingToken; readonly heldMs: number }
-  /** A client in this pod requests a share of `of` partitions, and waits because the set is in use with `inUse`. */
-  | {
-      readonly kind: "partitionCountDiffers";
-      readonly set: string;
-      readonly client: string;
-      readonly of: number;
-      readonly inUse: number;
-    }
+  | Exclude<LockEvent, { readonly kind: "lockLapsed" }>
   /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
   | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] };
 

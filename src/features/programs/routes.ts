@@ -29,21 +29,15 @@ const PARAMETERS = {
 export function programRoutes(reports: ProgramReports): CreateRoutes {
   return () => ({
     addTo(app) {
-      route(app, "/program", "PUT").put(async (req, res) => {
-        const { body } = await readParameters(req, PARAMETERS.program);
-        reports.reportProgram(parseProgramReport(body));
-        sendJson(res, 200, { recorded: true });
-      });
-      route(app, "/workload", "PUT").put(async (req, res) => {
-        const { body } = await readParameters(req, PARAMETERS.workload);
-        reports.reportWorkload(parseWorkload(body));
-        sendJson(res, 200, { recorded: true });
-      });
-      route(app, "/relay", "PUT").put(async (req, res) => {
-        const { body } = await readParameters(req, PARAMETERS.relay);
-        reports.reportRelay(parseRelayReport(body));
-        sendJson(res, 200, { recorded: true });
-      });
+      const accept = (name: keyof typeof PARAMETERS, record: (body: unknown) => void): void => {
+        route(app, `/${name}`, "PUT").put(async (req, res) => {
+          record((await readParameters(req, PARAMETERS[name])).body);
+          sendJson(res, 200, { recorded: true });
+        });
+      };
+      accept("program", (body) => reports.reportProgram(parseProgramReport(body)));
+      accept("workload", (body) => reports.reportWorkload(parseWorkload(body)));
+      accept("relay", (body) => reports.reportRelay(parseRelayReport(body)));
     },
   });
 }

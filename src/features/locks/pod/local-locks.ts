@@ -133,7 +133,7 @@ export class LocalLocks {
 
   /** Whether the pod uses no lock, and the leader has acknowledged that. */
   get isIdle(): boolean {
-    return this.#requests.driver?.state.isIdle ?? true;
+    return this.#requests.driver?.state.member.isIdle ?? true;
   }
 
   /** A change in the group can change the reason in the status of any request. */
@@ -243,7 +243,7 @@ export class LocalLocks {
 
   /** Returns the status of a request, with a new deadline if the client holds the lock. */
   issueStatus(interest: LockInterest, now: Now): Held | Waiting | Refused {
-    const status = this.#requests.driver?.state.issueStatus(interest, now);
+    const status = this.#requests.driver?.state.member.issueStatus(interest, now);
     if (status === undefined) return this.#explain(interest, UNKNOWN_LOCK, now);
     const { token, deadline, remainingMs } = status;
     if (token === null || deadline === null) return this.#explain(interest, status, now);
@@ -254,7 +254,11 @@ export class LocalLocks {
   waiterStatus(interest: LockInterest, now: Now): Waiting | Refused {
     const { name, client } = interest;
     if (this.holdOf(name)?.client !== client) {
-      return this.#explain(interest, this.#requests.driver?.state.issueStatus(interest, now) ?? UNKNOWN_LOCK, now);
+      return this.#explain(
+        interest,
+        this.#requests.driver?.state.member.issueStatus(interest, now) ?? UNKNOWN_LOCK,
+        now,
+      );
     }
     const holder = this.#options.podName;
     return { kind: "waiting", holder, client, reason: "other-process", isAnswered: true, isTaken: true };
@@ -275,7 +279,7 @@ export class LocalLocks {
    * caller has not accepted before this call is released, and the request resumes its place in the queue.
    */
   awaitPermit(interest: PermitInterest, now: Now): Waiting | Refused {
-    const statusNow = (): PermitStatus | undefined => this.#requests.driver?.state.permitStatus(interest);
+    const statusNow = (): PermitStatus | undefined => this.#requests.driver?.state.member.permitStatus(interest);
     if (statusNow()?.isGranted === true) {
       for (const hold of this.holdsOf(interest)) this.release(hold);
       this.cancel(interest);
@@ -317,7 +321,7 @@ export class LocalLocks {
     client: string,
     now: Now,
   ): MonotonicMs | null {
-    const deadline = this.#requests.driver?.state.joinRenewal(group, grant, client, now) ?? null;
+    const deadline = this.#requests.driver?.state.member.joinRenewal(group, grant, client, now) ?? null;
     if (deadline !== null) this.#requests.cancelExpiry(grant.name);
     return deadline;
   }
@@ -344,13 +348,13 @@ export class LocalLocks {
 
   /** Records and returns a new deadline for a draining hold, or null if it gets no more time. */
   extend(name: string, token: FencingToken, now: Now): Extension | null {
-    return this.#requests.driver?.state.extend(name, token, now) ?? null;
+    return this.#requests.driver?.state.member.extend(name, token, now) ?? null;
   }
 
   // Diagnostics
 
   get holds(): readonly LocalHold[] {
-    return this.#requests.driver?.state.holds ?? [];
+    return this.#requests.driver?.state.member.holds ?? [];
   }
 
   /** The requests that want a lock and have none. */
@@ -449,7 +453,7 @@ export class LocalLocks {
   #classify(interest: Interest, event: TopicEvent): LockNotification {
     if (interest.kind === "share" || interest.kind === "permit") return event;
     if (interest.kind === "lock" && this.holdOf(interest.name)?.client === interest.client) return "grant";
-    return this.#requests.driver?.state.isRefused(interest.name) === true ? "refusal" : event;
+    return this.#requests.driver?.state.member.isRefused(interest.name) === true ? "refusal" : event;
   }
 }
 

@@ -246,11 +246,11 @@ export class PendingRequests {
   }
 
   holdOf(name: string): LocalHold | null {
-    return this.#driver?.state.holdOf(name) ?? null;
+    return this.#driver?.state.member.holdOf(name) ?? null;
   }
 
   holdsOf(interest: Interest): readonly LocalHold[] {
-    return this.#driver?.state.holdsOf(interest) ?? [];
+    return this.#driver?.state.member.holdsOf(interest) ?? [];
   }
 
   /**

@@ -6,31 +6,20 @@
  * effects. It only reads the core's state, so no vote or heartbeat waits for it.
  */
 import { assert, unreachable } from "../../../base/assert.ts";
-import {
-  type FencingToken,
-  type LogIndex,
-  type Member,
-  type MonotonicMs,
-  monotonicMs,
-  type Now,
-} from "../../../base/types.ts";
-import type { Extension } from "../../../core/lease/issued-deadline.ts";
+import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
 import { type LeaseTiming, namedLockTtlMs } from "../../../core/lease/timing.ts";
 import type { Core } from "../../../core/raft/core.ts";
 import type { LeadershipView, LeadingView } from "../../../core/raft/leadership-view.ts";
 import {
-  type LocalHold,
   type LockEffects,
   type LockFootprint,
   type LockInput,
   type LockListing,
   LockOutbox,
-  type LockStatus,
   type LockTime,
-  type PermitStatus,
   type ShareStatus,
 } from "./effect.ts";
-import type { Interest, LockInterest, PermitInterest, ShareId } from "./interest.ts";
+import type { ShareId } from "./interest.ts";
 import { LockLeader } from "./leader/leader.ts";
 import { RecordedKeeps } from "./leader/recorded-keeps.ts";
 import { TableAssembler } from "./leader/table-transfer.ts";
@@ -45,6 +34,12 @@ import { type LockTiming, lockTimingOf } from "./timing.ts";
  * can take a message of its own. Without this bound, a loop between the two sides would hang the sidecar.
  */
 const MAX_LOOPBACK_ROWS_PER_ENTRY = 32;
+
+/** The part of the member's side that needs no step, because it sends no message. */
+type MemberQueries = Pick<
+  LockMember,
+  "extend" | "holdOf" | "holds" | "holdsOf" | "isIdle" | "isRefused" | "issueStatus" | "joinRenewal" | "permitStatus"
+>;
 
 export interface LockStateMachineOptions {
   /** Queried at every step, so that no grant depends on a stale view of the lease. */
@@ -100,34 +95,18 @@ export class LockStateMachine {
     return outbox.finish(view.leading === null ? 0 : (this.#leader?.missingTokens(view.leading, now) ?? 0));
   }
 
-  /** Returns the client's status, and records the deadline in it. An issued deadline is binding until it has passed. */
-  issueStatus(interest: LockInterest, now: Now): LockStatus {
-    return this.#member.issueStatus(interest, now);
+  get member(): MemberQueries {
+    return this.#member;
   }
 
-  /** Like `issueStatus`, for a share. Returns null if the client has not requested the share. */
+  /** Like `LockMember.issueStatus`, for a share. Returns null if the client has not requested the share. */
   issueShareStatus(share: ShareId, now: Now): ShareStatus | null {
     return this.#member.shares.issueStatus(share, this.#timing.usableTtlMs, now);
-  }
-
-  /** Adds a hold to the group, and issues its first deadline. Null if the hold has ended or is draining. */
-  joinRenewal<Grant extends RenewedGrant>(
-    group: RenewalGroup<Grant>,
-    grant: Grant,
-    client: string,
-    now: Now,
-  ): MonotonicMs | null {
-    return this.#member.joinRenewal(group, grant, client, now);
   }
 
   /** Records and returns a new deadline for all holds of the group, or null if it has none. */
   renew(group: RenewalGroup<RenewedGrant>, now: Now): MonotonicMs | null {
     return group.issueDeadline(this.#timing.usableTtlMs, now);
-  }
-
-  /** See `LocalLock.extend`. */
-  extend(name: string, token: FencingToken, now: Now): Extension | null {
-    return this.#member.extend(name, token, now);
   }
 
   /** This state machine is no longer used. Its holds leave their groups, unless a successor has taken them over. */
@@ -138,10 +117,6 @@ export class LockStateMachine {
   /** The state of a share request, without its locks or a deadline. Null if the client has not requested it. */
   shareStatus(share: ShareId): ShareStatus | null {
     return this.#member.shares.status(share);
-  }
-
-  permitStatus(interest: PermitInterest): PermitStatus {
-    return this.#member.permitStatus(interest);
   }
 
   /** By how much a grant may outlast one configured TTL from now, which is all that 0.5.0 is sure to wait for (N13). */
@@ -161,31 +136,6 @@ export class LockStateMachine {
   wakeAt(now: Now): MonotonicMs | null {
     const next = Math.min(this.#member.wakeAt(now) ?? Infinity, this.#leader?.wakeAt(now) ?? Infinity);
     return next === Infinity ? null : monotonicMs(next);
-  }
-
-  /** The locks that this pod's clients hold, excluding released locks within their keep time. */
-  get holds(): readonly LocalHold[] {
-    return this.#member.holds;
-  }
-
-  /** Returns the hold on this lock, if a client in this pod has one. */
-  holdOf(name: string): LocalHold | null {
-    return this.#member.holdOf(name);
-  }
-
-  /** The locks that the client holds because it requested this lock or share. */
-  holdsOf(interest: Interest): readonly LocalHold[] {
-    return this.#member.holdsOf(interest);
-  }
-
-  /** Whether the leader's latest response about this lock was that the table is full. */
-  isRefused(name: string): boolean {
-    return this.#member.isRefused(name);
-  }
-
-  /** Whether no lock is held or kept here and the leader has acknowledged that. After `stop`, the sidecar may exit. */
-  get isIdle(): boolean {
-    return this.#member.isIdle;
   }
 
   /** The number of entries in the collections of each side. It measures the memory that the state machine retains. */

@@ -76,6 +76,7 @@ export class LockMember {
     this.#priorGrants = new PriorGrantBound(startedAt, this.#timing.leaseDurationMs);
   }
 
+  /** The locks that this pod's clients hold, excluding released locks within their keep time. */
   get holds(): readonly LocalHold[] {
     return [...this.#held].map(({ held }) => held).filter((held) => held !== null);
   }
@@ -84,6 +85,7 @@ export class LockMember {
     return this.#locks.get(name)?.held ?? null;
   }
 
+  /** The locks that the client holds because it requested this lock or share. */
   holdsOf(interest: Interest): readonly LocalHold[] {
     if (interest.kind === "share") return [...this.shares.locksOf(interest)].flatMap(({ held }) => held ?? []);
     if (interest.kind === "permit") {
@@ -100,10 +102,12 @@ export class LockMember {
     return this.#permits.status(interest, this.#isEligible);
   }
 
+  /** Whether the leader's latest response about this lock was that the table is full. */
   isRefused(name: string): boolean {
     return this.#locks.get(name)?.isRefused ?? false;
   }
 
+  /** Whether no lock is held or kept here and the leader has acknowledged that. After `stop`, the sidecar may exit. */
   get isIdle(): boolean {
     // Without locks there is nothing to acknowledge, and a leader without named-lock support would never respond.
     return this.#held.size === 0 && (this.#locks.size === 0 || this.#session === null || this.#session.isIdle);
@@ -200,6 +204,7 @@ export class LockMember {
     }
   }
 
+  /** Returns the client's status, and records the deadline in it. An issued deadline is binding until it has passed. */
   issueStatus(interest: LockInterest, now: Now): LockStatus {
     const lock = this.#locks.get(interest.name) ?? new LocalLock(interest.name);
     return lock.issueStatus(interest, this.#isEligible, this.#timing.usableTtlMs, now);
@@ -209,6 +214,7 @@ export class LockMember {
     return this.#locks.get(name)?.extend(token, this.#timing.usableTtlMs, now) ?? null;
   }
 
+  /** Adds a hold to the group, and issues its first deadline. Null if the hold has ended or is draining. */
   joinRenewal<Grant extends RenewedGrant>(
     group: RenewalGroup<Grant>,
     grant: Grant,

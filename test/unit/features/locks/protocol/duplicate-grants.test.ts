@@ -47,11 +47,16 @@ class Pair {
   }
 
   get token(): number | null {
-    return this.member.locks.holdOf("x")?.token ?? null;
+    return this.member.locks.member.holdOf("x")?.token ?? null;
   }
 
   release(): void {
-    this.step({ kind: "release", name: "x", token: present(this.member.locks.holdOf("x"), "held").token, keepMs: 0 });
+    this.step({
+      kind: "release",
+      name: "x",
+      token: present(this.member.locks.member.holdOf("x"), "held").token,
+      keepMs: 0,
+    });
   }
 }
 
@@ -88,7 +93,7 @@ it.each([false, true])("a delayed report does not revive a grant (report of an e
 
   // The leader's own pod acquires and releases the lock under a higher token.
   pair.stepLeader({ kind: "request", interest: lockOf("rival") });
-  const { token: second } = present(pair.leader.locks.holdOf("x"), "granted");
+  const { token: second } = present(pair.leader.locks.member.holdOf("x"), "granted");
   expect(second).toBeGreaterThan(first);
   pair.stepLeader({ kind: "release", name: "x", token: second, keepMs: 0 });
   pair.run(TTL + 3 * H);

@@ -74,7 +74,7 @@ describe("a share", () => {
       isAnswered: true,
     });
     expect(pod.status(20, "b")).toBeNull();
-    expect(pod.fixture.locks.holds).toMatchObject([
+    expect(pod.fixture.locks.member.holds).toMatchObject([
       { share: SHARE_ID, issuedDeadline: 10 + USABLE_TTL },
       { share: SHARE_ID },
     ]);
@@ -94,7 +94,7 @@ describe("a share", () => {
     const sent = pod.receive(11, [{ name: "orders/1", token: fencingToken(5) }]);
     expect(shareRowsOf(sent)).toEqual([cancellation]);
     expect(pod.status(12)?.locks ?? []).toEqual([]);
-    expect(pod.fixture.locks.holds).toEqual([]);
+    expect(pod.fixture.locks.member.holds).toEqual([]);
   });
 
   it("lists a partition once after it was released and granted again", () => {

@@ -94,7 +94,9 @@ describe("a hold", () => {
     fixture.step(1_000, { kind: "request", interest: { ...lockOf("a"), name: "y" } });
     fixture.receive(1_001, memberAt(2), updateOf(1_000, { ...GRANT, name: "y" }, { term: term(4) }));
     const [group, now] = [new RenewalGroup(), fixture.now(1_002)];
-    const deadlines = ["x", "y"].map((name) => fixture.locks.joinRenewal(group, { name, token: TOKEN }, "a", now));
+    const deadlines = ["x", "y"].map((name) =>
+      fixture.locks.member.joinRenewal(group, { name, token: TOKEN }, "a", now),
+    );
     expect(deadlines).toEqual([USABLE_TTL, 1_000 + USABLE_TTL]);
     expect(fixture.locks.renew(group, now)).toBe(USABLE_TTL);
   });
@@ -228,13 +230,13 @@ describe("a hold", () => {
   it("belongs to one client", () => {
     const fixture = holding();
     fixture.step(5, { kind: "request", interest: lockOf("b") });
-    expect(fixture.locks.issueStatus(lockOf("b"), fixture.now(6))).toMatchObject({
+    expect(fixture.locks.member.issueStatus(lockOf("b"), fixture.now(6))).toMatchObject({
       isLeader: false,
       reason: "other-process",
       client: "a",
       isAnswered: true,
     });
-    expect(fixture.locks.holds).toEqual([
+    expect(fixture.locks.member.holds).toEqual([
       {
         name: "x",
         share: null,
@@ -253,7 +255,10 @@ describe("a lock with a keep time", () => {
   it("has no holder, and is released when the keep time ends", () => {
     const fixture = holding();
     fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 500 });
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(11))).toMatchObject({ isLeader: false, reason: "kept" });
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(11))).toMatchObject({
+      isLeader: false,
+      reason: "kept",
+    });
     expect(fixture.locks.wakeAt(fixture.now(11))).toBe(510);
     expect(reportsOf(fixture.step(510).send)[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 0 }]);
   });
@@ -263,9 +268,9 @@ describe("a lock with a keep time", () => {
     fixture.step(10, { kind: "release", name: "x", token: TOKEN, keepMs: 500 });
     const reports = reportsOf(fixture.step(110, { kind: "stop" }).send);
     expect(reports[0]?.rows).toMatchObject([{ held: false, token: TOKEN, keepMs: 400 }]);
-    expect(fixture.locks.isIdle).toBe(false);
+    expect(fixture.locks.member.isIdle).toBe(false);
     fixture.receive(111, LEADER, updateOf(110, { holder: "m0" }, { seq: 2, baseSeq: 1 }));
-    expect(fixture.locks.isIdle).toBe(true);
+    expect(fixture.locks.member.isIdle).toBe(true);
   });
 });
 
@@ -273,18 +278,18 @@ describe("LockMember", () => {
   it("marks a request as answered only by an update that follows it", () => {
     const fixture = new LockFixture();
     fixture.step(0, { kind: "request", interest: lockOf("a") });
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(1))).toMatchObject({
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(1))).toMatchObject({
       reason: "unknown",
       isAnswered: false,
     });
     fixture.receive(2, LEADER, updateOf(0, { holder: "m2" }));
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
       reason: "follower",
       holder: "m2",
       isAnswered: true,
     });
     fixture.step(4, { kind: "request", interest: lockOf("b") });
-    expect(fixture.locks.issueStatus(lockOf("b"), fixture.now(5))).toMatchObject({
+    expect(fixture.locks.member.issueStatus(lockOf("b"), fixture.now(5))).toMatchObject({
       reason: "follower",
       isAnswered: false,
     });
@@ -328,7 +333,7 @@ describe("LockMember", () => {
     fixture.step(1, { kind: "request", interest: lockOf("b") });
     fixture.step(2, { kind: "setEligible", eligible: false });
     fixture.receive(3, LEADER, updateOf(2, null, { seq: 1, baseSeq: 1 }));
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
       isLeader: false,
       reason: "draining",
     });
@@ -340,15 +345,16 @@ describe("LockMember", () => {
     const fixture = new LockFixture();
     fixture.step(0, { kind: "request", interest: lockOf("a") });
     fixture.receive(1, LEADER, updateOf(0, { refused: true }));
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(2)).reason).toBe("too-many-locks");
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(2)).reason).toBe("too-many-locks");
     expect(reportsOf(fixture.step(3, { kind: "request", interest: lockOf("a") }).send)).toEqual([]);
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3)).reason, "a repetition keeps the refusal").toBe(
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(3)).reason, "a repetition keeps the refusal").toBe(
       "too-many-locks",
     );
     expect(reportsOf(fixture.step(4, { kind: "request", interest: lockOf("b") }).send)).toHaveLength(1);
-    expect(fixture.locks.issueStatus(lockOf("b"), fixture.now(4)).reason, "a new request is not refused yet").toBe(
-      "unknown",
-    );
+    expect(
+      fixture.locks.member.issueStatus(lockOf("b"), fixture.now(4)).reason,
+      "a new request is not refused yet",
+    ).toBe("unknown");
   });
 
   it("reports the holder as unknown while there is no leader", () => {
@@ -357,7 +363,10 @@ describe("LockMember", () => {
     fixture.receive(1, LEADER, updateOf(0, { holder: "m2" }));
     fixture.setView({ leader: null });
     expect(fixture.step(2).changed).toEqual(["x"]);
-    expect(fixture.locks.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({ reason: "unknown", holder: null });
+    expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
+      reason: "unknown",
+      holder: null,
+    });
   });
 });
 

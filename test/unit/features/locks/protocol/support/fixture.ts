@@ -103,7 +103,7 @@ export class LockFixture {
 
   /** Whether the client holds the lock "x". */
   holds(atMs: number, client = "a"): boolean {
-    return this.locks.issueStatus(lockOf(client), nowOf(atMs)).isLeader;
+    return this.locks.member.issueStatus(lockOf(client), nowOf(atMs)).isLeader;
   }
 }
 
