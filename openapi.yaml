@@ -1752,7 +1752,7 @@ components:
           format: int64
           minimum: 1
           maximum: 9007199254740991
-          description: The time that the program's probes allow it to become ready, which limits a revision's trial.
+          description: The program's time to become ready in a revision's trial.
     WorkloadReport:
       type: object
       additionalProperties: false

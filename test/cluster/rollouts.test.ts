@@ -15,7 +15,7 @@ const TIMEOUT_MS = 120_000;
 const POLL_MS = 1_000;
 const CLIENT_INTERVAL_MS = 250;
 const TRIAL_MS = 4_000;
-/** What the readiness probe allows. A good release must start within this time, also on a busy machine. */
+/** What the startup probe allows. A good release must start within this time, also on a busy machine. */
 const TRIAL_TIMEOUT_MS = 15_000;
 /** How soon the old version must lead again. Its own startup time, which a busy machine multiplies, comes on top. */
 const RETURN_MS = 5_000;
@@ -64,7 +64,7 @@ class Installation {
         image: IMAGE,
         command: ["node", `${CODE}/release.mjs`, ...args],
         ports: [{ name: "http", containerPort: 8080 }],
-        readinessProbe: {
+        startupProbe: {
           httpGet: { port: "http", path: "/ready" },
           periodSeconds: 1,
           failureThreshold: TRIAL_TIMEOUT_MS / 1_000,
@@ -256,7 +256,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       const sinceMs = Date.now();
       await expect(app.deploy(["4", "unready"], SETTINGS, "--wait", "--timeout=20s")).rejects.toThrow("UPGRADE FAILED");
       const { reason: why, pod } = await app.failure();
-      expect(why).toContain("not ready");
+      expect(why).toContain("failed a probe");
       await app.expectNoFailedRequest("never ready", sinceMs, 2);
       expectWithin("the trial", await app.trialMs(), TRIAL_TIMEOUT_MS + RETURN_MS);
       await app.expectOnlyOldPods(2);

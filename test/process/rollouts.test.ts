@@ -1,6 +1,7 @@
 /** Rolls broken and working releases of a program under tenure-run out to real sidecars. */
-import { rmSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
@@ -13,7 +14,11 @@ retryTimeouts();
 
 const WAIT_MS = 40_000;
 const SLEEPER = ["sleep", "1000"];
-const FAILING_PROBE = { exec: { command: ["false"] }, periodSeconds: 1, failureThreshold: 11 };
+/** Longer than a probe of `probeOf` allows. */
+const MIGRATION_MS = 11_000;
+
+const probeOf = (kind: string, ...command: readonly string[]): string =>
+  `--${kind}-probe=${JSON.stringify({ exec: { command }, periodSeconds: 1, timeoutSeconds: 4, failureThreshold: 2 })}`;
 
 async function untilReadiness(pod: Sidecar, text: string): Promise<void> {
   const status = text === "ok" ? 200 : 503;
@@ -36,7 +41,7 @@ async function terminate(pod: Sidecar): Promise<void> {
 }
 
 describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
-  it("stops at a release that crashes or never becomes ready, and completes with one that works", async () => {
+  it("stops at a release that crashes or dies, waits for one that is alive, and completes with one that works", async () => {
     let [revision, main] = ["v1", MAIN];
     const group = await startGroup({
       size: 1,
@@ -65,9 +70,14 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     await terminate(crashing);
 
     const hanging = await release("v3");
-    const run = startTenureRun(urlOf(hanging), [`--readiness-probe=${JSON.stringify(FAILING_PROBE)}`, ...SLEEPER]);
+    const dead = join(group.directory, "dead");
+    const probes = [probeOf("readiness", "false"), probeOf("liveness", "test", "!", "-e", dead)];
+    const run = startTenureRun(urlOf(hanging), [...probes, ...SLEEPER]);
     await waitFor(async () => expect((await old.cluster()).trial).toEqual({ revision: "v3", pod: "app-1" }), WAIT_MS);
-    await untilReadiness(hanging, "revision v3 failed: the program was not ready within 11 s");
+    await delay(MIGRATION_MS);
+    await untilReadiness(hanging, "revision v3 has not led successfully yet");
+    writeFileSync(dead, "");
+    await untilReadiness(hanging, "revision v3 failed: the program failed a probe and exited with status 143");
     await untilServing(old);
     await run.stop();
     await terminate(hanging);

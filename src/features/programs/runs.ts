@@ -20,7 +20,7 @@ interface StoredRun {
 }
 
 export class ProgramRuns {
-  /** The time that the probes of this pod's program allow it to become ready, or null without such probes. */
+  /** The time that this pod's program has to become ready in a trial, or null if it has reported none. */
   startTimeoutMs: number | null = null;
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #self: string;

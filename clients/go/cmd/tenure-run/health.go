@@ -112,7 +112,7 @@ func (h *health) watchReadiness(ctx context.Context) {
 				h.setReady(false)
 				h.log("the program is not ready: %v", err)
 			} else if !isReady && failures == 1 {
-				// The trial of a verified rollout ends before the threshold is reached.
+				// The threshold may be minutes away, and the program is unavailable meanwhile.
 				h.log("the readiness probe has not passed yet: %v", err)
 			}
 		case !errors.Is(err, errNotRun):

@@ -20,23 +20,22 @@ func TestTheStartTimeFollowsTheProbes(t *testing.T) {
 	}
 }
 
-func TestTheTrialTimeoutFollowsTheProbes(t *testing.T) {
-	slow := &probe{InitialDelaySeconds: 5, PeriodSeconds: 10, FailureThreshold: 3}
+func TestOnlyPatientProbesChangeTheTrialTimeout(t *testing.T) {
+	regular := &probe{PeriodSeconds: 10, FailureThreshold: 3}
 	frequent := &probe{PeriodSeconds: 1, FailureThreshold: 1, SuccessThreshold: 2}
 	patient := &probe{InitialDelaySeconds: 600, PeriodSeconds: 10, FailureThreshold: 5}
-	hanging := &probe{PeriodSeconds: 1, TimeoutSeconds: 10, FailureThreshold: 30}
-	for expected, probes := range map[int32]map[string]*probe{
-		0:   {},
-		10:  {readiness: frequent},
-		35:  {readiness: slow, liveness: frequent},
-		37:  {startup: slow, readiness: frequent, liveness: patient},
-		60:  {liveness: slow},
-		300: {startup: hanging},
-		650: {liveness: patient},
-		652: {liveness: patient, readiness: frequent},
+	hanging := &probe{PeriodSeconds: 1, TimeoutSeconds: 10, FailureThreshold: 90}
+	type probes = map[string]*probe
+	for expected, cases := range map[int32][]probes{
+		600: {{}, {readiness: regular}, {liveness: regular, readiness: regular}, {startup: regular, readiness: frequent}},
+		650: {{liveness: patient}, {readiness: patient}},
+		682: {{startup: regular, liveness: patient, readiness: frequent}},
+		900: {{startup: hanging}},
 	} {
-		if actual := trialTimeout(probes); actual != seconds(expected) {
-			t.Errorf("the trial timeout is %v, but expected %d s", actual, expected)
+		for index, each := range cases {
+			if actual := trialTimeout(each); actual != seconds(expected) {
+				t.Errorf("case %d: the trial timeout is %v, but expected %d s", index, actual, expected)
+			}
 		}
 	}
 }

@@ -19,10 +19,8 @@ const (
 	reportInterval = 2 * time.Second
 	// reportTimeout is short, because the release of the lock waits for the report of an exit.
 	reportTimeout = 500 * time.Millisecond
-	// minTrialTimeout keeps a frequent readiness probe from failing a program that takes a few seconds to start.
-	minTrialTimeout = 10 * time.Second
-	// defaultTrialTimeout is the sidecar's limit for a program without probes. A liveness probe must not shorten it.
-	defaultTrialTimeout = 60 * time.Second
+	// minTrialTimeout is the default progress deadline of a Deployment.
+	minTrialTimeout = 10 * time.Minute
 )
 
 // exitCause is the reason for a program's exit, as the sidecar names it.
@@ -35,10 +33,9 @@ const (
 )
 
 type programReport struct {
-	Token int64  `json:"token"`
-	State string `json:"state"`
-	// StartTimeoutMs is 0 if the probes set no limit.
-	StartTimeoutMs int64 `json:"startTimeoutMs,omitempty"`
+	Token          int64  `json:"token"`
+	State          string `json:"state"`
+	StartTimeoutMs int64  `json:"startTimeoutMs,omitempty"`
 	// programExit is nil while the program runs.
 	*programExit
 }
@@ -68,21 +65,12 @@ func (s *supervisor) holdAndReport(ctx context.Context, hold *tenure.Hold) error
 	return err
 }
 
-// trialTimeout is how long a new revision may take to become ready. It covers the time for which the kubelet would let
-// the program start, because a failed trial could interrupt a migration. It is 0 without probes.
+// trialTimeout is how long a new revision may take to become ready. The kubelet never stops a program that is merely
+// not ready, and a failed trial could interrupt a migration, so no probe shortens this time. A startup or liveness
+// probe that fails ends the trial by stopping the program.
 func trialTimeout(probes map[string]*probe) time.Duration {
-	starting, alive, ready := probes[startup], probes[liveness], probes[readiness]
-	switch {
-	case starting != nil:
-		return max(starting.timeToFail()+ready.timeToFail(), minTrialTimeout)
-	case ready != nil:
-		// A program that starts just in time for its liveness probe has yet to pass its readiness probe.
-		confirmation := seconds(ready.PeriodSeconds) * time.Duration(ready.SuccessThreshold)
-		return max(ready.timeToFail(), alive.timeToFail()+confirmation, minTrialTimeout)
-	case alive != nil:
-		return max(alive.timeToFail(), defaultTrialTimeout)
-	}
-	return 0
+	allowed := probes[startup].timeToFail() + probes[liveness].timeToFail() + probes[readiness].timeToFail()
+	return max(allowed, minTrialTimeout)
 }
 
 // timeToFail is how long the probe takes to reach its higher threshold if every attempt times out. It is 0 for nil.

@@ -2,7 +2,7 @@
 import type { FencingToken } from "../../../base/types.ts";
 import type { PeerView } from "../../../core/raft/view.ts";
 
-/** The time to become healthy, unless the program's probes allow another. */
+/** The time to become healthy, unless `tenure-run` reports another. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 /**
  * An application that ends without an exit status may have been stopped with its pod. A native sidecar receives its own
