@@ -214,7 +214,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {
       await group.until("the program to be killed", () => (hasEnded() ? true : null));
       expect(saver.output).not.toContain("received");
     }
-    expect(savers[0]?.output).toContain("because the lock has already expired");
+    for (const { output } of savers) expect(output).toContain("because the lock has already expired");
     group.member("app-0").resume();
     for (const { output } of savers) expect(output).not.toContain("Exiting");
     for (const { output } of savers.slice(0, LOCKS.length)) {

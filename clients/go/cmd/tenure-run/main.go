@@ -244,7 +244,7 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 	defer context.AfterFunc(ctx, p.abortOnOverrun)()
 	go s.watchHealth(probing, p)
 	hasEnded := s.letRun(ctx, p)
-	s.wasLost = ctx.Err() != nil
+	s.wasLost = ctx.Err() != nil || !hasEnded
 	if hasEnded {
 		s.ended(p.status, true)
 		return nil
@@ -252,6 +252,10 @@ func (s *supervisor) hold(ctx context.Context, hold *tenure.Hold) error {
 	s.stopAfterLoss(p, hold)
 	s.ended(p.status, s.once)
 	s.reportCutOff(context.Cause(ctx))
+	if ctx.Err() == nil && !s.once {
+		// A late renewal has saved the hold, but not the program.
+		return tenure.ErrLost
+	}
 	return nil
 }
 
@@ -261,6 +265,10 @@ func (s *supervisor) letRun(ctx context.Context, p *program) bool {
 	case <-ctx.Done():
 		return false
 	case <-p.ended:
+	}
+	// After a freeze, a forwarded signal can kill the program before ctx reports the loss.
+	if p.overdue.Load() != nil {
+		return false
 	}
 	left := namesOf(p.probes.exclude(descendants()))
 	s.withdraw()

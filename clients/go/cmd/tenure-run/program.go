@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -40,6 +41,8 @@ type program struct {
 	reaped chan struct{}
 	// gone is closed when no descendant is left, wherever it has moved to.
 	gone chan struct{}
+	// overdue is the time past the deadline at which a signal became SIGKILL, or nil.
+	overdue atomic.Pointer[time.Duration]
 
 	mu sync.Mutex
 	// told has those that got SIGTERM. At a second one, many programs end at once, with their work undone.
@@ -143,7 +146,8 @@ func (p *program) terminate() {
 
 // send delivers a signal only before the deadline. Afterwards, no handler may run, because a successor may be active.
 func (p *program) send(pid int, signal syscall.Signal) {
-	if !time.Now().Before(p.deadline()) {
+	if overdue := time.Since(p.deadline()); overdue >= 0 {
+		p.overdue.Store(&overdue)
 		p.killGroup()
 		signal = syscall.SIGKILL
 	}

@@ -42,6 +42,9 @@ func awaitUntil(done <-chan struct{}, limit func() time.Time) bool {
 // stopAfterLoss ends the program before the deadline, which keeps advancing during a planned drain.
 func (s *supervisor) stopAfterLoss(p *program, hold *tenure.Hold) {
 	cause, left := context.Cause(hold.Context()), time.Until(hold.Deadline())
+	if overdue := p.overdue.Load(); overdue != nil {
+		left = -*overdue
+	}
 	if left <= 0 {
 		// A successor may be running, and a shutdown handler would overwrite its work with stale state.
 		p.killGroup()
