@@ -12,7 +12,7 @@ const NAMESPACE = "shop";
 const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`;
 const POLICIES = join(ROOT, "charts", "tenure-inject");
 const FLAGS = [
-  "--feature-gates=MutatingAdmissionPolicy=true",
+  "--feature-gates=MutatingAdmissionPolicy=true,ContainerStopSignals=true",
   "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
 ];
 /** The API server loads policies and their parameters asynchronously. */
@@ -155,6 +155,15 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     ]);
     const sleeping = await admit({ annotations, container: { lifecycle: { preStop: { sleep: { seconds: 5 } } } } });
     expect(optionsOf(containerOf(sleeping))[1]).toContain('--pre-stop-hook={"sleep":{"seconds":5},');
+  });
+
+  it.each([
+    ["SIGUSR1", {}, ["--stop-signal=SIGUSR1"]],
+    ["SIGUSR1", { "tenure/stop-signal": "SIGQUIT" }, ["--stop-signal=SIGQUIT"]],
+    ["SIGKILL", {}, []],
+  ])("handles the container's stop signal %s, with the annotations %j", async (stopSignal, annotations, expected) => {
+    const pod = await admit({ annotations, container: { lifecycle: { stopSignal } }, spec: { os: { name: "linux" } } });
+    expect(optionsOf(containerOf(pod))).toEqual(expected);
   });
 
   it("rejects a stop signal or a value of tenure/hooks that cannot work", async () => {

@@ -6,9 +6,15 @@ CEL variables that translate the annotations tenure/stop-signal and tenure/hooks
 - name: hooks
   expression: >-
     ['postStart', 'preStop'].filter(key, variables.words['hooks'] == ['program'] && variables.app.?lifecycle[?key].hasValue())
+# Without the annotation, the container's own signal applies, unless tenure-run would refuse to start with it.
+- name: stopSignals
+  expression: |-
+    size(variables.words['stop-signal']) > 0 || !('stop' in variables.features) ? variables.words['stop-signal']
+    : [string(variables.app.?lifecycle[?'stopSignal'].orValue(''))].filter(signal,
+      signal.matches('^SIG(TERM|INT|QUIT|HUP|USR[12]|WINCH|PWR|ABRT|ALRM|RTMIN[+][0-9]+)$'))
 - name: stopOptions
   expression: |-
-    variables.words['stop-signal'].map(signal, '--stop-signal=' + signal)
+    variables.stopSignals.map(signal, '--stop-signal=' + signal)
     + variables.hooks.map(key, [variables.app.lifecycle[key]].map(hook,
       (key == 'preStop' ? '--pre-stop-hook={' : '--post-start-hook={') + (
         has(hook.exec) ? {{ include "tenure-inject.execJson" "hook.exec" }}
