@@ -467,7 +467,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: app-test-holder
+  name: app-test-script
   namespace: default
   labels:
     app.kubernetes.io/instance: app
@@ -535,5 +535,5 @@ spec:
         - { name: script, mountPath: /opt/test, readOnly: true }
   volumes:
     - name: script
-      configMap: { name: app-test-holder }
+      configMap: { name: app-test-script }
 
