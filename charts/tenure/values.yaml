@@ -120,7 +120,7 @@ sidecar:
   startupSeconds: 600
 
 lease:
-  # Sets TENURE_LEASE_DURATION, which determines the failover time.
+  # Sets TENURE_LEASE_DURATION, which determines the failover time. Use 5s for a singleton.
   duration: 2s
   # Sets TENURE_MAX_LEASE_STRETCH.
   # @schema {minimum: 1, maximum: 32}

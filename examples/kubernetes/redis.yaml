@@ -2,6 +2,7 @@
 # to that volume before it responds, so a failover loses no acknowledged write.
 # [values]
 verifyRollouts: true
+lease: { duration: 5s }
 workload:
   singleton: true
   relay: true

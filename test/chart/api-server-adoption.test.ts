@@ -5,22 +5,55 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
-import { ApiServer, TOKEN } from "./support/api-server.ts";
+import { ApiServer } from "./support/api-server.ts";
 import { at, type KubeObject, needs, podSpecOf, ROOT, sidecarOf } from "./support/helm.ts";
 import { installCommand, recipe } from "./support/recipes.ts";
 
 const SERVER = ["etcd", "kube-apiserver"] as const;
 const POLL_MS = 200;
 
+const REJECTION = "these containers are not allowed";
+/** Rejects tenure's containers, and the label for which the admission policy would add them. */
+const POLICY = {
+  matchConstraints: {
+    resourceRules: [
+      {
+        apiGroups: ["", "apps"],
+        apiVersions: ["v1"],
+        operations: ["CREATE", "UPDATE"],
+        resources: ["pods", "deployments"],
+      },
+    ],
+  },
+  validations: [
+    {
+      expression: `namespaceObject.metadata.labels[?'rejects'].orValue('') != object.kind
+        || [object.kind == 'Pod' ? dyn(object) : dyn(object).spec.template].all(pod,
+          !('tenure/inject' in pod.metadata.labels)
+          && !pod.spec.?initContainers.orValue([]).exists(c, c.name == 'tenure'))`,
+      message: REJECTION,
+    },
+  ],
+};
+
 let api: ApiServer;
 
 beforeAll(async () => {
-  if (toolSkipReason(...SERVER) === null) api = await ApiServer.start();
+  if (toolSkipReason(...SERVER) !== null) return;
+  api = await ApiServer.start(["--disable-admission-plugins=ServiceAccount"]);
+  const specs = {
+    ValidatingAdmissionPolicy: POLICY,
+    ValidatingAdmissionPolicyBinding: { policyName: "strict", validationActions: ["Deny"] },
+  };
+  for (const [kind, spec] of Object.entries(specs)) {
+    const object = { apiVersion: "admissionregistration.k8s.io/v1", kind, metadata: { name: "strict" }, spec };
+    expect(await api.create(object, "", { dryRun: false })).toMatchObject({ status: 201 });
+  }
 });
 
 afterAll(async () => {
@@ -41,21 +74,48 @@ class Shell {
   constructor(tool: "helm3" | "helm", namespace: string) {
     this.#namespace = namespace;
     this.#home = join(api.directory, namespace);
-    mkdirSync(join(this.#home, "vendor"), { recursive: true });
-    for (const name of ["wiki", "shop"]) {
-      symlinkSync(join(import.meta.dirname, "fixtures", "wiki"), join(this.#home, "vendor", name));
+    for (const path of ["vendor/wiki", "vendor/shop", "jupyterhub/jupyterhub"].map((each) => join(this.#home, each))) {
+      mkdirSync(dirname(path), { recursive: true });
+      symlinkSync(join(import.meta.dirname, "fixtures", "wiki"), path);
     }
+    for (const name of ["cat", "sed"]) symlinkSync(`/bin/${name}`, join(this.#home, name));
     symlinkSync(pathOf(tool), join(this.#home, "helm"));
     symlinkSync(ROOT, join(this.#home, "vendor", "tenure"));
     installCommand(this.#home);
   }
 
   write(name: string, values: object): void {
+    mkdirSync(dirname(join(this.#home, name)), { recursive: true });
     writeFileSync(join(this.#home, name), JSON.stringify(values));
   }
 
   deployment(name = "wiki"): Promise<KubeObject> {
     return read(`/apis/apps/v1/namespaces/${this.#namespace}/deployments/${name}`);
+  }
+
+  async targetPort(): Promise<unknown> {
+    return at(await read(`/api/v1/namespaces/${this.#namespace}/services/wiki`), "spec", "ports", 0, "targetPort");
+  }
+
+  /** Makes the policy reject tenure in this namespace's objects of one kind, or in none. */
+  async reject(kind: "Deployment" | "Pod" | "none"): Promise<void> {
+    const metadata = { name: this.#namespace, labels: { rejects: kind } };
+    await api.request("PUT", `/api/v1/namespaces/${this.#namespace}`, { metadata });
+    const labels = { "tenure/inject": "lock" };
+    const template = { metadata: { name: "probe", labels }, spec: { containers: [{ name: "a", image: "a" }] } };
+    const spec = { selector: { matchLabels: labels }, template };
+    const probes: KubeObject[] = [
+      { apiVersion: "v1", kind: "Pod", ...template },
+      { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "probe" }, spec },
+    ] as KubeObject[];
+    // The API server loads policies and namespaces asynchronously.
+    for (const probe of probes) {
+      const expectVerdict = async (): Promise<void> => {
+        const { body } = await api.create(probe, this.#namespace, { dryRun: true });
+        expect(body.includes(REJECTION), body).toBe(probe.kind === kind);
+      };
+      await vi.waitFor(expectVerdict, { timeout: 30_000, interval: POLL_MS });
+    }
   }
 
   async password(): Promise<unknown> {
@@ -64,16 +124,19 @@ class Shell {
 
   /** Resolves to the output, which ends with the exit status of the last command. */
   async run(script: string): Promise<string> {
-    // The server has no garbage collector, for which a real deletion in the foreground would wait forever.
-    const url = `https://127.0.0.1:${api.port}/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
     const standIns = `npm() { echo "$HOME/vendor"; }
-      kubectl() {
-        [[ $1 == delete ]] && /usr/bin/curl -fsS -o /dev/null -X DELETE -H "Authorization: Bearer ${TOKEN}" \\
-          --cacert "${join(api.directory, "certificates", "apiserver.crt")}" "${url}/\${2#deployment/}"
-      }`;
-    const env = { PATH: this.#home, HOME: this.#home, KUBECONFIG: api.kubeconfig, HELM_NAMESPACE: this.#namespace };
+      kubectl() { "${process.execPath}" "${join(import.meta.dirname, "support", "kubectl.ts")}" "$@"; }`;
+    const env = {
+      PATH: this.#home,
+      HOME: this.#home,
+      KUBECONFIG: api.kubeconfig,
+      HELM_NAMESPACE: this.#namespace,
+      SERVER: `https://127.0.0.1:${api.port}`,
+      NODE_EXTRA_CA_CERTS: join(api.directory, "certificates", "apiserver.crt"),
+      NODE_COMPILE_CACHE: join(api.directory, "compiled"),
+    };
     // The shell creates the pipe, because the command cannot report through the socket that Node.js would create.
-    const whole = `${standIns}\n{ ${script}\necho "status $?"; } 2>&1 | /bin/cat`;
+    const whole = `${standIns}\n{ ${script}\n} 2>&1 | cat; echo "status \${PIPESTATUS[0]}"`;
     const child = spawn("/bin/bash", ["-c", whole], { env, cwd: this.#home, stdio: ["ignore", "pipe", "ignore"] });
     const [output] = await Promise.all([text(child.stdout), once(child, "exit"), this.#completeHooks(child)]);
     return output.trim();
@@ -98,6 +161,7 @@ class Shell {
 const DEFINITIONS = recipe("check").replace(/check\s*$/u, "");
 const INSTALL = "helm install wiki vendor/wiki --create-namespace";
 const SUCCESS = /status 0$/u;
+const RESTORED = new RegExp(`${REJECTION}.*status 1$`, "su");
 const hookOf = (image: string): unknown =>
   expect.objectContaining({ containers: [expect.objectContaining({ image })] });
 
@@ -113,17 +177,19 @@ describe("a documented recipe leaves the program running", () => {
     original = await shell.deployment();
   });
 
-  it("if the check fails", async () => {
-    shell.write("values.yaml", { accessMode: "ReadWriteOnce" });
-    shell.write("wiki.yaml", { ...original, spec: {} });
-    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/\[read-write-once\].*status 1$/su);
-    expect(await shell.run(DEFINITIONS + recipe("plain"))).toMatch(/manifest_invalid.*status 1$/su);
+  it("if Helm's plugin is missing", async () => {
+    shell.write("values.yaml", {});
+    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/Error: .*plugin.*status 1$/su);
     expect(await shell.deployment()).toEqual(original);
   });
 
-  it("if Helm's plugin is missing", async () => {
-    shell.write("values.yaml", {});
-    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/no errors.*Error: .*plugin.*status 1$/su);
+  it("if the check fails", async () => {
+    expect(await shell.run(recipe("plugin"))).toMatch(SUCCESS);
+    // Helm 4 passes hooks to a post-renderer.
+    shell.write("values.yaml", { accessMode: "ReadWriteOnce", claimAnnotations: { "helm.sh/hook": "pre-install" } });
+    shell.write("wiki.yaml", { ...original, spec: {} });
+    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(/\[read-write-once\].*status 1$/su);
+    expect(await shell.run(DEFINITIONS + recipe("plain"))).toMatch(/manifest_invalid.*status 1$/su);
     expect(await shell.deployment()).toEqual(original);
   });
 
@@ -132,6 +198,44 @@ describe("a documented recipe leaves the program running", () => {
     shell.write("tenure.yaml", { podLabels: { "tenure/inject": "lock", "tenure/singleton": "yes" } });
     expect(await shell.run(recipe("policy"))).toMatch(/\[read-write-once\].*status 1$/su);
     expect(at(await shell.deployment("web"), "spec", "replicas")).toBe(1);
+  });
+});
+
+describe("under a policy that rejects tenure, a documented recipe restores", () => {
+  needs("helm", ...SERVER);
+  const labels = { "tenure/inject": "lock", "tenure/singleton": "yes" };
+
+  it("plain manifests", async () => {
+    const shell = new Shell("helm", "plain");
+    await api.request("POST", "/api/v1/namespaces", { metadata: { name: "plain" } });
+    const install = "helm template wiki vendor/wiki --no-hooks > wiki.yaml && kubectl apply -f wiki.yaml";
+    expect(await shell.run(install)).toMatch(SUCCESS);
+    const spec = at(await shell.deployment(), "spec");
+    for (const kind of ["Deployment", "Pod"] as const) {
+      await shell.reject(kind);
+      expect(await shell.run(DEFINITIONS + recipe("plain"))).toMatch(RESTORED);
+      expect([at(await shell.deployment(), "spec"), await shell.targetPort()]).toEqual([spec, 8080]);
+    }
+  });
+
+  it.each([
+    { name: "label", kind: "Pod", release: "web", deploymentName: "web-shop" },
+    { name: "policy", kind: "Deployment", release: "web", deploymentName: "web-shop" },
+    { name: "policy", kind: "Pod", release: "web", deploymentName: "web-shop" },
+    { name: "hub", kind: "Pod", release: "hub", deploymentName: "hub" },
+  ] as const)("the release in the recipe $name, if its $kind is rejected", async (each) => {
+    const { name, kind, release, deploymentName } = each;
+    const shell = new Shell("helm", `${name}-${kind.toLowerCase()}`);
+    for (const file of ["tenure.yaml", "examples/kubernetes/jupyterhub-values.yaml"]) {
+      shell.write(file, { podLabels: labels, podAnnotations: { "tenure/relay": "8080" } });
+    }
+    const install = `helm install ${release} vendor/shop --create-namespace --set deploymentName=${deploymentName}`;
+    expect(await shell.run(install)).toMatch(SUCCESS);
+    const spec = at(await shell.deployment(deploymentName), "spec");
+    await shell.reject(kind);
+    const script = name === "hub" ? recipe(name, "examples/kubernetes/README.md") : recipe(name);
+    expect(await shell.run(script)).toMatch(RESTORED);
+    expect(at(await shell.deployment(deploymentName), "spec")).toEqual(spec);
   });
 });
 
@@ -149,14 +253,30 @@ describe.each(["helm3", "helm"] as const)("with %s, the documented recipe", (too
     expect(password).toHaveLength(24);
   });
 
+  it.each(["Deployment", "Pod"] as const)("restores the release if a policy rejects its %s", async (kind) => {
+    shell.write("values.yaml", { tag: "9" });
+    await shell.reject(kind);
+    const output = await shell.run(DEFINITIONS + recipe("adopt"));
+    await shell.reject("none");
+    expect(output).toMatch(RESTORED);
+    const restored = await shell.deployment();
+    expect([at(restored, "spec"), await shell.targetPort()]).toEqual([at(original, "spec"), 8080]);
+    expect(await shell.password()).toBe(password);
+    original = restored;
+  });
+
   it("adopts and upgrades the program, keeps its password, and runs its hook once in each step", async () => {
+    shell.hooks.length = 0;
     shell.write("values.yaml", {});
-    expect(await shell.run(DEFINITIONS + recipe("adopt"))).toMatch(SUCCESS);
+    // Unless its report reached this file, the warning about the stop signal would fail the upgrade.
+    const output = await shell.run(`{ ${DEFINITIONS + recipe("adopt")}} >log 2>&1 && cat log`);
+    expect(output).toMatch(/\[stop-signal\].*status 0$/su);
+    expect(output).not.toContain("[short-lease]");
     const adopted = await shell.deployment();
     expect(at(adopted, "metadata", "uid")).not.toBe(at(original, "metadata", "uid"));
 
     shell.write("values.yaml", { tag: "2" });
-    expect(await shell.run(DEFINITIONS + recipe("upgrade"))).toMatch(SUCCESS);
+    expect(await shell.run(`${DEFINITIONS} upgrade`)).toMatch(SUCCESS);
     const upgraded = await shell.deployment();
     expect(upgraded).toMatchObject({ metadata: { uid: at(adopted, "metadata", "uid") }, spec: { replicas: 3 } });
     expect(podSpecOf(upgraded)).toMatchObject({ containers: [{ image: "wiki:2" }] });
@@ -167,12 +287,10 @@ describe.each(["helm3", "helm"] as const)("with %s, the documented recipe", (too
   });
 
   it("repairs the Service after an upgrade without the post-renderer", async () => {
-    const targetPort = async (): Promise<unknown> =>
-      at(await read(`/api/v1/namespaces/${tool}/services/wiki`), "spec", "ports", 0, "targetPort");
     expect(await shell.run("helm upgrade wiki vendor/wiki --no-hooks")).toMatch(/field is immutable.*status 1$/su);
-    expect(await targetPort()).toBe(8080);
+    expect(await shell.targetPort()).toBe(8080);
     expect(await shell.run(`${DEFINITIONS} upgrade --no-hooks`)).toMatch(SUCCESS);
-    expect(await targetPort()).toBe(17400);
+    expect(await shell.targetPort()).toBe(17400);
   });
 
   it("removes tenure, and keeps the password", async () => {

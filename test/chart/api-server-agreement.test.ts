@@ -65,8 +65,8 @@ const templateOf = (program: Program, labels: object = {}, annotations: object =
 });
 
 function fromChart(program: Program): unknown {
-  const { group = "lock", isSingleton = true, served = false, stopSignal } = program;
-  const stopping = stopSignal === undefined ? {} : { stopSignal, hooks: "program" };
+  const { group = "lock", isSingleton = true, served = false, stopSignal = "SIGTERM" } = program;
+  const stopping = isSingleton ? { stopSignal, hooks: "program" } : {};
   const runOptions = served ? [ISOLATE] : [];
   const workload = { ...containerOf(program), singleton: isSingleton, relay: served, runOptions, ...stopping };
   const values = { ...GROUPS[group], workload, verifyRollouts: isSingleton };
@@ -76,8 +76,8 @@ function fromChart(program: Program): unknown {
 }
 
 function forPolicy(program: Program): object {
-  const { group = "lock", isSingleton = true, served, stopSignal } = program;
-  const stopping = stopSignal === undefined ? {} : { "tenure/stop-signal": stopSignal, "tenure/hooks": "program" };
+  const { group = "lock", isSingleton = true, served, stopSignal = "SIGTERM" } = program;
+  const stopping = isSingleton ? { "tenure/stop-signal": stopSignal, "tenure/hooks": "program" } : {};
   const labels = {
     "tenure/inject": group,
     "tenure/singleton": String(isSingleton),

@@ -9,6 +9,7 @@ import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { filesOf, readTree } from "../tidy/support/tree.ts";
 import { conform } from "./support/conform.ts";
 import { needs, ROOT, runHelm } from "./support/helm.ts";
+import { recipe, singletonLease } from "./support/recipes.ts";
 
 const COMMAND =
   /\bhelm (?:install|upgrade(?: --install)?) (?<release>[\w-]+) charts\/(?<chart>tenure[\w-]*)(?<options>[^\n`]*)/gu;
@@ -57,6 +58,33 @@ describe("a documented command", () => {
   it.each(commands)("renders: $command ($page)", ({ release, chart, options }) => {
     const { status, stderr } = runHelm(["template", release, `charts/${chart}`, "--kube-version=1.36", ...options]);
     expect({ status, stderr }).toMatchObject({ status: 0 });
+  });
+});
+
+describe("the lease that is recommended for a singleton", () => {
+  needs("helm");
+  const advice = `lease.duration=${singletonLease()}`;
+  const install = (...options: readonly string[]): string =>
+    runHelm(["install", "app", "charts/tenure", "--dry-run=client", ...options]).stdout;
+
+  it("is in every command of the singletons' pages", () => {
+    const pages = /high-availability|sidecar-injection|examples\/kubernetes/u;
+    const installations = commands.filter(({ page, chart }) => pages.test(page) && chart === "tenure");
+    expect(installations.length).toBeGreaterThanOrEqual(4);
+    for (const { command, options } of installations) {
+      const output = install(...options);
+      expect(output, command).toContain(`TENURE_LEASE_DURATION, value: "${singletonLease()}"`);
+      expect(output, command).not.toContain(advice);
+    }
+    for (const name of ["check", "function"]) expect(recipe(name)).toContain(`--lease-duration=${singletonLease()}`);
+  });
+
+  it("is in the chart's notes if a group that may run a singleton lacks it", () => {
+    const output = install("--set=workload.singleton=true,workload.image=a,workload.command={a}");
+    expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');
+    expect(output).toContain(`restarts the singleton. Set ${advice}.`);
+    expect(install("--set=inject=true,lease.duration=4999ms")).toContain(advice);
+    expect(install()).not.toContain(advice);
   });
 });
 

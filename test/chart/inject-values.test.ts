@@ -66,6 +66,14 @@ describe("--values", () => {
     expect(findingsOf(report)).toEqual([]);
   });
 
+  it.each(["750ms", "5s", "1m1s"])("gives the same output for a lease of %s as --lease-duration", async (duration) => {
+    const { text } = (await withValues({ lease: { duration } })).output;
+    const option = `--lease-duration=${duration}`;
+    expect((await injected([workload()], [...SINGLETON, option])).output.text).toBe(text);
+    const overridden = await withValues({ lease: { duration: "9s" } }, [workload()], option);
+    expect([overridden.output.text, ...unusedIn(overridden)]).toEqual([text, "lease.duration"]);
+  });
+
   it("accepts a file that only Helm can read, and reports that", async () => {
     expect((await withValues("replicas: 3\n---\nreplicas: 3\n")).report).toContain("Cannot check that every key");
   });

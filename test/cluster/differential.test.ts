@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
+import { singletonLease } from "../chart/support/recipes.ts";
 import { retryTimeouts } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { CODE, faultSkipReason, IMAGE, machine, Namespace } from "./support/kubernetes.ts";
@@ -48,8 +49,7 @@ describe.skipIf(reason !== null)(`a singleton beside a plain pod${reason === nul
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const workload = { ...CONTAINER, volumes: VOLUMES, singleton: true, stopSignal: "SIGTERM", hooks: "program" };
     const values = `image=${JSON.stringify({ repository, tag })},workload=${JSON.stringify(workload)}`;
-    // A pod that loses its lease while a busy machine starts the others would have run hooks although it is a standby.
-    await namespace.helm("install", "app", CHART, "--set-json", values, "--set", "lease.duration=10s");
+    await namespace.helm("install", "app", CHART, "--set-json", values, "--set", `lease.duration=${singletonLease()}`);
     await namespace.kubectl("rollout", "status", "statefulset/app", "--timeout=3m");
     const volume = await namespace.kubectl("get", "pvc", "journal", "-o", "jsonpath={.spec.volumeName}");
     directory = await namespace.kubectl("get", "pv", volume, "-o", "jsonpath={.spec.hostPath.path}");

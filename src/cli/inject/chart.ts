@@ -18,14 +18,16 @@ export interface ChartOptions {
   readonly helm: string;
   readonly chart: string;
   readonly valuesFile?: string;
+  readonly leaseDuration?: string | undefined;
   readonly env: Environment;
 }
 
-export function renderGroup({ helm, chart, valuesFile, env }: ChartOptions): unknown[] {
+export function renderGroup({ helm, chart, valuesFile, leaseDuration, env }: ChartOptions): unknown[] {
   const args = [
     ["template", GROUP_PLACEHOLDER, chart, `--namespace=${NAMESPACE_PLACEHOLDER}`, "--no-hooks"],
     [`--kube-version=${KUBERNETES_VERSION}`, "--set=inject=true,fullnameOverride="],
     valuesFile === undefined ? [] : [`--values=${valuesFile}`],
+    leaseDuration === undefined ? [] : [`--set-string=lease.duration=${leaseDuration}`],
   ].flat();
   const { status, stdout, stderr, error } = spawnSync(helm, args, { env });
   if (status !== 0) {

@@ -44,11 +44,11 @@ async function readInput(stdin: Readable): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-function render({ valuesFile }: Options, { env, program }: Host): readonly unknown[] {
+function render({ valuesFile, leaseDuration }: Options, { env, program }: Host): readonly unknown[] {
   if (valuesFile === undefined) return DEFAULT_GROUP;
   const chart = join(dirname(realpathSync(program)), "..", "charts", "tenure");
   // Helm sets HELM_BIN for its plugins.
-  return renderGroup({ helm: env["HELM_BIN"] ?? "helm", chart, valuesFile, env });
+  return renderGroup({ helm: env["HELM_BIN"] ?? "helm", chart, valuesFile, leaseDuration, env });
 }
 
 function failure(status: number, message: string): Result {

@@ -2,6 +2,8 @@
 import { parseArgs } from "node:util";
 import * as v from "valibot";
 import { messageOf } from "../../base/errors.ts";
+import { MAX_LEASE_DURATION_MS, MIN_LEASE_DURATION_MS } from "../../base/limits.ts";
+import { durationMsOf } from "./lease.ts";
 import { FINDINGS } from "./report.ts";
 
 export const USAGE = `usage: tenure inject --group NAME [--singleton] [options] < manifests.yaml
@@ -16,6 +18,7 @@ needs. The manifests go to standard output, and a report goes to standard error.
                         the workload, if there are several; may be repeated without --singleton
   --namespace NAME      the namespace, if the workload has none and --values needs it
   --values FILE         values of the tenure chart for the group; requires Helm
+  --lease-duration TIME the leader lease (default 2s); pass 5s for a singleton
   --network-policy      open the ports that tenure needs in the NetworkPolicies of the input
   --rolling-update      replace the strategy Recreate, which leaves a failed release no old pod
   --ignore FINDING,...  override errors and hide warnings with these names
@@ -48,6 +51,7 @@ const FLAGS = {
   workload: { type: "string", multiple: true },
   namespace: { type: "string" },
   values: { type: "string" },
+  "lease-duration": { type: "string" },
   "network-policy": { type: "boolean" },
   "rolling-update": { type: "boolean" },
   ignore: { type: "string", multiple: true },
@@ -67,6 +71,7 @@ export interface Options {
   readonly workloads: readonly string[];
   readonly namespace: string | undefined;
   readonly valuesFile: string | undefined;
+  readonly leaseDuration: string | undefined;
   readonly opensPorts: boolean;
   readonly replacesRecreate: boolean;
   readonly ignored: readonly string[];
@@ -148,6 +153,10 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
     const value = flags[flag];
     if (value !== undefined && !pattern.test(value)) return `--${flag} is "${value}": expected ${expected}`;
   }
+  const leaseMs = durationMsOf(flags["lease-duration"] ?? "2s");
+  if (!(leaseMs >= MIN_LEASE_DURATION_MS && leaseMs <= MAX_LEASE_DURATION_MS)) {
+    return `--lease-duration is "${flags["lease-duration"]}": expected 300ms to 1h with a unit, such as 5s`;
+  }
   if (flags.command !== undefined && parseCommand(flags.command) === undefined) {
     return "--command is invalid: expected a command line with balanced quotes, or a JSON array of strings";
   }
@@ -174,6 +183,7 @@ export function parseOptions(args: readonly string[]): Invocation {
     workloads: flags.workload ?? [],
     namespace: flags.namespace,
     valuesFile: flags.values,
+    leaseDuration: flags["lease-duration"],
     opensPorts: flags["network-policy"] ?? false,
     replacesRecreate: flags["rolling-update"] ?? false,
     ignored,

@@ -20,7 +20,7 @@ const STOP_SIGNALS = new Set([...Object.entries(SIGNALS), ...REAL_TIME_SIGNALS].
 export interface Program {
   /** Replaces the container's `command`. */
   readonly command: readonly string[];
-  /** Undefined for SIGTERM. */
+  /** Undefined if neither the user nor the image names one, which for tenure-run differs from SIGTERM. */
   readonly stopSignal: string | undefined;
 }
 
@@ -60,7 +60,7 @@ function completeFromImage(
     const problem = `Cannot inspect the image ${container.image} (${image}).`;
     const expected = hasArgs ? 'its Entrypoint, or "env" if it has none' : "its Entrypoint, followed by its Cmd";
     if (hasCommand)
-      report.found("stop-signal", title, `${problem} If it sets a STOPSIGNAL, pass that as --stop-signal.`);
+      report.found("stop-signal", title, `${problem} Pass its STOPSIGNAL, or else SIGTERM, as --stop-signal.`);
     else report.needs(title, `${problem} Pass --command with ${expected}.`);
     return known;
   }
@@ -82,11 +82,12 @@ export function findProgram(
     command: options.command ?? container.command ?? [],
     stopSignal: options.stopSignal ?? container.lifecycle?.stopSignal ?? undefined,
   };
-  const { command, stopSignal = "SIGTERM" } = completeFromImage(workload, container, known, env, report);
+  const program = completeFromImage(workload, container, known, env, report);
+  const { stopSignal = "SIGTERM" } = program;
   if (!STOP_SIGNALS.has(stopSignal.toUpperCase().replace(/^SIG/u, ""))) {
     report.needs(workload.title, `tenure-run cannot use the stop signal ${stopSignal}. Pass another as --stop-signal.`);
   }
-  return { command, stopSignal: /^(?:(?:SIG)?TERM|15)$/iu.test(stopSignal) ? undefined : stopSignal };
+  return program;
 }
 
 /** Finds what keeps a program from running as a singleton, apart from its storage and its ports. */

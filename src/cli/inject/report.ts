@@ -26,6 +26,7 @@ export const FINDINGS = {
   "unknown-port": "warning",
   "other-containers": "warning",
   "mutable-config": "advice",
+  "short-lease": "advice",
   witness: "advice",
   "no-fallback": "warning",
   "no-trial": "warning",

@@ -103,6 +103,9 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   report.changed(title, `${shown} in the container ${container.name} now runs only on the leader${stopping}`);
   const flags = moveHandlers(workload, container, report);
   if (program.stopSignal !== undefined) flags.push(`--stop-signal=${program.stopSignal}`);
+  else if (!options.runOptions.some((option) => /^--?stop-signal=/u.test(option))) {
+    report.changed(title, "a handover also stops the program's child processes (--stop-signal=SIGTERM turns this off)");
+  }
   const routes = addRelay(workload, container, targets, group, report);
   flags.push(...routes.map(({ from, to }) => `--relay=${from === to ? "" : `${from}:`}${to}`));
   // If another program is given the same group by mistake, its clients must not reach this one.

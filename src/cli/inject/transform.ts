@@ -2,6 +2,7 @@
 import type { Environment } from "../../config/environment.ts";
 import { protectAccount } from "./account.ts";
 import { createGroup, type Group, supportingObjects } from "./group.ts";
+import { checkLease, setLease } from "./lease.ts";
 import type { Manifest } from "./manifests.ts";
 import { checkMetrics } from "./metrics.ts";
 import { checkNetwork, openPorts, portNamesOf } from "./network.ts";
@@ -143,6 +144,9 @@ export function transform(objects: readonly Manifest[], context: Context): unkno
   const namespaces = new Set([options.namespace, ...members.map(({ manifest }) => manifest.namespace)].filter(Boolean));
   if (namespaces.size > 1) report.needs(INPUT, `A group has one namespace, but got ${[...namespaces].join(" and ")}.`);
   const group = createGroup(rendered, { name: options.group, namespace: [...namespaces][0], image: options.image });
+  // With --values, the chart has applied the option.
+  if (options.leaseDuration !== undefined && options.valuesFile === undefined) setLease(group, options.leaseDuration);
+  if (options.isSingleton) checkLease(group, report);
   for (const workload of members) injectWorkload(workload, group, context);
   adaptWitness(group, members, options, report);
 

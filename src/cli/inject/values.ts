@@ -55,6 +55,11 @@ const RULES: readonly Rule[] = [
     isEffective: (_, { options }) => options.image === undefined,
   },
   {
+    keys: /^lease\.duration$/u,
+    remedy: "--lease-duration takes precedence.",
+    isEffective: (value, { options }) => value === (options.leaseDuration ?? value),
+  },
+  {
     keys: /^fullnameOverride$/u,
     remedy: "--group is the name.",
     isEffective: (name, { options }) => name === options.group,

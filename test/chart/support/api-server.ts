@@ -173,10 +173,16 @@ export class ApiServer {
 
 const PLURALS: Readonly<Record<string, string>> = {
   NetworkPolicy: "networkpolicies",
+  ValidatingAdmissionPolicy: "validatingadmissionpolicies",
 };
-const CLUSTER_WIDE = new Set(["Namespace", "CustomResourceDefinition"]);
+const CLUSTER_WIDE = new Set([
+  "Namespace",
+  "CustomResourceDefinition",
+  "ValidatingAdmissionPolicy",
+  "ValidatingAdmissionPolicyBinding",
+]);
 
-function pathOfKind({ apiVersion, kind }: KubeObject, namespace: string): string {
+export function pathOfKind({ apiVersion, kind }: KubeObject, namespace: string): string {
   const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
   const plural = PLURALS[kind] ?? `${kind.toLowerCase()}s`;
   return `${root}${CLUSTER_WIDE.has(kind) ? "" : `/namespaces/${namespace}`}/${plural}`;

@@ -11,6 +11,14 @@ export function recipe(name: string, page = "docs/install/sidecar-injection.md")
   return block;
 }
 
+/** Returns the lease that the reference recommends for a singleton. */
+export function singletonLease(): string {
+  const text = readFileSync(join(ROOT, "docs", "reference", "tenure-run.md"), "utf8");
+  const lease = /to `(\w+)` for a singleton/u.exec(text)?.[1];
+  if (lease === undefined) throw new Error("docs/reference/tenure-run.md recommends no lease for a singleton");
+  return lease;
+}
+
 /** Writes a `tenure` command. Without `exec`, its caller is not the program's parent, as with a wrapper script. */
 export function installCommand(directory: string): void {
   const cache = `NODE_COMPILE_CACHE="${join(directory, "compiled")}"`;

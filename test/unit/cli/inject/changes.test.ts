@@ -167,6 +167,7 @@ describe("a singleton", () => {
     expect(optionsOf(container)).toEqual([
       '--post-start-hook={"httpGet":{"port":8080},"terminationGracePeriodSeconds":39}',
       '--pre-stop-hook={"exec":{"command":["a","$(B)"]},"terminationGracePeriodSeconds":39}',
+      "--stop-signal=SIGTERM",
     ]);
     expect(container).not.toHaveProperty("lifecycle");
   });
@@ -226,7 +227,7 @@ describe("the relay", () => {
       ...each,
       metadata: { name: "wiki", namespace: `n${index}` },
     }));
-    expect(optionsOf((await injected(input)).container)).toEqual([]);
+    expect(optionsOf((await injected(input)).container)).toEqual(["--stop-signal=SIGTERM"]);
   });
 });
 
@@ -304,12 +305,27 @@ describe("the image", () => {
       { command: ["a"] },
       [`--command=b "c d" 'e'\\ f`, "--stop-signal=TERM"],
       CONFIG,
-      ["--", "b", "c d", "e f"],
+      ["--stop-signal=TERM", "--", "b", "c d", "e f"],
+    ],
+    [
+      "a SIGTERM that it declares is passed on",
+      {},
+      ["--command=a"],
+      { StopSignal: "15" },
+      ["--stop-signal=15", "--", "a"],
     ],
     ["--command accepts JSON", {}, ['--command=["a b",""]'], {}, ["--", "a b", ""]],
   ])("%s", async (_, fields, args, config, expected) => {
     const { container } = await injected(input(fields), [...ARGS, ...args], await install({ crane: config }));
     expect(at(container, "command")).toEqual(["/opt/tenure/tenure-run", ...expected]);
+  });
+
+  it("leaves the stop signal open if it declares none, and the report gives the effect", async () => {
+    const reportWith = async (...args: readonly string[]): Promise<string> =>
+      (await injected(input({ command: ["a"] }), [...ARGS, ...args], await install({ crane: {} }))).report;
+    expect(await reportWith()).toContain("child processes (--stop-signal=SIGTERM");
+    expect(await reportWith("--stop-signal=SIGTERM")).not.toContain("child processes");
+    expect(await reportWith("--run-option=--stop-signal=SIGTERM")).not.toContain("child processes");
   });
 
   it("is replaced by flags that the report names if it cannot be inspected", async () => {

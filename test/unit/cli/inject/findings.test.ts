@@ -279,7 +279,7 @@ describe("an ambiguous request", () => {
     );
     expect(at(pod, "spec", "containers")).toMatchObject([
       HELPER,
-      { command: ["/opt/tenure/tenure-run", "--", "wiki"] },
+      { command: ["/opt/tenure/tenure-run", "--stop-signal=SIGTERM", "--", "wiki"] },
     ]);
   });
 

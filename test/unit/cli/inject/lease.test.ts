@@ -1,0 +1,34 @@
+/** Tests `--lease-duration` and the finding `short-lease`. test/chart/inject-values.test.ts compares it with the chart. */
+import { describe, expect, it } from "vitest";
+import { at } from "../../../chart/support/helm.ts";
+import { singletonLease } from "../../../chart/support/recipes.ts";
+import { runInject } from "../../../support/inject.ts";
+import { findingsOf, injected, SINGLETON, workload } from "./support.ts";
+
+const ARGS = SINGLETON.filter((argument) => argument !== "--ignore=short-lease");
+
+describe("the lease of a singleton", () => {
+  it("keeps its default, for which the report recommends a longer one", async () => {
+    const { pod, report } = await injected([workload()], ARGS);
+    expect(at(pod, "spec", "initContainers", 1, "env")).toContainEqual({ name: "TENURE_LEASE_DURATION", value: "2s" });
+    expect(report).toContain(`Pass --lease-duration=${singletonLease()}. [short-lease]`);
+  });
+
+  it.each([
+    ["4999ms", ["short-lease"]],
+    [singletonLease(), []],
+  ])("can be set to %s", async (value, findings) => {
+    const { pod, report } = await injected([workload()], [...ARGS, `--lease-duration=${value}`]);
+    expect(at(pod, "spec", "initContainers", 1, "env")).toContainEqual({ name: "TENURE_LEASE_DURATION", value });
+    expect(findingsOf(report)).toEqual(findings);
+  });
+
+  it.each(["5", "", "299ms", "61m", "5s,inject=false"])('cannot be "%s"', async (value) => {
+    const { status, stderr } = await runInject([workload()], [...ARGS, `--lease-duration=${value}`]);
+    expect([status, stderr]).toEqual([2, expect.stringContaining("expected 300ms to 1h with a unit")]);
+  });
+
+  it("is not recommended for another workload", async () => {
+    expect((await injected([workload()], ["--group=lock"])).report).not.toContain("short-lease");
+  });
+});
