@@ -41,7 +41,7 @@ async function terminate(pod: Sidecar): Promise<void> {
 }
 
 describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
-  it("stops at a release that crashes or dies, waits for one that is alive, and completes with one that works", async () => {
+  it("stops at a release that fails, waits for one that is alive, and completes with one that works", async () => {
     let [revision, main] = ["v1", MAIN];
     const group = await startGroup({
       size: 1,

@@ -1,4 +1,4 @@
-/** Tests `--lease-duration` and the finding `short-lease`. test/chart/inject-values.test.ts compares it with the chart. */
+/** Tests `--lease-duration` and `short-lease`. test/chart/inject-values.test.ts compares the option with the chart. */
 import { describe, expect, it } from "vitest";
 import { at } from "../../../chart/support/helm.ts";
 import { singletonLease } from "../../../chart/support/recipes.ts";
