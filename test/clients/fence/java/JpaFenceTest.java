@@ -4,8 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import jakarta.persistence.AttributeConverter;
 import jakarta.persistence.CascadeType;
 import jakarta.persistence.CollectionTable;
+import jakarta.persistence.Convert;
 import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
 import jakarta.persistence.Entity;
@@ -15,15 +17,23 @@ import jakarta.persistence.Id;
 import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.OrderColumn;
+import jakarta.persistence.PostLoad;
 import jakarta.persistence.Table;
+import jakarta.persistence.Transient;
 import jakarta.persistence.Version;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.hibernate.Session;
+import org.hibernate.SessionFactory;
 import org.hibernate.annotations.DynamicUpdate;
+import org.hibernate.stat.Statistics;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -49,7 +59,8 @@ final class JpaFenceTest extends DatabaseTest {
         Address address;
         @ManyToOne Account parent;
         @ElementCollection @CollectionTable(name = "tag", joinColumns = @JoinColumn(name = "id")) Set<String> tags;
-        @OneToMany(mappedBy = "parent", cascade = CascadeType.ALL) List<Account> children = new ArrayList<>();
+        @OneToMany(mappedBy = "parent", cascade = CascadeType.ALL, orphanRemoval = true)
+        List<Account> children = new ArrayList<>();
     }
 
     @Embeddable
@@ -63,7 +74,47 @@ final class JpaFenceTest extends DatabaseTest {
     public static class Dynamic {
         @Id int id;
         int balance;
-        @ManyToOne Dynamic parent;
+        String note;
+        @ManyToOne(cascade = CascadeType.ALL) Dynamic parent;
+    }
+
+    /** The result of a native query, which has no table. */
+    @Entity(name = "summary")
+    public static class Summary {
+        @Id int id;
+        long total;
+    }
+
+    @Entity(name = "document")
+    public static class Document {
+        @Id int id;
+        Instant saved;
+        @Convert(converter = TextConverter.class) StringBuilder body;
+        @Transient int length;
+        @ElementCollection @CollectionTable(name = "line", joinColumns = @JoinColumn(name = "id"))
+        List<Address> bag;
+        @ElementCollection @CollectionTable(name = "step", joinColumns = @JoinColumn(name = "id"))
+        @OrderColumn(name = "place") List<String> steps;
+        @ElementCollection @CollectionTable(name = "total", joinColumns = @JoinColumn(name = "id"))
+        Map<String, Integer> totals;
+
+        @PostLoad
+        void measure() {
+            length = body.length();
+        }
+    }
+
+    /** A StringBuilder is mutable, and does not define equals. */
+    public static class TextConverter implements AttributeConverter<StringBuilder, String> {
+        @Override
+        public String convertToDatabaseColumn(StringBuilder value) {
+            return value == null ? null : value.toString();
+        }
+
+        @Override
+        public StringBuilder convertToEntityAttribute(String value) {
+            return value == null ? null : new StringBuilder(value);
+        }
     }
 
     @Entity(name = "versioned")
@@ -83,8 +134,9 @@ final class JpaFenceTest extends DatabaseTest {
         LocalContainerEntityManagerFactoryBean bean = new LocalContainerEntityManagerFactoryBean();
         bean.setDataSource(SOURCE);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-        bean.setManagedTypes(PersistenceManagedTypes.of(
-                Account.class.getName(), Dynamic.class.getName(), Versioned.class.getName()));
+        bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName(), Dynamic.class.getName(),
+                Versioned.class.getName(), Summary.class.getName(), Document.class.getName()));
+        bean.setJpaPropertyMap(Map.of("hibernate.generate_statistics", true, "hibernate.session.events.log", false));
         bean.afterPropertiesSet();
         factory = bean.getObject();
     }
@@ -96,7 +148,7 @@ final class JpaFenceTest extends DatabaseTest {
 
     @BeforeEach
     void createAccounts() throws Exception {
-        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned");
+        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned, document, line, step, total");
         execute(observer, "CREATE TABLE tag (id INT, tags VARCHAR(9))");
         execute(observer,
                 "CREATE TABLE account (id INT PRIMARY KEY, balance INT, parent_id INT, note TEXT, city TEXT)");
@@ -158,14 +210,14 @@ final class JpaFenceTest extends DatabaseTest {
     }
 
     @Test
-    void keepsAnEmbeddedObjectUnlessItIsOutdated() throws Exception {
+    void refreshesAnEmbeddedObjectInPlace() throws Exception {
         execute(observer, "UPDATE account SET city = 'a'");
         try (EntityManager view = entities) {
             Account account = view.find(Account.class, 1);
             Address address = account.address;
             fenced(() -> address.city += "b");
             execute(observer, "UPDATE account SET city = concat(city, 'c')");
-            fenced(() -> account.address.city += "d");
+            fenced(() -> address.city += "d");
         }
         assertEquals("abcd", query(observer, "SELECT city FROM account WHERE id = 1"));
     }
@@ -209,10 +261,199 @@ final class JpaFenceTest extends DatabaseTest {
             fenced(() -> account.balance++);
             account.note = "late";
             execute(observer, "UPDATE account SET parent_id = 2 WHERE id = 1");
-            assertRefused("modified before join", () -> fenced(() -> {}));
+            fenced(() -> {});
         }
-        assertEquals("11paid2", query(observer, "SELECT concat(balance, note, parent_id) FROM account WHERE id = 1"));
+        assertEquals("11late2", query(observer, "SELECT concat(balance, note, parent_id) FROM account WHERE id = 1"));
         assertEquals("5", query(observer, "SELECT balance FROM account WHERE id = 3 AND parent_id IS NULL"));
+    }
+
+    @Test
+    void savesRemovalsThroughAnIteratorFromBeforeJoin() throws Exception {
+        execute(observer, "UPDATE account SET parent_id = 2 WHERE id = 1");
+        try (EntityManager view = entities) {
+            for (Iterator<Account> each = view.find(Account.class, 2).children.iterator(); each.hasNext(); ) {
+                each.next();
+                fenced(each::remove);
+            }
+        }
+        assertEquals("1", query(observer, "SELECT count(*) FROM account"));
+    }
+
+    @Test
+    void continuesALoopOverACollectionThatAnotherTransactionChanges() throws Exception {
+        execute(observer, "UPDATE account SET parent_id = 2 WHERE id = 1");
+        try (EntityManager view = entities) {
+            for (Account child : view.find(Account.class, 2).children) {
+                execute(observer, "INSERT INTO account (id, balance, parent_id) VALUES (1" + child.id + ", 0, 2)");
+                fenced(() -> child.balance++);
+            }
+        }
+        assertEquals("2", query(observer, "SELECT sum(balance) FROM account"));
+    }
+
+    @Test
+    void refusesARemovalThroughAnIteratorOverOutdatedElements() throws Exception {
+        execute(observer, "INSERT INTO tag VALUES (2, 'a')");
+        try (EntityManager view = entities) {
+            for (boolean isSet : new boolean[] {true, false}) {
+                Account account = view.find(Account.class, 2);
+                Iterator<?> each = (isSet ? account.tags : account.children).iterator();
+                each.next();
+                execute(observer,
+                        isSet ? "INSERT INTO tag VALUES (2, 'b')" : "UPDATE account SET parent_id = 2 WHERE id = 1");
+                assertRefused("through a reference from before join", () -> fenced(each::remove));
+            }
+        }
+    }
+
+    @Test
+    void savesAnEarlierChangeOfAnEntityWithAnEmbeddedValue() throws Exception {
+        execute(observer, "UPDATE account SET city = 'a'");
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 1);
+            account.note = "paid";
+            fenced(() -> account.balance++);
+            account.note += "!";
+            execute(observer, "UPDATE account SET balance = 10, city = 'b'");
+            fenced(() -> account.balance++);
+        }
+        assertEquals("11paid!b", query(observer, "SELECT concat(balance, note, city) FROM account WHERE id = 1"));
+    }
+
+    @Test
+    void letsTheLastWriterOfADynamicColumnWinUnlessItIsANumber() throws Exception {
+        try (EntityManager view = entities) {
+            Dynamic account = view.find(Dynamic.class, 1);
+            account.note = "now";
+            execute(observer, "UPDATE account SET note = 'earlier'");
+            fenced(() -> {});
+            account.balance++;
+            execute(observer, "UPDATE account SET balance = 1");
+            assertRefused("balance was modified before join", () -> fenced(() -> {}));
+        }
+        assertEquals("1now", query(observer, "SELECT concat(balance, note) FROM account WHERE id = 1"));
+    }
+
+    @Test
+    void letsTheApplicationDiscardAnEarlierChangeUntilItIsFlushed() throws Exception {
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 1);
+            for (int deposit : List.of(0, 100)) {
+                account.balance += 5;
+                execute(observer, "UPDATE account SET balance = balance + " + deposit);
+                fenced(() -> {
+                    view.refresh(account);
+                    account.balance += 10;
+                });
+            }
+            account.balance += 5;
+            execute(observer, "UPDATE account SET balance = balance + 1");
+            assertRefused("modified before join", () -> fenced(() -> {
+                view.flush();
+                view.clear();
+            }));
+        }
+        assertEquals("121", balanceOf(1));
+    }
+
+    @Test
+    void skipsAnEntityWithoutATable() throws Exception {
+        try (EntityManager view = entities) {
+            view.createNativeQuery("SELECT 1 AS id, count(*) AS total FROM account", Summary.class).getSingleResult();
+            Account account = view.find(Account.class, 1);
+            for (int i = 0; i < 2; i++) {
+                execute(observer, "UPDATE account SET balance = balance + 10");
+                fenced(() -> account.balance++);
+            }
+        }
+        assertEquals("22", balanceOf(1));
+    }
+
+    @Test
+    void readsAllEntitiesOfAClassWithOneQuery() throws Exception {
+        Statistics statistics = factory.unwrap(SessionFactory.class).getStatistics();
+        statistics.clear();
+        try (EntityManager view = entities) {
+            for (int i = 10; i < 30; i++) {
+                int id = i;
+                execute(observer, "INSERT INTO account (id, balance) VALUES (" + id + ", 0)");
+                fenced(() -> view.find(Dynamic.class, id).balance++);
+            }
+        }
+        assertEquals("20", query(observer, "SELECT sum(balance) FROM account"));
+        assertTrue(statistics.getPrepareStatementCount() <= 3 * 20, statistics.toString());
+    }
+
+    @Test
+    void refusesAChangeOfADeletedEntityAndKeepsItsParentManaged() throws Exception {
+        try (EntityManager view = entities) {
+            Dynamic child = view.find(Dynamic.class, 3);
+            execute(observer, "DELETE FROM account WHERE id = 3");
+            fenced(() -> child.parent.balance++);
+            assertRefused("had deleted it", () -> fenced(() -> child.balance++));
+        }
+        assertEquals("1", balanceOf(2));
+    }
+
+    @Test
+    void refreshesListsMapsAndConvertedValues() throws Exception {
+        try (EntityManager view = entities) {
+            Document document = loadDocument(view);
+            StringBuilder earlier = document.body;
+            execute(observer, "UPDATE document SET body = 'ab'");
+            execute(observer, "INSERT INTO line VALUES (1, 'b')");
+            execute(observer, "UPDATE step SET steps = 'b'");
+            execute(observer, "UPDATE total SET totals = 10");
+            fenced(() -> {
+                assertEquals(2, document.length);
+                document.body.append("c");
+                document.bag.add(addressIn("c"));
+                document.steps.add(document.steps.get(0) + "c");
+                document.totals.merge("a", 1, Integer::sum);
+            });
+            assertRefused("through a reference from before join", () -> fenced(() -> earlier.append("d")));
+        }
+        assertEquals("abc3bc11", query(observer, "SELECT concat(body, (SELECT count(*) FROM line), "
+                + "(SELECT max(steps) FROM step), (SELECT totals FROM total)) FROM document"));
+    }
+
+    @Test
+    void keepsTheUnchangedElementsOfACollection() throws Exception {
+        try (EntityManager view = entities) {
+            Address address = loadDocument(view).bag.get(0);
+            execute(observer, "INSERT INTO line VALUES (1, 'b')");
+            fenced(() -> address.city = "c");
+            assertEquals("bc", query(observer, "SELECT concat(min(city), max(city)) FROM line"));
+            execute(observer, "UPDATE line SET city = 'd'");
+            assertRefused("through a reference from before join", () -> fenced(() -> address.city = "e"));
+        }
+    }
+
+    @Test
+    void doesNotMistakeItsOwnWritesForThoseOfAnotherTransaction() throws Exception {
+        try (EntityManager view = entities) {
+            Document document = loadDocument(view);
+            for (int i = 1; i <= 2; i++) {
+                document.saved = Instant.ofEpochSecond(1_000_000 * i, 123_456_789);
+                document.body.append(i);
+                fenced(() -> {});
+            }
+        }
+        assertEquals("a12", query(observer, "SELECT body FROM document"));
+    }
+
+    @Test
+    void combinesChangesOfACollectionUnlessHibernateRewritesIt() throws Exception {
+        try (EntityManager view = entities) {
+            Document document = loadDocument(view);
+            document.totals.put("b", 1);
+            execute(observer, "UPDATE total SET totals = 10");
+            fenced(() -> document.totals.merge("a", 1, Integer::sum));
+            document.bag.add(addressIn("b"));
+            execute(observer, "INSERT INTO line VALUES (1, 'c')");
+            assertRefused("bag was modified before join", () -> fenced(() -> {}));
+        }
+        assertEquals("12", query(observer, "SELECT sum(totals) FROM total"));
     }
 
     @Test
@@ -228,6 +469,26 @@ final class JpaFenceTest extends DatabaseTest {
             logger.setFilter(null);
         }
         assertTrue(messages.toString().contains("doWork"), messages.toString());
+    }
+
+    private static Address addressIn(String city) {
+        Address address = new Address();
+        address.city = city;
+        return address;
+    }
+
+    private Document loadDocument(EntityManager view) throws Exception {
+        execute(observer, "CREATE TABLE document (id INT PRIMARY KEY, saved TIMESTAMP(6) NULL, body TEXT)");
+        execute(observer, "CREATE TABLE line (id INT, city TEXT)");
+        execute(observer, "CREATE TABLE step (id INT, place INT, steps TEXT)");
+        execute(observer, "CREATE TABLE total (id INT, totals_KEY TEXT, totals INT)");
+        execute(observer, "INSERT INTO document VALUES (1, NULL, 'a')");
+        execute(observer, "INSERT INTO line VALUES (1, 'a')");
+        execute(observer, "INSERT INTO step VALUES (1, 0, 'a')");
+        execute(observer, "INSERT INTO total VALUES (1, 'a', 0)");
+        Document document = view.find(Document.class, 1);
+        assertEquals(3, document.bag.size() + document.steps.size() + document.totals.size());
+        return document;
     }
 
     private void fenced(Runnable work) throws InterruptedException {

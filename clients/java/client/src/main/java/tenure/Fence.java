@@ -97,7 +97,7 @@ public final class Fence {
      * Fences the transaction that Spring has begun in this thread. Call it before the transaction's first statement.
      * Repeating the call in the same transaction has no effect. If it throws, Spring cannot commit the transaction.
      * Errors of the driver are thrown as Spring's {@code DataAccessException}. Entities that Hibernate has loaded
-     * earlier are refreshed.
+     * earlier receive the changes of other transactions, and the commit fails if it would lose a write.
      *
      * @param dataSource the data source of the transaction manager
      * @param resource what the lock protects, or null for the name of the lock

@@ -25,6 +25,7 @@ final class SpringTransaction implements InvocationHandler {
     private final Object key;
     /** Null if the fence has refused the transaction. */
     private FencedTransaction transaction;
+    private Runnable verifyEntities;
     /** Whether {@link #join} has returned normally. */
     private boolean isJoined;
 
@@ -50,7 +51,7 @@ final class SpringTransaction implements InvocationHandler {
             throw translate(error);
         }
         Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
-        PersistenceContexts.refresh(resources.values(), key);
+        joined.verifyEntities = PersistenceContexts.refresh(resources.values(), key);
         joined.isJoined = true;
     }
 
@@ -84,6 +85,7 @@ final class SpringTransaction implements InvocationHandler {
         } catch (SQLException error) {
             throw translate(error);
         }
+        verifyEntities.run();
     }
 
     private static boolean hasJoined(Object key) {
