@@ -6,6 +6,7 @@ import jakarta.persistence.PersistenceConfiguration;
 import jakarta.persistence.Table;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 import java.util.Scanner;
 import tenure.Hold;
 import tenure.TenureLock;
@@ -58,7 +59,7 @@ final class JpaWorker {
     private static void deposit(EntityManager entityManager, Hold hold) {
         // [readme]
         entityManager.createNativeQuery("SELECT tenure_fence('billing', ?1, ?2)")
-                .setParameter(1, hold.name()).setParameter(2, hold.token()).getSingleResult();
+                .setParameter(1, Objects.toString(hold.name(), "")).setParameter(2, hold.token()).getSingleResult();
         // [/readme]
         reach("begun");
         Entry entry = new Entry();

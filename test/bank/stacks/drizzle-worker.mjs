@@ -30,12 +30,10 @@ async function transfer(tx) {
 async function transferTwice(holds) {
   for (let count = 0; count < 2; count += 1) {
     await reach("locked");
-    // [readme]
     await db.transaction(async (tx) => {
       for (const { name, token } of holds) await tx.execute(sql`SELECT tenure_fence('billing', ${name}, ${token})`);
       await transfer(tx);
     });
-    // [/readme]
     await reach("committed");
   }
 }

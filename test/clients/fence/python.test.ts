@@ -1,5 +1,6 @@
 /** Runs python_fence.py, which tests the Python fence with every supported kind of connection, on real databases. */
 import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
@@ -7,9 +8,11 @@ import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "../../process/support/python-packages.ts";
+import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { prepareEndings } from "./endings.ts";
 
-const PYTHONPATH = join(import.meta.dirname, "..", "..", "..", "clients", "python", "src");
+const ROOT = join(import.meta.dirname, "..", "..", "..");
+const PYTHONPATH = join(ROOT, "clients", "python", "src");
 const PACKAGES = [
   ...PSYCOPG,
   "psycopg2-binary==2.9.13",
@@ -17,6 +20,7 @@ const PACKAGES = [
   "aiomysql==0.3.2",
   "sqlalchemy[asyncio]==2.1.10",
   "django==5.2.20",
+  "alembic==1.20.1",
 ];
 const OPTIONS = { timeout: 180_000 };
 
@@ -53,4 +57,26 @@ it("fences transactions in MariaDB", OPTIONS, async () => {
   const mariaDb = await MariaDb.start();
   onTestFinished(() => mariaDb.stop());
   expect(await runCases({ ...(await prepareEndings(mariaDb)), DATABASE_URL: mariaDb.url })).toMatch(PASSED);
+});
+
+it("is kept by generated migrations if it is installed as in the guide", OPTIONS, async () => {
+  const postgres = await Postgres.start();
+  onTestFinished(() => postgres.stop());
+  const directory = await createTemporaryDirectory();
+  onTestFinished(directory.remove);
+  const guide = readFileSync(join(ROOT, "docs", "guides", "fencing-tokens.md"), "utf8");
+  const [install = "false"] = /^psql .*fence\.sql.*$/mu.exec(guide) ?? [];
+  const [, filter = ""] = /`include_name=(.*?)`/u.exec(guide) ?? [];
+  const options = { ...OPTIONS, env: { ...process.env, DATABASE_URL: postgres.url } };
+  await promisify(execFile)("sh", ["-c", install], { ...options, cwd: ROOT });
+
+  const args = ["-B", join(import.meta.dirname, "migrations.py"), filter];
+  const { stdout } = await promisify(execFile)(pythonWith(PACKAGES), args, { ...options, cwd: directory.path });
+  expect(JSON.parse(stdout)).toEqual({
+    django: ["CreateModel"],
+    alembic: ["CreateTableOp account"],
+    alembicWithSearchPath: ["DropTableOp tenure_fence"],
+    alembicWithSearchPathAndFilter: [],
+  });
+  expect(await postgres.query("SELECT tenure.tenure_fence('billing', '', 7)")).toBe("7");
 });

@@ -36,14 +36,12 @@ func deposit(ctx context.Context, tx pgx.Tx) error {
 }
 
 func depositUnder(ctx context.Context, pool *pgxpool.Pool, hold *tenure.Hold) error {
-	// [readme]
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "SELECT tenure_fence('billing', $1, $2)", hold.Name(), hold.Token()); err != nil {
 			return err
 		}
 		return deposit(ctx, tx)
 	})
-	// [/readme]
 }
 
 // work does not use the hold's context, so that only the fence can stop a former holder.
