@@ -75,4 +75,5 @@ export const LONGEST: readonly string[] = [
   "test/bank/bank.test.ts",
   "test/process/released.test.ts",
   "test/process/schedulers.test.ts",
+  "test/process/routes/routes.test.ts",
 ];

@@ -34,6 +34,7 @@ services:
   app-0:
     <<: *application
     # The lock API listens on loopback, so the application shares its sidecar's network namespace, as in a pod.
+    # Publish the application's ports on the sidecar's service.
     network_mode: service:tenure-0
 
   tenure-1:

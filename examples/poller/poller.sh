@@ -1,20 +1,24 @@
 #!/usr/bin/env bash
 # Runs a short command repeatedly while this process is the leader: poller.sh COMMAND [ARGUMENT]...
-# Needs Linux, curl, jq and GNU timeout.
+# Needs Linux, curl and GNU timeout.
 
 # [readme]
-url="${TENURE_URL:-http://127.0.0.1:4040}/leader?client=$(cat /proc/sys/kernel/random/uuid)"
+sidecar=${TENURE_URL:-http://127.0.0.1:4040} client=$(cat /proc/sys/kernel/random/uuid) failures=0
+granted='"isLeader":true.*"token":([0-9]+).*"remainingMs":([0-9]+)'
+call() { curl -sS --noproxy '*' --max-time 1 -X "$1" "$sidecar$2"; }
 now_ms() { read -r uptime _ </proc/uptime && echo $((10#${uptime/./}0)); }
-trap exit TERM
+trap 'exit 0' TERM
 
 while sleep 0.1; do
   sent=$(now_ms)
-  read -r is_leader token remaining < <(
-    curl -sS --noproxy '*' --max-time 1 "$url" | jq -r '"\(.isLeader) \(.token) \(.remainingMs)"')
-  [[ $is_leader == true ]] || continue
-  left=$((sent + remaining - $(now_ms) - 200)) # leaves 200 ms for the next poll
-  if ((left > 0)); then
-    TENURE_TOKEN=$token timeout --signal=KILL "${left}e-3" "$@"
+  [[ $(call GET "/leader?client=$client&stretch=true") =~ $granted ]] || continue
+  token=${BASH_REMATCH[1]}
+  left=$((sent + BASH_REMATCH[2] - $(now_ms) - 200)) # leaves 200 ms for the next poll
+  ((left > 0)) || continue
+  if TENURE_TOKEN=$token timeout --signal=KILL "${left}e-3" "$@"; then
+    failures=0
+  elif ((++failures % 3 == 0)); then
+    call POST "/resign?token=$token&failed=true" && sleep 2
   fi
 done
 # [/readme]

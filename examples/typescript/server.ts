@@ -20,7 +20,6 @@ async function fetchLeader(): Promise<Leader> {
   return response === null ? { isLeader: false } : ((await response.json()) as Leader);
 }
 
-// [docs]
 async function handleRequest(response: ServerResponse): Promise<void> {
   const { isLeader, self, token } = await fetchLeader();
   if (isLeader) response.end(`${self} leads with token ${token}\n`);
@@ -35,4 +34,3 @@ process.once("SIGTERM", () => {
   // The callback runs once no request is in flight, so it is safe to confirm that the work has stopped.
   server.close(() => void fetch(`${tenure}/resign`, { method: "POST" }).catch(() => null));
 });
-// [/docs]

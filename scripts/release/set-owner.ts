@@ -103,7 +103,7 @@ function publicationRules(to: Names): readonly Rule[] {
     replacing(PAGES, "io.github.OWNER", mavenGroup),
     replacing(/^charts\/tenure\/values\.yaml$/u, /^ {2}repository: tenure$/gmu, `  repository: ${image}`),
     // The Kustomize components keep the name `tenure`, because users' `images` entries select the image by it.
-    replacing(/^(?!manifests\/)/u, new RegExp(`(image"?: "?)tenure(?=:${current})`, "gu"), `$1${image}`),
+    replacing(/^(?!manifests\/)/u, new RegExp(`(image"?: "?|--from=)tenure(?=:${current})`, "gu"), `$1${image}`),
     replacing(/^manifests\/example\//u, /^( +)newTag:/gmu, `$1newName: ${image}\n$&`),
     [PACKAGED_PAGES, (text, path) => withAbsoluteLinks(text, path, to)],
   ];

@@ -23,23 +23,6 @@ const CONFIRMED_WITHIN_MS = 4 * LEASE_MS;
 /** Mostly for the first compilation of Go's standard library. */
 const TEST_TIMEOUT_MS = 240_000;
 
-const POLLER = join(import.meta.dirname, "..", "..", "examples", "poller");
-/** These writes have no timeout of their own, so only the poller can end one that hangs. */
-const SHELL_WRITE = 'curl -s --noproxy "*" -X PUT -H "Fencing-Token: $TENURE_TOKEN" -d "$HOSTNAME" "$STORE_URL"';
-const PYTHON_WRITE = `
-import os, poller, urllib.request as r
-url, name = os.environ["STORE_URL"], os.environ["HOSTNAME"].encode()
-store = r.build_opener(r.ProxyHandler({}))
-poller.poll(lambda token: store.open(r.Request(url, name, {"Fencing-Token": token}, method="PUT")).close())`;
-const POLLERS: readonly Language[] = [
-  { name: "shell", needs: ["bash", "curl", "jq"], command: () => [`${POLLER}/poller.sh`, "sh", "-c", SHELL_WRITE] },
-  {
-    name: "python",
-    needs: ["python3"],
-    command: () => ["env", `PYTHONPATH=${POLLER}`, "python3", "-Bc", PYTHON_WRITE],
-  },
-];
-
 async function startFixture(language: Language): Promise<ExampleFixture> {
   const directory = await mkdtemp(join(tmpdir(), "tenure-example-"));
   onTestFinished(() => rm(directory, { recursive: true }));
@@ -94,34 +77,4 @@ describe("the example worker", () => {
     fourth.holder.resume();
     await group.untilAgreed();
   });
-});
-
-it.for(POLLERS)("the $name poller of the manual never works past its deadline", async (language, context) => {
-  const missing = missingProgram(language.needs);
-  context.skip(missing !== null, `needs ${missing}`);
-  const fixture = await startFixture(language);
-  const { group } = fixture;
-  const first = await fixture.acting(0);
-
-  // The poller never resigns, but its client ID ends the drain at its last deadline.
-  const drainedMs = monotonicMs();
-  await first.holder.request("PUT", "/eligibility", { body: { eligible: false } });
-  const second = await fixture.acting(first.token);
-  expectWithin("the drain", monotonicMs() - drainedMs, CONFIRMED_WITHIN_MS);
-  await first.holder.request("PUT", "/eligibility", { body: { eligible: true } });
-
-  await second.holder.crash();
-  const third = await fixture.acting(second.token);
-  await group.startMember(second.holder.name);
-  await group.untilAgreed();
-
-  // A frozen sidecar accepts connections, but does not respond.
-  await third.holder.pause();
-  const fourth = await fixture.acting(third.token);
-  third.holder.resume();
-  await group.untilAgreed();
-
-  const hanging = await fixture.stallWrite(fourth.holder.name);
-  await group.until("the poller to end its write", () => hanging.endedMs);
-  fixture.unstall();
 });

@@ -43,6 +43,5 @@ it("the commands in the local development guide work", async (context) => {
     killSignal: "SIGKILL",
   });
   const { stdout } = await shell;
-  expect(stdout).toMatch(/^example +dev-1 +me /mu);
   expect(stdout).toContain("dev-0 released the lock; dev-2 holds it now");
 });

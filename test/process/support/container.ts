@@ -9,7 +9,7 @@ import { Singleton } from "../../support/singletons.ts";
 import { waitFor } from "../../support/timeout.ts";
 import { startTenureRun, urlOf } from "./tenure-run.ts";
 
-const UNSHARE = ["unshare", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"];
+export const UNSHARE = ["unshare", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"];
 const WAIT_MS = 60_000;
 
 export const hasNamespaces = spawnSync("unshare", [...UNSHARE.slice(1), "true"]).status === 0;

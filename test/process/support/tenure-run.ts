@@ -7,7 +7,7 @@ import { MAIN, type Sidecar } from "../../support/sidecar.ts";
 import { Singleton } from "../../support/singletons.ts";
 import { waitFor } from "../../support/timeout.ts";
 
-const TENURE_RUN = join(MAIN, "..", "tenure-run");
+export const TENURE_RUN = join(MAIN, "..", "tenure-run");
 const OUTPUT_TIMEOUT_MS = 40_000;
 
 const missing = existsSync(TENURE_RUN) ? missingProgram(["python3"]) : "go, and npm run build";
