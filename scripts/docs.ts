@@ -6,6 +6,7 @@ import { CONFIGURATION_PAGE, renderConfiguration } from "./docs/configuration.ts
 import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "./docs/default-group.ts";
 import { UPGRADE_PAGE, withDeprecations } from "./docs/deprecations.ts";
 import { ERRORS_PAGE, renderErrors } from "./docs/errors.ts";
+import { renderFenceStatements } from "./docs/fence.ts";
 import { LIMITS_PAGE, renderLimits } from "./docs/limits.ts";
 import { METRICS_PAGE, renderMetrics } from "./docs/metrics.ts";
 import { toolSkipReason } from "./tools.ts";
@@ -21,6 +22,7 @@ export function renderAll(): ReadonlyMap<string, string> {
     [METRICS_PAGE, renderMetrics()],
     [UPGRADE_PAGE, withDeprecations(readFileSync(UPGRADE_PAGE, "utf8"))],
     ...renderChart(),
+    ...renderFenceStatements(),
   ] as const;
   return new Map(pages.map(([path, text]) => [relative(ROOT, path), text]));
 }

@@ -28,7 +28,8 @@ type Fence struct {
 	// Scope is required. Give each group that uses the database its own scope, because their tokens are unrelated.
 	Scope string
 	// IdleTimeout is how long a transaction may be idle before the database ends it, so that a frozen holder cannot
-	// block its successor. The default is 10 s. For MySQL, it is rounded up to whole seconds.
+	// block its successor. In PostgreSQL, a successor also ends a former holder's sessions after waiting for this long.
+	// The default is 10 s. For MySQL, it is rounded up to whole seconds.
 	IdleTimeout time.Duration
 
 	// dialects maps a *sql.DB to its *dialect.
@@ -245,7 +246,7 @@ func (c *fencedCall) claim(ctx context.Context, conn *sql.Conn) error {
 	if c.hold.hasEnded() {
 		return c.superseded()
 	}
-	if err := c.dialect.claim(ctx, conn, c.scope, c.resource, c.hold.Token()); err != nil {
+	if err := c.dialect.claim(ctx, conn, c.scope, c.resource, c.hold.Token(), c.idleTimeout); err != nil {
 		return err
 	}
 	claims.hasClaimed.Store(true)
@@ -254,7 +255,7 @@ func (c *fencedCall) claim(ctx context.Context, conn *sql.Conn) error {
 
 // check must be the first statement of the transaction. Its shared lock delays a later claim until the transaction ends.
 func (c *fencedCall) check(ctx context.Context, tx *sql.Tx) error {
-	stored, err := c.dialect.lockToken(ctx, tx, c.scope, c.resource, c.idleTimeout)
+	stored, err := c.dialect.lockToken(ctx, tx, c.scope, c.resource, c.hold.Token(), c.idleTimeout)
 	if err != nil {
 		return err
 	}

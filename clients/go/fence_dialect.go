@@ -6,6 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -46,23 +47,19 @@ var (
 )
 
 const (
-	// Unlike ON CONFLICT DO UPDATE, this statement does not lock a row that it leaves unchanged.
-	postgresClaim = "WITH raised AS " +
-		"(UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
-		"INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
-		"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING"
-	// The guard trigger tests tenure.fenced. A server that is blocked in sending a result is not idle, so that wait
-	// needs tcp_user_timeout, which is missing before PostgreSQL 12.
+	// The guard trigger tests tenure.fenced.
 	postgresCheck = "SELECT token, " +
 		"extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval)), " +
 		"concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
-		"set_config('idle_in_transaction_session_timeout', '%[1]d', true), " +
-		"CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND %[1]d " +
-		"THEN set_config('tcp_user_timeout', '%[1]d', true) END) " +
+		"set_config('idle_in_transaction_session_timeout', '%d', true), " + postgresShareToken + ") " +
 		"FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
-	// This returns a row only in the transaction that ran the check. Other code may set tenure.fenced, but not this.
-	postgresIsChecked  = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'"
-	postgresFailedCode = "25P02"
+	// This reads a setting that does not exist, except in the transaction that ran the check. Other code may set
+	// tenure.fenced, but not tenure.checked.
+	postgresRequireCheck = "SELECT current_setting(CASE current_setting('tenure.checked', true) " +
+		"WHEN 'on' THEN 'tenure.checked' ELSE 'tenure: the fenced transaction has ended' END)"
+	postgresNoSettingCode = "42704"
+	postgresFailedCode    = "25P02"
+	postgresMayNotEndCode = "TN004"
 
 	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
 		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
@@ -70,10 +67,8 @@ const (
 		"LOCK IN SHARE MODE"
 	// After a deadlock, MySQL rolls back and accepts further statements. With autocommit, it would commit them unfenced.
 	mysqlPrepare = "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_autocommit = @@session.autocommit, " +
-		"@tenure_write_timeout = @@session.net_write_timeout, SESSION autocommit = 0, " +
-		"SESSION wait_timeout = %[1]d, SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, %[1]d) AS UNSIGNED)"
-	mysqlRestore = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION autocommit = @tenure_autocommit, " +
-		"SESSION net_write_timeout = @tenure_write_timeout"
+		"SESSION autocommit = 0, SESSION wait_timeout = %d"
+	mysqlRestore         = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION autocommit = @tenure_autocommit"
 	mysqlNoSavepointCode = "1305"
 )
 
@@ -92,13 +87,39 @@ func detectDialect(ctx context.Context, db *sql.DB) (*dialect, error) {
 }
 
 // claim raises the stored token, and commits.
-func (d *dialect) claim(ctx context.Context, conn *sql.Conn, scope, resource string, token int64) error {
+func (d *dialect) claim(
+	ctx context.Context, conn *sql.Conn, scope, resource string, token int64, idleTimeout time.Duration,
+) error {
 	if d == postgres {
-		_, err := conn.ExecContext(ctx, postgresClaim, scope, resource, token)
-		return err
+		return claimPostgres(ctx, conn, scope, resource, token, idleTimeout)
 	}
 	_, err := conn.ExecContext(ctx, mysqlClaim, scope, resource, token, token)
 	return endMySQLStatement(ctx, conn, err)
+}
+
+func claimPostgres(
+	ctx context.Context, conn *sql.Conn, scope, resource string, token int64, idleTimeout time.Duration,
+) error {
+	var isNext bool
+	err := conn.QueryRowContext(ctx, postgresTryClaim+" FROM turn", scope, resource, token).Scan(&isNext)
+	if err != nil || isNext {
+		return err
+	}
+	await := func(level string) error {
+		_, err := conn.ExecContext(ctx, strings.NewReplacer(
+			"{scope_hex}", hex.EncodeToString([]byte(scope)),
+			"{resource_hex}", hex.EncodeToString([]byte(resource)),
+			"{token}", strconv.FormatInt(token, 10),
+			"{idle_ms}", strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10),
+			"{level}", level,
+		).Replace(postgresAwaitClaim))
+		return err
+	}
+	if err = await("EXCEPTION"); postgres.codeOf(err) != postgresMayNotEndCode {
+		return err
+	}
+	slog.Warn(err.Error())
+	return await("WARNING")
 }
 
 // peek reads the stored token outside a transaction.
@@ -146,13 +167,13 @@ func (d *dialect) restoreSession(ctx context.Context, conn *sql.Conn, isIdle boo
 
 // lockToken reads the stored token, and keeps it from changing until the transaction ends.
 func (d *dialect) lockToken(
-	ctx context.Context, tx *sql.Tx, scope, resource string, idleTimeout time.Duration,
+	ctx context.Context, tx *sql.Tx, scope, resource string, own int64, idleTimeout time.Duration,
 ) (int64, error) {
 	var sessionSeconds float64
 	defer func() { warnOfShorterTimeout(sessionSeconds, idleTimeout) }()
 	if d == postgres {
 		check := fmt.Sprintf(postgresCheck, roundUp(idleTimeout, time.Millisecond))
-		return scanToken(tx.QueryRowContext(ctx, check, scope, resource), &sessionSeconds, new(string))
+		return scanToken(tx.QueryRowContext(ctx, check, scope, resource, own), &sessionSeconds, new(string))
 	}
 	token, err := scanToken(tx.QueryRowContext(ctx, mysqlCheck, scope, resource), &sessionSeconds)
 	if err == nil {
@@ -170,8 +191,8 @@ func (d *dialect) verify(ctx context.Context, tx *sql.Tx) error {
 		_, err = tx.ExecContext(ctx, "RELEASE SAVEPOINT tenure_fence")
 	}
 	code := d.codeOf(err)
-	if code == postgresFailedCode || code == mysqlNoSavepointCode ||
-		errors.Is(err, sql.ErrNoRows) || errors.Is(err, sql.ErrTxDone) {
+	if code == postgresFailedCode || code == postgresNoSettingCode || code == mysqlNoSavepointCode ||
+		errors.Is(err, sql.ErrTxDone) {
 		return errorOf(ErrFence, "the transaction failed or ended before its function returned. Only what your own "+
 			"code has committed is saved. Return the error of every statement, and do not commit or roll back, even "+
 			"implicitly")
@@ -179,20 +200,14 @@ func (d *dialect) verify(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// verifyPostgres returns sql.ErrNoRows outside the transaction of lockToken. It uses Exec, because in pgx a query would
-// corrupt rows that the application has left open.
+// verifyPostgres uses Exec, because in pgx a query would corrupt rows that the application has left open.
 func verifyPostgres(ctx context.Context, tx *sql.Tx) error {
-	result, err := tx.ExecContext(ctx, postgresIsChecked)
-	if errors.Is(err, driver.ErrBadConn) {
-		return nil // pgx also reports this for open rows, which the commit closes. On a broken connection, it fails.
+	_, err := tx.ExecContext(ctx, postgresRequireCheck)
+	// pgx and lib/pq report these errors for open rows, which the commit closes. On a broken connection, it fails.
+	if errors.Is(err, driver.ErrBadConn) || err != nil && strings.Contains(err.Error(), "pq: there is already a query") {
+		return nil
 	}
-	if err != nil {
-		return err
-	}
-	if count, err := result.RowsAffected(); err != nil || count > 0 {
-		return err
-	}
-	return sql.ErrNoRows
+	return err
 }
 
 func (d *dialect) isMissingTable(err error) bool { return d.codeOf(err) == d.missingTableCode }

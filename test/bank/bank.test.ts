@@ -98,6 +98,19 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     }
   });
 
+  it.concurrent("keeps every deposit of libraries from three releases", async (context) => {
+    const bank = await open(context, "PostgreSQL", {
+      name: "mixed",
+      design: "fence",
+      isUnguarded: true,
+      programs: [...programs.released, programs.python],
+    });
+    for (const fault of [OVERLAP, LATE]) {
+      for (const pod of bank.pods.keys()) await inject(bank, { ...fault, pod });
+    }
+    expect((await bank.audit()).lost).toBe(0);
+  });
+
   it.concurrent("keeps every deposit of pollers that call the function", async (context) => {
     const bank = await open(context, "PostgreSQL", {
       name: "polled",

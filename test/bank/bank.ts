@@ -37,6 +37,8 @@ export interface BankOptions {
   readonly programs: readonly Program[];
   /** Workers use the libraries' fence by default. Frameworks mix it with the function. Pollers use leadership. */
   readonly workers?: "frameworks" | "pollers";
+  /** The guard would reject the libraries of 0.8.0. */
+  readonly isUnguarded?: boolean;
   readonly redisPort?: number;
 }
 
@@ -59,10 +61,11 @@ export class Bank {
 
   /** Resolves once the workers have made their first deposits. */
   async open(): Promise<void> {
-    const { name, design, database, programs, workers, redisPort } = this.options;
+    const { name, design, database, programs, workers, redisPort, isUnguarded = false } = this.options;
+    const isGuarded = design === "fence" && database.name === "PostgreSQL" && !isUnguarded;
     for (const ledger of this.#ledgers) {
       const table = `CREATE TABLE ${ledger} (id INT PRIMARY KEY, balance INT NOT NULL)`;
-      const guard = design === "fence" && database.name === "PostgreSQL" ? `SELECT tenure_guard('${ledger}')` : "";
+      const guard = isGuarded ? `SELECT tenure_guard('${ledger}')` : "";
       await database.server.query(`${table}; CREATE INDEX ${ledger}_i ON ${ledger} (balance); ${guard}`);
     }
     const peerCables = design === "redis" ? new Map<string, Cable[]>() : await this.#startGroup();

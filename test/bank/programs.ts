@@ -1,10 +1,11 @@
 /** Builds the worker of each language, with its database drivers, and the workers that call the SQL function. */
 import { execFile } from "node:child_process";
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { compileJava } from "../clients/languages.ts";
 import { installPython, PSYCOPG, pythonWith } from "../process/support/python-packages.ts";
+import { type Released, unpackClients } from "../support/released.ts";
 
 export interface Program {
   readonly language: string;
@@ -18,6 +19,8 @@ export interface Programs {
   /** These call `tenure_fence` in the transactions of a framework. They work only in a bank named `billing`. */
   readonly frameworks: readonly Program[];
   readonly poller: Program;
+  /** These use the libraries of earlier releases. */
+  readonly released: readonly Program[];
 }
 
 const PYTHON_PACKAGES = [...PSYCOPG, "pymysql==1.2.4", "django==5.2.20"];
@@ -41,7 +44,22 @@ export async function buildPrograms(directory: string): Promise<Programs> {
   ]);
   const typescript = { language: "TypeScript", command: [process.execPath, pathOf("worker.ts")] };
   const poller = { language: "poller", command: [process.execPath, pathOf("stacks/poller.ts")] };
-  return { all: [python, go, java, typescript], python, frameworks: [django, pgx, jpa, drizzle], poller };
+  const released = [withRelease(python, "0.8.0", directory), withRelease(typescript, "0.9.0", directory)];
+  return { all: [python, go, java, typescript], python, frameworks: [django, pgx, jpa, drizzle], poller, released };
+}
+
+/** Copies the worker's script beside the libraries of a release, which it then imports by their relative path. */
+function withRelease({ language, command }: Program, version: Released, directory: string): Program {
+  const root = join(directory, version);
+  const scripts = join(root, "test", "bank");
+  cpSync(import.meta.dirname, scripts, { recursive: true });
+  unpackClients(version, root);
+  symlinkSync(pathOf("../../node_modules"), join(root, "node_modules"));
+  writeFileSync(join(root, "package.json"), '{"type":"module"}');
+  return {
+    language: `${language} ${version}`,
+    command: command.map((part) => part.replace(import.meta.dirname, scripts)),
+  };
 }
 
 async function buildPython(): Promise<readonly [Program, Program]> {

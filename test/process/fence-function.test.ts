@@ -1,9 +1,11 @@
 /** Tests sql/fence.sql on a real PostgreSQL server. The bank test runs it under faults, and with ORMs. */
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client } from "pg";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { missingPgBouncer, startPgBouncer } from "./support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
@@ -13,7 +15,9 @@ const RELEASED_TABLE =
 const WRITE = "UPDATE account SET balance = balance + 1";
 const BALANCE = "SELECT balance FROM account";
 const TIMEOUTS =
-  "SELECT current_setting('idle_in_transaction_session_timeout') || ' ' || current_setting('tcp_user_timeout')";
+  "SELECT concat_ws(' ', current_setting('idle_in_transaction_session_timeout'), " +
+  "current_setting('tcp_user_timeout'), current_setting('lock_timeout'))";
+const LARGE_RESULT = "SELECT repeat('x', 1000000) FROM generate_series(1, 50)";
 const SUPERSEDED = { code: "TN001" };
 const UNFENCED = { code: "TN002" };
 const UNCLAIMED = { code: "TN003" };
@@ -22,6 +26,10 @@ const UNCLAIMED = { code: "TN003" };
 type Session = (...statements: readonly string[]) => Promise<unknown>;
 
 const fence = (token: number, resource = "a"): string => `SELECT tenure_fence('bank', '${resource}', ${token})`;
+/** Has a short idle timeout, after which it ends the sessions of former holders. */
+const claim = (token: number, resource = "a"): string =>
+  `SELECT tenure_fence('bank', '${resource}', ${token}, '0.3 s')`;
+const codeOf = (error: unknown): string | undefined => (error as { code?: string }).code;
 
 let postgres: Postgres;
 let admin: Session;
@@ -39,6 +47,27 @@ async function connect(url?: string): Promise<Session> {
     let value: unknown;
     for (const text of statements) value = (await client.query({ text, rowMode: "array" })).rows[0]?.[0];
     return value;
+  };
+}
+
+/** Freezes a holder while the server is not idle. The returned function resumes it, and tries to commit. */
+async function freeze(call: string, statement = LARGE_RESULT, url?: string): Promise<() => Promise<string>> {
+  const holder = await open(url);
+  await holder.query(`BEGIN; ${call}; ${WRITE}`);
+  holder.connection.stream.pause();
+  onTestFinished(() => void holder.connection.stream.destroy());
+  const outcome = holder
+    .query(statement)
+    .then(() => holder.query("COMMIT"))
+    .then(
+      () => "committed",
+      () => "closed",
+    );
+  const stalled = "SELECT count(*)::int FROM pg_stat_activity WHERE state = 'active' AND wait_event_type = 'Client'";
+  await expect.poll(() => admin(stalled), { timeout: 10_000 }).toBe(1);
+  return () => {
+    holder.connection.stream.resume();
+    return outcome;
   };
 }
 
@@ -83,7 +112,19 @@ describe("the installation", () => {
     await admin(RELEASED_TABLE, "CREATE SCHEMA earlier", "SET search_path = earlier, public");
     expect(await admin("BEGIN", INSTALL, "SHOW search_path")).toBe("earlier, public");
     expect(await admin(fence(7), "COMMIT", "SELECT token FROM public.tenure_fence")).toBe("7");
+  });
+
+  it("creates a second fence only beside a table that was created for it", async () => {
     await expect(admin("SET search_path = absent", INSTALL)).rejects.toThrow("no schema of the search path (absent)");
+    await admin("CREATE SCHEMA one", "CREATE SCHEMA two", "SET search_path = one", INSTALL);
+    onTestFinished(async () => void (await admin("DROP SCHEMA one, two CASCADE")));
+    expect(await admin("RESET search_path", INSTALL, "SELECT to_regclass('public.tenure_fence')")).toBeNull();
+    await expect(admin("SET search_path = two", INSTALL)).rejects.toThrow("the existing fence in the schema one");
+    const neighbor = await connect();
+    await admin(RELEASED_TABLE, INSTALL, fence(1));
+    await neighbor("SET search_path = one", fence(1), "BEGIN", fence(1));
+    await admin(claim(2));
+    expect(await neighbor("COMMIT", fence(1))).toBe("1");
   });
 
   it("serves a role with only the documented grants from another schema, whatever its search path", async () => {
@@ -91,6 +132,7 @@ describe("the installation", () => {
     await admin("ALTER TABLE account OWNER TO owner", "GRANT USAGE ON SCHEMA public TO PUBLIC");
     const connectAs = (role: string): Promise<Session> => connect(postgres.url.replace("postgres@", `${role}@`));
     const [owner, app] = [await connectAs("owner"), await connectAs("app")];
+    onTestFinished(async () => void (await admin(`DROP SCHEMA "Our ops" CASCADE`)));
     await owner(`SET search_path = "Our ops"`, INSTALL, "RESET search_path");
     await owner(`SELECT "Our ops".tenure_guard('account')`, "GRANT SELECT, UPDATE ON account TO app");
     await owner(`GRANT USAGE ON SCHEMA "Our ops" TO app`);
@@ -101,6 +143,10 @@ describe("the installation", () => {
     }
     expect(await admin(`SELECT token FROM "Our ops".tenure_fence`)).toBe("2");
     await expect(app(WRITE)).rejects.toMatchObject(UNFENCED);
+    const qualify = (call: string): string => call.replace("tenure_fence", `"Our ops".tenure_fence`);
+    const resume = await freeze(qualify(fence(2)), LARGE_RESULT, postgres.url.replace("postgres@", "app@"));
+    await app(qualify(claim(3)));
+    expect(await resume()).toBe("closed");
   });
 });
 
@@ -114,12 +160,12 @@ describe("tenure_fence", () => {
     const read = successor("BEGIN", fence(2), BALANCE);
     await first(WRITE, "COMMIT");
     await untilWaiting(1);
-    await second(WRITE, "COMMIT");
+    await expect(first(fence(1))).rejects.toMatchObject(SUPERSEDED);
+    await second(fence(1), WRITE, "COMMIT");
     expect(await read).toBe(2);
-    const late = first(fence(1)).catch((error: unknown) => error);
-    await untilWaiting(1);
+    await expect(first(fence(1))).rejects.toMatchObject(SUPERSEDED);
     await successor("COMMIT");
-    expect(await late).toMatchObject(SUPERSEDED);
+    await expect(first(fence(1))).rejects.toMatchObject(SUPERSEDED);
   });
 
   it.for([
@@ -129,7 +175,7 @@ describe("tenure_fence", () => {
   ])("orders a claim of $token after an uncommitted claim of 2", async ({ token, outcome, stored }) => {
     const [first, second] = [await connect(), await connect()];
     await first("BEGIN", fence(2));
-    const result = second(fence(token)).catch((error: unknown) => (error as { code: string }).code);
+    const result = second(fence(token)).catch(codeOf);
     await untilWaiting(1);
     await first("COMMIT");
     expect([await result, await admin("SELECT token FROM tenure_fence")]).toEqual([outcome, stored]);
@@ -168,21 +214,22 @@ describe("tenure_fence", () => {
   });
 
   it.for([
-    ["0", "10s 10000"],
-    ["1500ms", "1500ms 1500"],
-    ["2s", "2s 2000"],
-    ["1min", "10s 10000"],
-    ["1d", "10s 10000"],
-  ])("limits timeouts of %s to %s, for one transaction", async ([setting, expected]) => {
-    await admin(`SET idle_in_transaction_session_timeout = '${setting}'`, `SET tcp_user_timeout = '${setting}'`);
+    ["0", "10s"],
+    ["1500ms", "1500ms"],
+    ["2s", "2s"],
+    ["1min", "10s"],
+    ["1d", "10s"],
+  ])("limits an idle timeout of %s to %s, for one transaction", async ([setting, expected]) => {
+    await admin(`SET idle_in_transaction_session_timeout = '${setting}'`);
     const before = await admin(TIMEOUTS);
-    expect(await admin("BEGIN", fence(1), TIMEOUTS)).toBe(expected);
+    expect(await admin("BEGIN", fence(1), TIMEOUTS)).toBe(`${expected} 0 0`);
     expect(await admin("COMMIT", TIMEOUTS)).toBe(before);
   });
 
   it("applies an idle timeout above the default even if the connection has a stricter one", async () => {
     await admin("SET idle_in_transaction_session_timeout = '30s'");
-    expect(await admin("BEGIN", "SELECT tenure_fence('bank', 'a', 1, '1 min')", TIMEOUTS)).toBe("1min 60000");
+    expect(await admin("BEGIN", "SELECT tenure_fence('bank', 'a', 1, '1 min')", TIMEOUTS)).toBe("1min 0 0");
+    expect(await admin(fence(1, "b"), TIMEOUTS)).toBe("1min 0 0");
   });
 
   it("ends the transaction of a holder that is idle", async () => {
@@ -191,15 +238,12 @@ describe("tenure_fence", () => {
     expect(await admin(fence(2), BALANCE)).toBe(0);
   });
 
-  it("ends the transaction of a holder that stops reading a result", async () => {
-    const holder = await open();
-    await holder.query("BEGIN; SELECT tenure_fence('bank', 'a', 1, '1 s')");
-    holder.connection.stream.pause();
-    const result = holder.query("SELECT repeat('x', 1000000) FROM generate_series(1, 100)").catch(() => "closed");
-    await admin(fence(2));
-    holder.connection.stream.resume();
-    expect(await result).toBe("closed");
-  });
+  it("accepts 20,000 resources in one transaction, and ends a former holder of the last", async () => {
+    const resume = await freeze(fence(1, "20000"));
+    const all = "SELECT count(tenure_fence('bank', n::text, 2, '0.3 s')) FROM generate_series(1, 20000) AS n";
+    expect(await admin(all)).toBe("20000");
+    expect(await resume()).toBe("closed");
+  }, 60_000);
 
   it("works through PgBouncer, and leaves nothing on the server's connection", async () => {
     const pgBouncer = await startPgBouncer(postgres);
@@ -208,9 +252,106 @@ describe("tenure_fence", () => {
     await holder(INSTALL, "SELECT tenure_guard('account')");
     const backend = await holder("BEGIN", fence(2), WRITE, "SELECT pg_backend_pid()");
     await holder("COMMIT");
-    expect([await other("SELECT pg_backend_pid()"), await other(TIMEOUTS)]).toEqual([backend, "0 0"]);
+    expect([await other("SELECT pg_backend_pid()"), await other(TIMEOUTS)]).toEqual([backend, "0 0 0"]);
     await expect(other(WRITE)).rejects.toMatchObject(UNFENCED);
     await expect(other(fence(1))).rejects.toMatchObject(SUPERSEDED);
+  });
+});
+
+describe("a successor", () => {
+  beforeEach(async () => void (await admin(INSTALL, fence(1))));
+
+  it.for([
+    { during: "a result", call: fence(1), statement: LARGE_RESULT, resource: "a" },
+    { during: "COPY", call: fence(1), statement: "COPY account FROM STDIN", resource: "a" },
+    { during: "the transaction of its claim", call: fence(2), statement: LARGE_RESULT, resource: "a" },
+    { during: "the first claim of a resource", call: fence(2, "b"), statement: LARGE_RESULT, resource: "b" },
+  ])("ends a holder that freezes during $during", async ({ call, statement, resource }) => {
+    const resume = await freeze(call, statement);
+    expect(await admin("BEGIN", claim(3, resource), TIMEOUTS)).toBe("300ms 0 0");
+    expect([await admin("COMMIT", BALANCE), await resume()]).toEqual([0, "closed"]);
+  });
+
+  it("ends a frozen holder through PgBouncer", async () => {
+    const pgBouncer = await startPgBouncer(postgres);
+    onTestFinished(() => pgBouncer.stop());
+    const resume = await freeze(fence(1), LARGE_RESULT, pgBouncer.url);
+    const successor = await connect(pgBouncer.url);
+    expect([await successor(claim(2), BALANCE), await resume()]).toEqual([0, "closed"]);
+  });
+
+  it.for([
+    ["the same token", fence(3), "3"],
+    ["a higher token", fence(4), "TN001"],
+    ["another resource", fence(1, "b"), "3"],
+  ] as const)("spares a slow reader with %s", async ([, call, expected]) => {
+    const resume = await freeze(call);
+    const successor = await connect();
+    const outcome = successor(claim(3)).catch(codeOf);
+    await admin("SELECT pg_sleep(0.6)");
+    expect([await resume(), await outcome]).toEqual(["committed", expected]);
+  });
+
+  it("lets a running statement finish, but not a transaction that continues", async () => {
+    const holder = await connect();
+    await holder("BEGIN", fence(1));
+    const running = holder("SELECT 'finished' FROM pg_sleep(1)");
+    const next = running.then(() => holder("SELECT pg_sleep(60)")).catch(codeOf);
+    await admin(claim(2));
+    expect([await running, await next]).toEqual(["finished", "57P01"]);
+  });
+
+  it("gets past the workers of a former holder that ignore every error", async () => {
+    const resume = await freeze(fence(1));
+    const claimed = new AbortController();
+    const work = async (): Promise<void> => {
+      while (!claimed.signal.aborted) {
+        const worker = await connect();
+        let code: unknown = "TN001";
+        while (code === "TN001" && !claimed.signal.aborted) {
+          code = await worker(`${fence(1)}; SELECT pg_sleep(0.2)`).then(() => "TN001", codeOf);
+        }
+      }
+    };
+    const workers = Array.from({ length: 8 }, work);
+    await admin("SET lock_timeout = '4s'", claim(2)).finally(() => claimed.abort());
+    await Promise.all(workers);
+    expect(await resume()).toBe("closed");
+  });
+
+  it("runs its own workers concurrently once the first has committed the claim", async () => {
+    const [first, ...others] = [await connect(), await connect(), await connect(), await connect()];
+    await first("BEGIN", fence(2));
+    const entered = Promise.all(others.map((worker) => worker("BEGIN", fence(2))));
+    await untilWaiting(others.length);
+    await first("COMMIT");
+    expect(await entered).toEqual(["2", "2", "2"]);
+  });
+
+  it("keeps its lock timeout, and ends a frozen holder in a later attempt", async () => {
+    const resume = await freeze(fence(1));
+    await expect(admin("SET lock_timeout = '50ms'", fence(2))).rejects.toMatchObject({ code: "55P03" });
+    await expect.poll(() => admin(claim(2)).catch(codeOf), { timeout: 4_000 }).toBe("2");
+    expect(await resume()).toBe("closed");
+  });
+
+  it("reports a deadlock between two claims, although its idle timeout is shorter than the detection", async () => {
+    const [first, second] = [await connect(), await connect()];
+    await first("BEGIN", fence(2));
+    await second("BEGIN", fence(2, "b"));
+    const outcomes = await Promise.all([first(claim(2, "b")).catch(codeOf), second(claim(2)).catch(codeOf)]);
+    expect(new Set(outcomes)).toEqual(new Set(["2", "40P01"]));
+  });
+
+  it("explains that it may not end the session of another role, and keeps waiting", async () => {
+    await admin("CREATE ROLE other LOGIN", "GRANT USAGE ON SCHEMA public TO other");
+    await admin("GRANT SELECT, INSERT, UPDATE ON tenure_fence TO other");
+    const resume = await freeze(fence(1));
+    const successor = await open(postgres.url.replace("postgres@", "other@"));
+    const warning = new Promise((resolve) => void successor.once("notice", ({ message }) => resolve(message)));
+    const claimed = successor.query(claim(2));
+    expect(await warning).toMatch(/the role other may not end the session \d+ of the role postgres/u);
+    expect([await resume(), (await claimed).rowCount]).toEqual(["committed", 1]);
   });
 });
 
@@ -249,6 +390,22 @@ describe("tenure_guard", () => {
     await expect(admin(fence(1, ""))).rejects.toMatchObject(SUPERSEDED);
     expect(await admin("BEGIN", fence(3, ""), WRITE, "COMMIT", BALANCE)).toBe(3);
     await expect(writeWith(2)).rejects.toThrow("a later holder has taken over");
+  });
+
+  it("accepts the documented restore, even if the triggers precede the data", async () => {
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const dump = join(directory.path, "app.dump");
+    execFileSync("pg_dump", ["--format=custom", `--file=${dump}`, postgres.url]);
+    await admin("CREATE DATABASE postgres_copy");
+    const copy = `${postgres.url}_copy`;
+    const env = { ...process.env, PGOPTIONS: "-c tenure.fenced=on" };
+    for (const section of ["pre-data", "post-data", "data"]) {
+      execFileSync("pg_restore", ["--jobs=4", `--section=${section}`, "-d", copy, dump], { env });
+    }
+    const restored = await connect(copy);
+    await expect(restored(WRITE)).rejects.toMatchObject(UNFENCED);
+    expect(await restored("BEGIN", fence(1), WRITE, "COMMIT", BALANCE)).toBe(1);
   });
 
   it("covers partitions, also those that are created later", async () => {

@@ -31,22 +31,14 @@ const CLAIM_ROW =
   "ON DUPLICATE KEY UPDATE token = GREATEST(token, CAST(? AS SIGNED))";
 const CHECK =
   "SELECT token, @tenure_wait_timeout FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
-const RESTORE = "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout";
+const LIMIT_IDLE_TIME = "SET @tenure_wait_timeout = @@session.wait_timeout, SESSION wait_timeout =";
+const RESTORE = "SET SESSION wait_timeout = @tenure_wait_timeout";
 
 const STATUS_IN_TRANSACTION = 1;
 const STATUS_AUTOCOMMIT = 2;
 const DEADLOCK = 1213;
 const MISSING_TABLE = 1146;
 const MISSING_SAVEPOINT = 1305;
-
-/** A server that is blocked in sending a result is not idle, so that wait needs `net_write_timeout`. */
-function limitStatement(seconds: number): string {
-  return (
-    "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout, " +
-    `SESSION wait_timeout = ${seconds}, ` +
-    `SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, ${seconds}) AS UNSIGNED)`
-  );
-}
 
 export class MySqlDialect implements Dialect {
   readonly createTable =
@@ -64,7 +56,7 @@ export class MySqlDialect implements Dialect {
   }
 
   async enter(): Promise<boolean> {
-    const [result] = await this.connection.query(limitStatement(Math.ceil(this.#idleTimeoutMs / 1_000)));
+    const [result] = await this.connection.query(`${LIMIT_IDLE_TIME} ${Math.ceil(this.#idleTimeoutMs / 1_000)}`);
     const status = Number(fieldOf(result, "serverStatus"));
     this.#hasEntered = true;
     this.#wasAutocommit = (status & STATUS_AUTOCOMMIT) !== 0;

@@ -1,6 +1,8 @@
 /** The fence's statements for `pg`. They leave no state in the session, so they work through PgBouncer. */
 import type { Dialect, DriverConnection, FenceRow, Isolation } from "./fence-dialect.ts";
 import { fieldOf, warnOfShorterTimeout } from "./fence-dialect.ts";
+import { AWAIT_CLAIM, SHARE_TOKEN, TRY_CLAIM } from "./fence-statements.ts";
+import { log } from "./log.ts";
 
 /** A `Client` or `PoolClient` of `pg`. */
 export interface PostgresConnection extends DriverConnection {
@@ -19,11 +21,6 @@ export interface PostgresPool<Connection = PostgresConnection> {
   connect(callback: never): void;
 }
 
-/** Unlike an upsert, this does not wait for the holder's own transactions if the token is already stored. */
-const CLAIM_ROW =
-  "WITH raised AS (UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2 AND token < $3) " +
-  "INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 " +
-  "WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2) ON CONFLICT DO NOTHING";
 const ENDED = "tenure: the fenced transaction has ended";
 /**
  * Commits only the transaction that ran the check, in one round trip. In any other, the first statement fails by
@@ -39,19 +36,15 @@ const SERIALIZATION_FAILURE = "40001";
 const DEADLOCK = "40P01";
 const MISSING_TABLE = "42P01";
 const FAILED_TRANSACTION = "25P02";
+const MAY_NOT_END_SESSION = "TN004";
 
-/**
- * The guard trigger tests `tenure.fenced`. A server that is blocked in sending a result is not idle, so that wait needs
- * `tcp_user_timeout`, which is missing before PostgreSQL 12.
- */
+/** The guard trigger tests `tenure.fenced`. */
 function checkStatement(ms: number): string {
   return (
     "SELECT token, " +
     "extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval)) AS seconds, " +
     "concat(set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true), " +
-    `set_config('idle_in_transaction_session_timeout', '${ms}', true), ` +
-    `CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND ${ms} ` +
-    `THEN set_config('tcp_user_timeout', '${ms}', true) END) ` +
+    `set_config('idle_in_transaction_session_timeout', '${ms}', true), ${SHARE_TOKEN}) ` +
     "FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE"
   );
 }
@@ -72,12 +65,24 @@ export class PostgresDialect implements Dialect {
   }
 
   async claimRow({ scope, resource, token }: FenceRow): Promise<void> {
-    await this.connection.query(CLAIM_ROW, [scope, resource, String(token)]);
+    const { rows } = await this.connection.query(`${TRY_CLAIM} FROM turn`, [scope, resource, String(token)]);
+    if (Number(fieldOf(rows[0], "is_next")) !== 0) return;
+    const block = AWAIT_CLAIM.replace("{scope_hex}", Buffer.from(scope).toString("hex"))
+      .replace("{resource_hex}", Buffer.from(resource).toString("hex"))
+      .replace("{token}", String(BigInt(token)))
+      .replace("{idle_ms}", String(this.#idleTimeoutMs));
+    try {
+      await this.connection.query(block.replace("{level}", "EXCEPTION"));
+    } catch (error) {
+      if (fieldOf(error, "code") !== MAY_NOT_END_SESSION) throw error;
+      log(String(fieldOf(error, "message")).replace("tenure: ", ""));
+      await this.connection.query(block.replace("{level}", "WARNING"));
+    }
   }
 
-  async begin({ scope, resource }: FenceRow, isolation: Isolation | undefined): Promise<number | undefined> {
+  async begin({ scope, resource, token }: FenceRow, isolation: Isolation | undefined): Promise<number | undefined> {
     await this.connection.query(isolation === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${isolation}`);
-    const { rows } = await this.connection.query(checkStatement(this.#idleTimeoutMs), [scope, resource]);
+    const { rows } = await this.connection.query(checkStatement(this.#idleTimeoutMs), [scope, resource, String(token)]);
     warnOfShorterTimeout(fieldOf(rows[0], "seconds"), this.#idleTimeoutMs);
     return rows.length === 0 ? undefined : Number(fieldOf(rows[0], "token"));
   }

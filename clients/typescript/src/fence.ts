@@ -24,7 +24,8 @@ const UNUSED_CONNECTION =
 export interface FenceOptions {
   /**
    * The database closes a connection whose transaction is idle for this long, so that a frozen holder cannot block its
-   * successor. The default is 10 s. MySQL rounds it up to whole seconds.
+   * successor. In PostgreSQL, a successor also ends a former holder's sessions after waiting for this long. The default
+   * is 10 s. MySQL rounds it up to whole seconds.
    */
   readonly idleTimeoutMs?: number | undefined;
 }

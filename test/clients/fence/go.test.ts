@@ -18,14 +18,19 @@ function missingGo(): string | null {
 }
 
 /** Returns all output of `go test`. */
-async function testWith(server: Postgres | MariaDb, driver: string, dsn: string): Promise<string> {
+async function testWith(server: Postgres | MariaDb, driver: string, dsn: string, tests = "."): Promise<string> {
   const endings = await prepareEndings(server);
   const env = { ...process.env, ...endings, CGO_ENABLED: "1", CC: "gcc", FENCE_DRIVER: driver, FENCE_DSN: dsn };
   const options = { cwd: join(import.meta.dirname, "go"), env };
   return new Promise((resolve) => {
-    execFile("go", ["test", "-race", "-count=1", "-failfast", "."], options, (_error, stdout, stderr) => {
-      resolve(`${stdout}${stderr}`);
-    });
+    execFile(
+      "go",
+      ["test", "-race", "-count=1", "-failfast", "-run", tests, "."],
+      options,
+      (_error, stdout, stderr) => {
+        resolve(`${stdout}${stderr}`);
+      },
+    );
   });
 }
 
@@ -41,6 +46,14 @@ describe("the Go client's fence", { timeout: TIMEOUT_MS }, () => {
     context.skip(missing !== null, missing ?? "");
     const postgres = await startPostgres();
     expect(await testWith(postgres, "pgx", `${postgres.url}?sslmode=disable`)).toMatch(PASSED);
+  });
+
+  it("works with lib/pq", async (context) => {
+    const missing = missingGo() ?? missingPostgres();
+    context.skip(missing !== null, missing ?? "");
+    const postgres = await startPostgres();
+    const tests = "RowsAreOpen|ASuccessorEnds";
+    expect(await testWith(postgres, "postgres", `${postgres.url}?sslmode=disable`, tests)).toMatch(PASSED);
   });
 
   it("works through PgBouncer in transaction mode", async (context) => {

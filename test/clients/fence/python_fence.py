@@ -12,6 +12,8 @@ import sqlalchemy
 import tenure
 from django.db import IntegrityError
 from django.db.transaction import atomic
+from psycopg import Error as PsycopgError
+from psycopg2.extras import NamedTupleCursor
 from python_connections import AlchemyAccount, DjangoAccount, mysql_kinds, postgres_kinds
 from tenure import _fence, _fence_drivers
 from tenure.testing import FakeSidecar
@@ -295,9 +297,11 @@ class Cases:
             self.assertIn(current, [seconds, f"{seconds}s"])
 
     def test_ends_the_transaction_of_a_holder_that_freezes_during_a_result(self):
-        if self.kind not in ("psycopg", "PyMySQL") or not HAS_SESSIONS:
+        if self.kind not in ("psycopg", "PyMySQL"):
             return
         fence, connection = tenure.Fence("billing", idle_timeout=1), self.db.connection
+        if IS_MYSQL:
+            self.db.query("SET net_write_timeout = 1")
         large = f"SELECT REPEAT('x', 1000) FROM {'seq_1_to_50000' if IS_MYSQL else 'generate_series(1, 50000)'}"
         waited = None
         with lock() as frozen, suppress(Exception), self.db.fenced(fence, frozen):
@@ -307,11 +311,44 @@ class Cases:
             watchdog = threading.Timer(20, connection.close)
             watchdog.start()
             self.sidecar.revoke("account")
-            with lock() as successor, ADMIN.fenced(FENCE, successor):
+            with lock() as successor, ADMIN.fenced(fence, successor):
                 waited = time.monotonic() - start
             watchdog.cancel()
             connection.close()
         self.assertLess(waited, 15)
+
+    def succeed_idle_holder(self, seconds):
+        """Makes a deposit with a short idle timeout, behind a holder whose own is `seconds`."""
+        former = self.enterContext(closing(KINDS["psycopg"]()))
+        fence = tenure.Fence("billing", idle_timeout=seconds)
+        with lock() as hold, self.assertRaises(PsycopgError), former.fenced(fence, hold):
+            former.query(DEPOSIT)
+            self.sidecar.revoke("account")
+            with lock() as successor:
+                self.deposit(successor, tenure.Fence("billing", idle_timeout=0.3))
+        self.assertEqual(ADMIN.query("SELECT token FROM tenure_fence"), successor.token)
+        self.assertEqual(balance(), 1)
+
+    def test_ends_a_former_holder_after_the_idle_timeout_of_its_successor(self):
+        if not IS_MYSQL:
+            self.succeed_idle_holder(3600)
+
+    def test_logs_why_it_keeps_waiting_for_another_role(self):
+        if self.kind != "psycopg2" or not HAS_SESSIONS:
+            return
+        self.db.query("GRANT ALL ON tenure_fence, account TO pg_monitor; SET ROLE pg_monitor")
+        self.db.commit()
+        with self.assertLogs("tenure") as logs:
+            self.succeed_idle_holder(2)
+        self.assertIn("the role pg_monitor may not end the session", str(logs.output))
+
+    def test_accepts_a_cursor_that_returns_named_tuples(self):
+        if self.kind != "psycopg2":
+            return
+        self.db.connection.cursor_factory = NamedTupleCursor
+        with lock() as hold:
+            self.deposit(hold)
+        self.assertEqual(balance(), 1)
 
     def test_overlaps_the_transactions_of_one_holder(self):
         for level in ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] if HAS_SESSIONS else [None]:

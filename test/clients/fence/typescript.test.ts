@@ -275,7 +275,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect([hasPlayed, await pool.query("SELECT sum(amount) FROM endings")]).toEqual([true, stored]);
   });
 
-  it("replaces a shorter idle timeout, warns by default, and limits the sending of a result", async () => {
+  it("replaces a shorter idle timeout, warns by default, and does not limit the sending of a result", async () => {
     const [database, hold] = [await connect(), await acquire()];
     const idle = "idle_in_transaction_session_timeout";
     const sql = isMySql
@@ -294,8 +294,39 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect(await database.query(sql)).toBe(before);
     // PgBouncer would pass the setting on to other tests.
     if (!isMySql) await database.query(`RESET ${idle}`);
-    expect(seen).toEqual(isMySql ? ["8 8", "10 10"] : ["8s 8000", "10s 10000"]);
+    expect(seen).toEqual(isMySql ? ["8 60", "10 60"] : ["8s 0", "10s 0"]);
     expect(logged.mock.calls.join(" ")).toContain(`idle timeout of ${seconds} s`);
+  });
+
+  it.for(isMySql ? [] : [500])("ends a former holder that is never idle after %d ms", async (idleTimeoutMs) => {
+    const started = barrier(2);
+    const busy = pool.transaction(fence, await acquire(), async (query) => {
+      await deposit(query).then(started);
+      for (;;) await query("SELECT pg_sleep(0.05)");
+    });
+    const outcome = busy.catch(String);
+    await started();
+    sidecar.revoke("account");
+    const impatient = new Fence("billing", { idleTimeoutMs });
+    expect(await pool.transaction(impatient, await acquire(), (query) => query(BALANCE))).toBe("0");
+    expect(await outcome).toMatch(/terminat|connection/iu);
+  });
+
+  // PgBouncer would pass the role on to other clients.
+  const canSetRole = !isMySql && start !== startPooledPostgres;
+  it.for(canSetRole ? [500] : [])("logs why it waits for another role beyond %d ms", async (idleTimeoutMs) => {
+    const [database, started, warned] = [await connect(), barrier(2), barrier(2)];
+    const logged = vi.spyOn(console, "error").mockImplementation(() => void warned());
+    onTestFinished(() => logged.mockRestore());
+    await database.query("GRANT ALL ON tenure_fence, accounts TO pg_monitor");
+    await database.query("SET ROLE pg_monitor");
+    const former = pool.transaction(fence, await acquire(), (query) => deposit(query).then(started).then(warned));
+    await started();
+    sidecar.revoke("account");
+    const impatient = new Fence("billing", { idleTimeoutMs });
+    expect(await database.transaction(impatient, await acquire(), (query) => query(BALANCE))).toBe("1");
+    expect(logged.mock.calls.join(" ")).toContain("the role pg_monitor may not end the session");
+    await former;
   });
 
   it.for(ISOLATION_LEVELS)("overlaps a holder's transactions at %s, and aborts none", async (isolation) => {

@@ -18,6 +18,7 @@ from . import _fence_sql as sql
 from ._durations import Duration, check_duration
 from ._errors import FenceError, SupersededError
 from ._fence_drivers import Driver, Row, complete, driver_for
+from ._fence_statements import AWAIT_CLAIM
 from ._hold import AsyncHold, Hold
 from ._names import describe_lock
 from ._reactor import logger
@@ -65,7 +66,8 @@ class Fence:
 
     :param scope: a name for this tenure group, which no other group uses in the same database
     :param idle_timeout: the database closes a connection that is idle in a fenced transaction for this long, so that
-        a frozen holder cannot block its successor
+        a frozen holder cannot block its successor. In PostgreSQL, a successor also ends a former holder's sessions
+        after waiting for this long.
     """
 
     def __init__(self, scope: str, *, idle_timeout: Duration = _DEFAULT_IDLE_TIMEOUT) -> None:
@@ -95,6 +97,8 @@ class Fence:
         values = {
             "scope": self._scope,
             "resource": _check_text("resource", name, _MAX_RESOURCE_BYTES),
+            "scope_hex": self._scope.encode().hex(),
+            "resource_hex": name.encode().hex(),
             "token": hold.token,
             "idle_ms": ceil(self._idle_timeout * 1000),
             "idle_seconds": ceil(self._idle_timeout),
@@ -195,11 +199,20 @@ class _Transaction:
                 await self._claim()
                 first.is_done = True
 
-    async def _claim(self) -> None:
-        async with AsyncExitStack() as stack:
-            if not self._driver.is_autocommit:
-                await stack.enter_async_context(self._driver.transaction())
-            await self._query(self._driver.dialect.claim)
+    async def _claim(self, level: str = "EXCEPTION") -> None:
+        try:
+            async with AsyncExitStack() as stack:
+                if not self._driver.is_autocommit:
+                    await stack.enter_async_context(self._driver.transaction())
+                row = await self._query(self._driver.dialect.claim)
+                if row is not None and not int(row[0]):
+                    await self._query(AWAIT_CLAIM.replace("{level}", level))
+            return
+        except Exception as error:
+            if sql.code_of(error) != sql.MAY_NOT_END_SESSION:
+                raise
+            logger.warning("%s", str(error).partition("tenure: ")[2].partition("\n")[0])
+        await self._claim("WARNING")
 
     async def _check(self) -> int | None:
         row = await self._query(self._driver.dialect.check)

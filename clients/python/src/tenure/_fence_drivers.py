@@ -21,7 +21,7 @@ T = TypeVar("T")
 Values = Mapping[str, object]
 Row = Sequence[Any]
 
-_PARAMETER = re.compile(r":(\w+)")
+_PARAMETER = re.compile(r"(?<!:):(\w+)")
 _DIALECTS = {
     **dict.fromkeys(["postgresql", "psycopg", "psycopg2"], POSTGRESQL),
     **dict.fromkeys(["mysql", "mariadb", "pymysql", "MySQLdb", "aiomysql"], MYSQL),

@@ -2,14 +2,10 @@
 
 from dataclasses import dataclass
 
+from ._fence_statements import SHARE_TOKEN, TRY_CLAIM
+
 _ROW = "scope = :scope AND resource = :resource"
-# A server that is blocked in sending a result is not idle, so that wait needs tcp_user_timeout, which is missing before
-# PostgreSQL 12.
-_LIMIT_IDLE_TIME = (
-    "set_config('idle_in_transaction_session_timeout', '{idle_ms}', true), "
-    "CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND {idle_ms} "
-    "THEN set_config('tcp_user_timeout', '{idle_ms}', true) END"
-)
+_LIMIT_IDLE_TIME = "set_config('idle_in_transaction_session_timeout', '{idle_ms}', true)"
 _IDLE_SECONDS = "extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval))"
 # The guard trigger tests the first setting. Other code may set that too, but not the second.
 _MARK = "set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true)"
@@ -19,6 +15,7 @@ CONFLICT = {"40001", "40P01", 1213}
 MISSING_TABLE = {"42P01", 1146}
 TRANSACTION_IN_PROGRESS = 1568
 READ_ONLY = "25006"
+MAY_NOT_END_SESSION = "TN004"
 #: PostgreSQL's failed transaction, and MySQL's missing savepoint.
 TRANSACTION_ENDED = {"25P02", 1305}
 
@@ -28,7 +25,7 @@ class Dialect:
     """A statement has parameters such as `:token`, and format fields for the timeouts, such as `{idle_ms}`."""
 
     create_table: str
-    #: Raises the stored token, unless it is already higher.
+    #: Raises the stored token, unless it is already higher. Returns 0 if `AWAIT_CLAIM` must do that instead.
     claim: str
     #: Reads the stored token, the transaction's ID and the session's own idle timeout in seconds. Blocks the claims of
     #: later holders until the transaction ends.
@@ -38,11 +35,10 @@ class Dialect:
 POSTGRESQL = Dialect(
     create_table="CREATE TABLE tenure_fence "
     "(scope TEXT, resource TEXT, token BIGINT NOT NULL, PRIMARY KEY (scope, resource))",
-    # ON CONFLICT DO UPDATE would lock the row even for an equal token, and so wait for the holder's own transactions.
-    claim=f"WITH raised AS (UPDATE tenure_fence SET token = :token WHERE {_ROW} AND token < :token), "
-    "inserted AS (INSERT INTO tenure_fence (scope, resource, token) SELECT :scope, :resource, :token "
-    f"WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE {_ROW}) ON CONFLICT DO NOTHING) SELECT {_LIMIT_IDLE_TIME}",
-    check=f"SELECT token, txid_current(), {_IDLE_SECONDS}, {_MARK}, {_LIMIT_IDLE_TIME} "
+    claim=f"{TRY_CLAIM}, {_LIMIT_IDLE_TIME} FROM turn",
+    # A cursor that returns named tuples needs distinct column names.
+    check=f"SELECT token, txid_current(), {_IDLE_SECONDS} AS seconds, "
+    f"concat({_MARK}, {_LIMIT_IDLE_TIME}, {SHARE_TOKEN}) "
     f"FROM tenure_fence WHERE {_ROW} FOR SHARE",
 )
 
@@ -55,14 +51,8 @@ MYSQL = Dialect(
 )
 
 # MySQL has no timeout that applies to one transaction, so the fence changes that of the session.
-MYSQL_LIMIT_IDLE_TIME = (
-    "SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout, "
-    "SESSION wait_timeout = {idle_seconds}, "
-    "SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, {idle_seconds}) AS UNSIGNED)"
-)
-MYSQL_RESTORE_IDLE_TIME = (
-    "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout"
-)
+MYSQL_LIMIT_IDLE_TIME = "SET @tenure_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = {idle_seconds}"
+MYSQL_RESTORE_IDLE_TIME = "SET SESSION wait_timeout = @tenure_wait_timeout"
 
 # The savepoint and the setting exist only in the transaction that ran the check.
 MYSQL_MARK = "SAVEPOINT tenure_fence"

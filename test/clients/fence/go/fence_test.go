@@ -146,7 +146,7 @@ func TestReplacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault(t *testing.T) {
 		"SELECT concat(@@wait_timeout, ' ', @@net_write_timeout)",
 	)
 	for timeout, want := range map[time.Duration]string{
-		0: forDialect("10s 10000 on", "10 10"), 8 * time.Second: forDialect("8s 8000 on", "8 8"),
+		0: forDialect("10s 0 on", "10 60"), 8 * time.Second: forDialect("8s 0 on", "8 60"),
 	} {
 		f.fence = &tenure.Fence{Scope: "billing", IdleTimeout: timeout}
 		var got string
@@ -323,6 +323,41 @@ func TestAnIdleHolderCannotBlockItsSuccessorOrCommit(t *testing.T) {
 	}
 	f.expectDeposits("1")
 	f.expect(f.transact(successor, write), nil)
+}
+
+func TestASuccessorEndsAFormerHolderAfterItsOwnIdleTimeout(t *testing.T) {
+	if isMySQL {
+		return // A successor cannot find the session there.
+	}
+	f := setUp(t)
+	old, _ := f.holder(1)
+	successor, _ := f.holder(2)
+	resume := f.pause(&tenure.Fence{Scope: "billing", IdleTimeout: time.Hour}, old)
+	f.fence = &tenure.Fence{Scope: "billing", IdleTimeout: 500 * time.Millisecond}
+	f.expect(f.transact(successor, write), nil)
+	if resume() == nil {
+		t.Error("the former holder's transaction succeeded")
+	}
+	f.expectDeposits("1")
+}
+
+func TestLogsWhyASuccessorKeepsWaitingForAnotherRole(t *testing.T) {
+	if isMySQL || strings.Contains(os.Getenv("FENCE_DSN"), "exec_mode") {
+		return // PgBouncer does not accept the role.
+	}
+	f := setUp(t)
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	old, _ := f.holder(1)
+	successor, _ := f.holder(2)
+	f.exec("GRANT ALL ON tenure_fence, deposits TO pg_monitor")
+	defer f.pause(&tenure.Fence{Scope: "billing", IdleTimeout: 2 * time.Second}, old)()
+	impatient := &tenure.Fence{Scope: "billing", IdleTimeout: 500 * time.Millisecond}
+	f.expect(impatient.Transaction(f.ctx, f.open("&role=pg_monitor"), successor, write), nil)
+	if !strings.Contains(logged.String(), "the role pg_monitor may not end the session") {
+		t.Errorf("got the log %q", logged.String())
+	}
 }
 
 func TestRestoresTheSession(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"example.com/tenure/clients/go/tenuretest"
 	_ "github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
+	_ "github.com/lib/pq"
 )
 
 const (

@@ -159,7 +159,7 @@ final class FenceTest extends DatabaseTest {
         logger.setFilter(null);
         // PgBouncer would pass the setting on to other tests.
         if (IS_POSTGRES) execute(connection, "RESET idle_in_transaction_session_timeout");
-        assertEquals(IS_POSTGRES ? "8s 8000, 10s 10000" : "8 8, 10 10", chosen + ", " + byDefault);
+        assertEquals(IS_POSTGRES ? "8s 0, 10s 0" : "8 60, 10 60", chosen + ", " + byDefault);
         assertTrue(messages.toString().contains("idle timeout of 7 s"), messages.toString());
     }
 
@@ -249,6 +249,39 @@ final class FenceTest extends DatabaseTest {
         }));
         assertEquals(1, deposits());
         assertEquals(Long.toString(hold.token() + 1), query(observer, STORED_TOKEN));
+    }
+
+    @Test
+    void endsAFormerHolderAfterTheIdleTimeoutOfItsSuccessor() throws Exception {
+        if (!IS_POSTGRES) return;
+        Fence patient = new Fence("billing", Duration.ofHours(1));
+        assertThrows(SQLException.class, () -> patient.transaction(connection, hold, () -> succeed(connect())));
+        assertEquals(1, deposits());
+    }
+
+    @Test
+    void logsWhyASuccessorKeepsWaitingForAnotherRole() throws Exception {
+        // PgBouncer would pass the role on to other clients.
+        if (!IS_POSTGRES || URL.contains("prepareThreshold")) return;
+        Connection second = connect();
+        execute(second, "GRANT ALL ON tenure_fence, deposits TO pg_monitor; SET ROLE pg_monitor");
+        List<String> messages = new ArrayList<>();
+        Logger logger = Logger.getLogger("tenure");
+        logger.setFilter(record -> !messages.add(record.getMessage()));
+        Fence patient = new Fence("billing", Duration.ofSeconds(3));
+        assertThrows(SQLException.class, () -> patient.transaction(connection, hold, () -> succeed(second)));
+        logger.setFilter(null);
+        assertEquals(1, deposits());
+        assertTrue(messages.toString().contains("the role pg_monitor may not end the session"), messages.toString());
+    }
+
+    /** Takes the lock over, and makes a deposit with a short idle timeout. */
+    private int succeed(Connection second) throws Exception {
+        sidecar.revoke(LOCK);
+        Hold successor = acquire(LOCK);
+        Fence impatient = new Fence("billing", Duration.ofMillis(500));
+        return start(() -> impatient.transaction(second, successor, () -> execute(second, DEPOSIT)))
+                .get(30, TimeUnit.SECONDS);
     }
 
     @Test

@@ -54,7 +54,7 @@ abstract class FenceRow {
     abstract void raise(long token) throws SQLException;
 
     /** Returns the stored token, and keeps it from changing until the transaction ends. */
-    abstract long lock() throws SQLException;
+    abstract long lock(long ownToken) throws SQLException;
 
     /** Whether the transaction that called {@link #lock} can still commit. */
     abstract boolean isIntact() throws SQLException;

@@ -89,7 +89,7 @@ final class FencedTransaction implements AutoCloseable {
             try {
                 if (needsClaim) claim();
                 connection.setAutoCommit(false);
-                long stored = row.lock();
+                long stored = row.lock(hold.token());
                 if (stored == hold.token()) return;
                 if (stored > hold.token()) throw refusal(stored);
                 needsClaim = true;

@@ -14,13 +14,8 @@ final class MySqlFenceRow extends FenceRow {
             ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)""";
     private static final String LOCK =
             "SELECT token, @tenure_wait_timeout FROM tenure_fence WHERE scope = ? AND resource = ? LOCK IN SHARE MODE";
-    /** A server that is blocked in sending a result is not idle, so that wait needs {@code net_write_timeout}. */
-    private static final String PREPARE = """
-            SET @tenure_wait_timeout = @@session.wait_timeout, @tenure_write_timeout = @@session.net_write_timeout,
-                SESSION wait_timeout = %1$s,
-                SESSION net_write_timeout = CAST(LEAST(@@net_write_timeout, %1$s) AS UNSIGNED)""";
-    private static final String RESTORE =
-            "SET SESSION wait_timeout = @tenure_wait_timeout, SESSION net_write_timeout = @tenure_write_timeout";
+    private static final String PREPARE = "SET @tenure_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = ";
+    private static final String RESTORE = "SET SESSION wait_timeout = @tenure_wait_timeout";
 
     private boolean hasChangedSession;
 
@@ -46,7 +41,7 @@ final class MySqlFenceRow extends FenceRow {
 
     @Override
     void prepareSession() throws SQLException {
-        execute(PREPARE.formatted(idleTimeout.plusSeconds(1).minusNanos(1).toSeconds()));
+        execute(PREPARE + idleTimeout.plusSeconds(1).minusNanos(1).toSeconds());
         hasChangedSession = true;
     }
 
@@ -62,7 +57,7 @@ final class MySqlFenceRow extends FenceRow {
     }
 
     @Override
-    long lock() throws SQLException {
+    long lock(long ownToken) throws SQLException {
         long token = queryToken(LOCK, scope, resource);
         execute("SAVEPOINT tenure_fence");
         return token;

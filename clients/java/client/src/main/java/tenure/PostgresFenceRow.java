@@ -1,31 +1,27 @@
 package tenure;
 
+import java.lang.System.Logger.Level;
+import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.HexFormat;
+import java.util.regex.Pattern;
 
 /** The fence's SQL for PostgreSQL. It leaves no state in the session, so it works through a transaction pooler. */
 final class PostgresFenceRow extends FenceRow {
     private static final String UNDEFINED_TABLE = "42P01";
     private static final String FAILED_TRANSACTION = "25P02";
-    /** Unlike an upsert, this does not lock a row that already has the token. */
-    private static final String RAISE = """
-            WITH raised AS (UPDATE tenure_fence SET token = ? WHERE scope = ? AND resource = ? AND token < ?)
-            INSERT INTO tenure_fence (scope, resource, token) SELECT ?, ?, ?
-            WHERE NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = ? AND resource = ?) ON CONFLICT DO NOTHING""";
-    /**
-     * The guard trigger tests {@code tenure.fenced}. A server that is blocked in sending a result is not idle, so that
-     * wait needs {@code tcp_user_timeout}, which is missing before PostgreSQL 12.
-     */
+    private static final String MAY_NOT_END_SESSION = "TN004";
+    private static final Pattern PARAMETER = Pattern.compile("\\$([123])");
+    /** The guard trigger tests {@code tenure.fenced}. */
     private static final String LOCK = """
             SELECT token, extract(epoch FROM CAST(current_setting('idle_in_transaction_session_timeout') AS interval)),
                 set_config('tenure.fenced', 'on', true), set_config('tenure.checked', 'on', true),
-                set_config('idle_in_transaction_session_timeout', '%1$s', true),
-                CASE WHEN CAST(current_setting('tcp_user_timeout', true) AS int) NOT BETWEEN 1 AND %1$s
-                    THEN set_config('tcp_user_timeout', '%1$s', true) END
-            FROM tenure_fence WHERE scope = ? AND resource = ? FOR SHARE""";
+                set_config('idle_in_transaction_session_timeout', '%s', true), %s
+            FROM tenure_fence WHERE scope = $1 AND resource = $2 FOR SHARE""";
     /** Other code may set {@code tenure.fenced}, but not this setting. */
     private static final String IS_FENCED = "SELECT 1 WHERE current_setting('tenure.checked', true) = 'on'";
     /** The driver's own interface, or null if this class cannot see it. */
@@ -55,12 +51,36 @@ final class PostgresFenceRow extends FenceRow {
 
     @Override
     void raise(long token) throws SQLException {
-        update(RAISE, token, scope, resource, token, scope, resource, token, scope, resource);
+        if (queryRow(FenceStatements.TRY_CLAIM + " FROM turn", token) != 0) return;
+        String block = FenceStatements.AWAIT_CLAIM
+                .replace("{scope_hex}", hexOf(scope))
+                .replace("{resource_hex}", hexOf(resource))
+                .replace("{token}", Long.toString(token))
+                .replace("{idle_ms}", Long.toString(idleTimeout.toMillis()));
+        try {
+            execute(block.replace("{level}", "EXCEPTION"));
+        } catch (SQLException error) {
+            if (!MAY_NOT_END_SESSION.equals(error.getSQLState())) throw error;
+            Log.inCaller(Level.WARNING, error.getMessage().replaceAll("^.*?tenure: |\n.*", ""));
+            execute(block.replace("{level}", "WARNING"));
+        }
     }
 
     @Override
-    long lock() throws SQLException {
-        return queryToken(LOCK.formatted(idleTimeout.toMillis()), scope, resource);
+    long lock(long ownToken) throws SQLException {
+        return queryRow(LOCK.formatted(idleTimeout.toMillis(), FenceStatements.SHARE_TOKEN), ownToken);
+    }
+
+    /** Runs a query whose parameters $1, $2 and $3 are the scope, the resource and the token. */
+    private long queryRow(String sql, long token) throws SQLException {
+        Object[] values = {scope, resource, token};
+        Object[] parameters =
+                PARAMETER.matcher(sql).results().map(match -> values[Integer.parseInt(match.group(1)) - 1]).toArray();
+        return queryToken(PARAMETER.matcher(sql).replaceAll("?"), parameters);
+    }
+
+    private static String hexOf(String name) {
+        return HexFormat.of().formatHex(name.getBytes(StandardCharsets.UTF_8));
     }
 
     /**
