@@ -184,6 +184,12 @@ export class ClientSessions {
     return session?.isLate === true && this.#isActive(session, now);
   }
 
+  /** Whether the client has sent a single request, or has not polled steadily since its last pause. */
+  pollsRarely(client: string): boolean {
+    const session = this.#sessions.get(client);
+    return session !== undefined && (session.requestCount === 1 || session.resumedAt !== null);
+  }
+
   #detectPause(session: Session, now: MonotonicMs): void {
     if (!this.#isActive(session, now)) session.resumedAt = now;
   }
@@ -226,7 +232,10 @@ export class ApplicationActivity {
   readonly #requests: RequestTracker;
   /** The start of the current run of requests without a timeout in between. Null before the first request. */
   #activeSince: MonotonicMs | null = null;
-  readonly #leaseDurationMs: number;
+  #isFirstRun = true;
+  /** The latest long interval between two requests, or 0 if the application has polled steadily since. */
+  #intervalMs = 0;
+  readonly #timing: LeaseTiming;
   /** The token of the leader, if that is another pod and its application is idle. */
   #idleToken: FencingToken | null = null;
   /** The first and the latest request since `#idleToken` last changed. */
@@ -238,7 +247,7 @@ export class ApplicationActivity {
   /** @param timeoutMs The application times out after this long without a request. 0 disables the timeout. */
   constructor(clock: Pick<Clock, "monotonic">, timeoutMs: number, timing: LeaseTiming) {
     this.sessions = new ClientSessions(clock, timeoutMs, timing);
-    this.#leaseDurationMs = timing.leaseDurationMs;
+    this.#timing = timing;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
     this.#requests = new RequestTracker(clock, clock.monotonic());
@@ -252,6 +261,9 @@ export class ApplicationActivity {
   /** Records a request. */
   touch(client: string | null = null): void {
     const now = this.#clock.monotonic();
+    if (this.hasSeenRequest && 2 * this.idleMs(now) >= this.#timeoutMs) this.#intervalMs = this.idleMs(now);
+    else if (this.#intervalMs > 0 && this.wantsLock(now)) this.#intervalMs = 0;
+    if (this.hasSeenRequest && this.hasTimedOut(now)) this.#isFirstRun = false;
     if (this.#activeSince === null || this.hasTimedOut(now)) this.#activeSince = now;
     this.#requests.touch(now);
     if (client !== null) this.sessions.touch(client);
@@ -284,6 +296,11 @@ export class ApplicationActivity {
     return this.idleMs(now) >= this.#timeoutMs;
   }
 
+  /** Whether the application has timed out, and has also been silent for twice its own polling interval. */
+  isOverdue(now: MonotonicMs): boolean {
+    return this.hasTimedOut(now) && this.idleMs(now) >= 2 * this.#intervalMs;
+  }
+
   /** The setting whose timeout the client, or the application without an ID, has exceeded, if any. */
   exceededTimeout(client: string | null, now: MonotonicMs): TimeoutSetting | null {
     if (client !== null) return this.sessions.exceededTimeout(client, now);
@@ -311,6 +328,15 @@ export class ApplicationActivity {
     return this.sessions.hasSeenClient ? this.sessions.hasSteadyClient(now) : this.isActive(now);
   }
 
+  /**
+   * Whether a new application without a client ID has polled for a heartbeat interval, and has never timed out. A
+   * rollout does not wait for `isActive`, so the leader would otherwise prefer a pod that is about to be replaced.
+   */
+  isStartingToPoll(now: MonotonicMs): boolean {
+    const isNew = this.#isFirstRun && this.#timeoutMs < Infinity;
+    return isNew && this.#polledMs(now) >= this.#timing.heartbeatIntervalMs && this.hasOnlyAnonymousRequests(now);
+  }
+
   /** Whether a process in this pod has requested the lock recently, however rarely it does so. */
   isRequesting(now: MonotonicMs): boolean {
     return this.hasSeenRequest && !this.isIdle(now);
@@ -330,11 +356,18 @@ export class ApplicationActivity {
 
   /** The shortest interval of an occasional caller. */
   get #pauseMs(): number {
-    return this.sessions.hasSeenClient ? this.#leaseDurationMs : this.#timeoutMs;
+    return this.sessions.hasSeenClient ? this.#timing.leaseDurationMs : this.#timeoutMs;
   }
 
   /** Whether the application has been sending requests for a full timeout period without timing out. */
   isActive(now: MonotonicMs): boolean {
-    return this.#activeSince !== null && now - this.#activeSince >= this.#timeoutMs && !this.hasTimedOut(now);
+    // Two requests in quick succession would otherwise count for a moment, just before they time out.
+    const isSteady = 2 * this.#polledMs(now) >= this.#timeoutMs && !this.hasTimedOut(now);
+    return isSteady && now - (this.#activeSince ?? now) >= this.#timeoutMs;
+  }
+
+  /** The time from the first to the last request of the current run. */
+  #polledMs(now: MonotonicMs): number {
+    return (this.#requests.idleSince ?? now) - (this.#activeSince ?? Infinity);
   }
 }

@@ -123,7 +123,7 @@ export function describeIdleApplication(
   isHolder: boolean,
   { monotonicMs }: Now,
 ): string | null {
-  if (!activity.hasTimedOut(monotonicMs)) return null;
+  if (!activity.isOverdue(monotonicMs)) return null;
   const seconds = Math.round(activity.idleMs(monotonicMs) / MS_PER_SECOND);
   const message = `this pod's application has not requested the lock for ${seconds} s. Is it running?`;
   return isHolder ? `${message} This pod keeps the lock because no other pod has an active application.` : message;

@@ -286,7 +286,9 @@ export class Replica {
         if (event.kind === "removed") this.#isRemoved = true;
         const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
         if (translated?.kind === "lapsed") this.#holderWatch.recordLapse(translated.token);
-        if (translated !== null) observe(translated);
+        if (translated?.kind === "holding" && this.#holderWatch.last?.token === this.lock.slowPollerToken)
+          observe({ ...translated, isForNextPoll: true });
+        else if (translated !== null) observe(translated);
       }
     }
     this.#watchHolder(now);

@@ -39,8 +39,8 @@ export interface HandoverPolicy {
   readonly intent: Intent | null;
   /** Whether this pod should rank below all others. */
   readonly isLastResort: boolean;
-  /** Whether anonymous requests count as demand even without an application timeout. */
-  readonly countsEveryRequest: boolean;
+  /** Whether demand leads to a trial. Anonymous requests then count even without an application timeout. */
+  readonly holdsTrials: boolean;
   tick(now: Now): void;
   /** Whether a working leader may hand over to this pod on its own initiative. */
   permits(target: string | null): boolean;

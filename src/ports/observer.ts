@@ -43,8 +43,8 @@ export type ElectionEvent =
   | { readonly kind: "electionEnded"; readonly outcome: ElectionOutcome; readonly term: Term }
   /** This node won the election, and waits `waitMs` for the promises made to previous leaders to expire. */
   | { readonly kind: "waiting"; readonly term: Term; readonly waitMs: number }
-  /** This node holds the lock. */
-  | { readonly kind: "holding"; readonly term: Term; readonly token: FencingToken }
+  /** This node holds the lock. With `isForNextPoll`, it has only replaced the expired token of a slow poller. */
+  | { readonly kind: "holding"; readonly term: Term; readonly token: FencingToken; readonly isForNextPoll?: true }
   | { readonly kind: "renewed" }
   | { readonly kind: "lapsed"; readonly term: Term; readonly token: FencingToken }
   | { readonly kind: "released"; readonly term: Term; readonly token: FencingToken }

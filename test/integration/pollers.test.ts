@@ -3,11 +3,14 @@
  * (src/node/client-liveness.ts).
  */
 import { describe, expect, it } from "vitest";
+import { logLineFor } from "../../src/adapters/ops/log-lines.ts";
 import { assert } from "../../src/base/assert.ts";
 import { HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { readSettings } from "../../src/config/read-settings.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
 import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { holdersSince } from "./support/candidates.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
 
 function defaultOptions(): Required<Pick<PodOptions, "timing">> & PodOptions {
@@ -143,6 +146,142 @@ describe.each(Object.entries(CALLERS))("a poller with %s", (_, caller) => {
       expect(workers).toBe(1);
     },
   );
+});
+
+/** The tenures that TenureFlapping counts. */
+function countedTenures({ events }: NodeWorld): number {
+  return events.filter(({ event }) => event.kind === "holding" && event.isForNextPoll !== true).length;
+}
+
+function overviewOf(world: NodeWorld, pod: number): NodeOverview {
+  const node = world.node(pod);
+  return new NodeOverview(node, applications.get(node) ?? new NodeApplication(node));
+}
+
+describe.each([
+  ...Object.entries(CALLERS),
+  ["a new client ID for each poll", { ...CURL, clientId: (poll: number) => `worker-${poll}` }] as const,
+])("a slow poller with %s", (_, caller) => {
+  it.each([8_000, 25_000, 70_000])("causes no alert and no trouble while it polls every %i ms", async (intervalMs) => {
+    const world = await NodeWorld.formed(2, DEFAULTS);
+    const pods = world.ordinals();
+    const pollers = pods.map((pod) => new Poller(world, pod, caller, intervalMs, { delayMs: pod * 3_000 }));
+    const troubles = (): readonly unknown[] => pods.map((pod) => overviewOf(world, pod).cluster().trouble);
+    await world.run(2 * intervalMs + 5_000, HEARTBEAT_MS);
+    const before = countedTenures(world);
+    for (let step = 0; step < 30; step += 1) {
+      await world.run(intervalMs / 10, HEARTBEAT_MS);
+      expect(troubles()).toEqual([null, null]);
+      // TenureLeaderIdle needs a follower that wants leadership for two minutes.
+      if (intervalMs > 20_000) expect(overviewOf(world, world.follower()).sample().wantsLeadership).toBe(false);
+    }
+    expect(countedTenures(world)).toBe(before);
+    expect(world.events.filter(({ event }) => event.kind === "lapsed")).toEqual([]);
+    for (const poller of pollers) poller.isStopped = true;
+    await world.run(Math.max(2 * intervalMs, 20_000) + LEASE_MS, HEARTBEAT_MS);
+    expect(troubles()).toEqual(pods.map((): unknown => expect.stringContaining("Is it running?")));
+  });
+});
+
+it("TenureFlapping does not count the tokens of a poller that narrowly misses its deadline", async () => {
+  const world = await NodeWorld.formed(1, DEFAULTS);
+  void new Poller(world, 0, CURL, 1_800);
+  await world.run(30_000, HEARTBEAT_MS);
+  expect(holdersSince(world, 0).length).toBeGreaterThan(10);
+  expect(countedTenures(world)).toBeLessThanOrEqual(2);
+});
+
+it("an application that keeps crashing in its only pod counts as flapping, and is reported as silent", async () => {
+  const world = await NodeWorld.formed(1, DEFAULTS);
+  for (let crashes = 1; crashes <= 4; crashes += 1) {
+    const poller = new Poller(world, 0, { ...CURL, clientId: () => `worker-${crashes}` }, 200);
+    await world.run(LEASE_MS);
+    poller.isStopped = true;
+    await world.run(25_000, HEARTBEAT_MS);
+    expect(countedTenures(world)).toBe(1 + crashes);
+    expect(overviewOf(world, 0).cluster().trouble).toContain("Is it running?");
+  }
+});
+
+describe("a job of two minutes between the polls of an application without a client ID", () => {
+  async function start(applicationTimeoutMs: number) {
+    const world = await NodeWorld.formed(2, { ...DEFAULTS, applicationTimeoutMs });
+    const pollers = [world.leader(), world.follower()].map(
+      (pod, nth) => new Poller(world, pod, CALLERS["no client ID"], 25_000, { delayMs: nth * 8_000, workMs: 120_000 }),
+    );
+    await world.run(115_000, HEARTBEAT_MS);
+    const warnings = world.events.flatMap(({ event }) =>
+      event.kind === "clientTimedOut" ? [logLineFor(event, undefined).text] : [],
+    );
+    return { runs: pollers.flatMap(({ workedAtMs }) => workedAtMs).length, warnings };
+  }
+
+  it("runs twice, with a warning that names the remedy", async () => {
+    const warning: unknown = expect.stringMatching(/can run twice.*TENURE_APPLICATION_TIMEOUT.*applicationTimeout\) to 0/u);
+    expect(await start(20_000)).toEqual({ runs: 2, warnings: [warning] });
+  });
+
+  it.each([0, 150_000])("runs once with an application timeout of %i ms", async (timeoutMs) => {
+    expect(await start(timeoutMs)).toEqual({ runs: 1, warnings: [] });
+  });
+});
+
+describe.each([
+  { kind: "a client with an ID", caller: PERSISTENT, intervalMs: 250 },
+  { kind: "an anonymous poller", caller: CALLERS["no client ID"], intervalMs: 250 },
+  { kind: "an anonymous poller", caller: CALLERS["no client ID"], intervalMs: 9_000 },
+])("a default rollout of $kind with an interval of $intervalMs ms", ({ caller, intervalMs }) => {
+  const MIN_READY_MS = 10_000;
+
+  /** Rolls three pods in steps of "-pod" and "+pod", and returns the number of changes of leader. */
+  async function changesOf(leader: number, steps: string): Promise<number> {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    if (world.leader() !== leader) await world.moveTo(leader);
+    const pollers = new Map(world.ordinals().map((pod) => [pod, new Poller(world, pod, caller, intervalMs)]));
+    await world.run(30_000, HEARTBEAT_MS);
+    const start = world.events.length;
+    for (const step of steps.split(" ")) {
+      const pod = Math.abs(Number(step));
+      const poller = pollers.get(pod);
+      if (step.startsWith("-") && poller !== undefined) {
+        poller.isStopped = true;
+        await world.stop(pod);
+        await world.kill(pod, "lost");
+        continue;
+      }
+      await (poller === undefined ? world.add(pod, DEFAULTS) : world.start(pod));
+      await world.until("the new pod has joined", () => world.core(pod)?.isMember === true);
+      pollers.set(pod, new Poller(world, pod, caller, intervalMs));
+      await world.run(MIN_READY_MS, HEARTBEAT_MS);
+    }
+    return holdersSince(world, start).length;
+  }
+
+  it("changes the leader of a StatefulSet once, or twice if its last pod leads", async () => {
+    const changes = [];
+    for (const leader of [0, 1, 2]) changes.push(await changesOf(leader, "-2 +2 -1 +1 -0 +0"));
+    expect(changes).toEqual([1, 1, 2]);
+  });
+
+  it("changes the leader of a Deployment once", async () => {
+    const changes = [];
+    for (const leader of [0, 1, 2]) changes.push(await changesOf(leader, "+3 -2 +4 -1 +5 -0"));
+    expect(changes).toEqual([1, 1, 1]);
+  });
+});
+
+it("leadership stays in one pod if slow pollers without a client ID send two requests in each round", async () => {
+  const world = await NodeWorld.formed(3, DEFAULTS);
+  const startAll = (offsetMs: number): readonly Poller[] =>
+    world
+      .ordinals()
+      .map((pod) => new Poller(world, pod, CALLERS["no client ID"], 90_000, { delayMs: pod * 30_000 + offsetMs }));
+  const pollers = startAll(0);
+  startAll(1_000);
+  await world.run(180_000, HEARTBEAT_MS);
+  const { pauseRounds, workers } = await observe(world, pollers, 90_000, 2);
+  expect(pauseRounds).toBeLessThan(ONE_ROUND);
+  expect(workers).toBe(1);
 });
 
 /** Runs a poller with a client ID in a follower for ten rounds, while every pod has a health check of `/leader`. */

@@ -35,8 +35,7 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
   };
   return {
     observe(event: NodeEvent): void {
-      const counter = countersByEvent[event.kind];
-      if (counter !== undefined) counter.inc();
+      if (event.kind !== "holding" || event.isForNextPoll !== true) countersByEvent[event.kind]?.inc();
       if (event.kind === "electionEnded") outcomes.inc({ outcome: event.outcome });
       else if (event.kind === "fault" || event.kind === "fatal") faults.inc({ code: event.code });
       else if (event.kind === "peerRoundTrip") observeRoundTrip(event.peer, event.durationMs);
@@ -64,7 +63,7 @@ interface Counters {
 function createCounters(factory: MetricFactory): Counters {
   const counter = (name: string, help: string): Counter => factory.counter(`tenure_${name}`, help);
   const countersByEvent = {
-    holding: counter("tenures_total", "Number of times this pod acquired leadership."),
+    holding: counter("tenures_total", "Number of times this pod acquired leadership, not counting the new token for each poll of a slow poller."),
     renewed: counter("lease_renewals_total", "Number of leader lease renewals by this pod, one per heartbeat."),
     lapsed: counter(
       "lease_lapses_total",

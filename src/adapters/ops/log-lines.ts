@@ -69,6 +69,11 @@ const LINES: Readonly<Record<ElectionEvent["kind"], LogLine>> = {
   stopped: { level: "info", text: "graceful shutdown complete" },
 };
 
+const ANONYMOUS_TIMEOUT =
+  "taking leadership from an application without a client ID that has stopped polling; if it is still working, its " +
+  "job can run twice. To prevent that, set TENURE_APPLICATION_TIMEOUT (the chart's lease.applicationTimeout) to 0, " +
+  "or to more than the longest time between two polls";
+
 export function isElectionEvent(event: NodeEvent): event is ElectionEvent {
   return Object.hasOwn(LINES, event.kind);
 }
@@ -78,6 +83,8 @@ export function logLineFor(event: ElectionEvent, previous: NodeEvent | undefined
   const { level, text } = LINES[event.kind];
   if (event.kind === "fault" || event.kind === "fatal") return { level, text: event.message };
   if (event.kind === "leaderChanged" && event.leader === null) return { level, text: "no Raft leader is known" };
+  if (event.kind === "clientTimedOut" && event.client === null && event.lock === null)
+    return { level, text: ANONYMOUS_TIMEOUT };
   if (event.kind === "clientTimedOut")
     return { level, text: `${text}; to tolerate longer pauses, raise ${event.setting}` };
   if (event.kind === "drained" && !event.confirmed) {

@@ -85,8 +85,7 @@ export class Trials implements HandoverPolicy {
     return this.#options.revisions.own?.verdict === "failed";
   }
 
-  /** Otherwise, anonymous pollers would never get their trial. */
-  get countsEveryRequest(): boolean {
+  get holdsTrials(): boolean {
     return this.#options.revisions.isVerified;
   }
 

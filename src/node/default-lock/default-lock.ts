@@ -47,6 +47,8 @@ export class DefaultLock {
   readonly #bootedAt: MonotonicMs;
   readonly #issued: DeadlineIssuer;
   readonly drainer: Drainer;
+  /** The latest token that ended between two polls of an owner that always polls that slowly. */
+  slowPollerToken: FencingToken | null = null;
   #preemptedToken: FencingToken | null = null;
 
   constructor(options: DefaultLockOptions) {

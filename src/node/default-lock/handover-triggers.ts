@@ -107,14 +107,17 @@ export class HandoverTriggers {
     const { monotonicMs } = now;
     const { role, current } = core.lockView(now);
     activity.observeLeader(role !== "leader" && core.view(now).isLeaderIdle ? (current?.token ?? null) : null);
+    const holdsTrials = this.policy?.holdsTrials === true;
+    // A trial could fail an application that only sends a few requests when it starts.
+    const isStarting = !holdsTrials && activity.isStartingToPoll(monotonicMs);
     // The leader reports every request, so that the other pods can tell an occasional caller there from none. An
     // anonymous request that never times out would block them for good.
     const wantsLock =
       role === "leader"
         ? activity.isRequesting(monotonicMs) && !activity.isPollingWithoutTimeout
-        : activity.wantsLock(monotonicMs) || activity.isStarved(monotonicMs);
+        : isStarting || activity.wantsLock(monotonicMs) || activity.isStarved(monotonicMs);
     return {
-      wantsLock: wantsLock || (this.policy?.countsEveryRequest === true && activity.isPollingWithoutTimeout),
+      wantsLock: wantsLock || (holdsTrials && activity.isPollingWithoutTimeout),
       hasClientId: wantsLock && activity.sessions.hasSeenClient,
     };
   }

@@ -138,6 +138,12 @@ describe("event metrics", () => {
     expect(changed.map(([key]) => key)).toEqual([name]);
   });
 
+  it("do not count a slow poller's next token as a tenure", async () => {
+    const { metrics } = start();
+    metrics.observe({ kind: "holding", term: T, token: TOKEN, isForNextPoll: true });
+    expect((await scrape(metrics)).get("tenure_tenures_total")).toBe(0);
+  });
+
   it("distinguish failovers from handovers, and count neither for the first leader observed", async () => {
     const { metrics } = start();
     const seen = (leaderlessMs: number | null, handover: boolean): void =>
