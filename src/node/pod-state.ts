@@ -5,6 +5,7 @@
  * This is the only owner of eligibility and shutdown. The features drain exactly while `mayHold` is false.
  */
 import type { FencingToken, MonotonicMs } from "../base/types.ts";
+import { StallHistory } from "../core/lease/stretch.ts";
 import { Backoff } from "../core/succession/backoff.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Hooks } from "../ports/hooks.ts";
@@ -30,6 +31,7 @@ export class PodState {
   /** The pod never holds the default lock. Unlike eligibility, this is fixed and does not affect named locks. */
   readonly locksOnly: boolean;
   readonly backoff = new Backoff();
+  readonly stalls = new StallHistory();
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #features: readonly Hooks[];
   #failure: Failure | null = null;

@@ -518,6 +518,7 @@ function createCore(options: ReplicaOptions, limits: CapacityLimits, ticketPolic
     priority,
     locksOnly: node.locksOnly,
     revision: options.pod.revision,
+    stalls: options.pod.stalls,
     seed,
     ...start,
     tokenCeiling,

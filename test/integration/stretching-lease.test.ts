@@ -5,7 +5,7 @@ import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 import { listJobs } from "../../src/features/jobs/listing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
@@ -62,6 +62,63 @@ describe("a starved group", () => {
     const world = await settled(3, { ...TIMING, maxLeaseStretch: 1 });
     expect(await starve(world, STARVATION)).toBeGreaterThan(0);
     expect(currentLeaseMs(world)).toBe(D);
+  });
+});
+
+describe("stalls of 1.5 s that come minutes apart", () => {
+  /** Pauses the pods from `phaseMs` after a heartbeat. From about 300 ms, the followers replace a stalled leader. */
+  async function stall(world: NodeWorld, victims: string, phaseMs: number): Promise<void> {
+    const leader = world.leader();
+    const core = present(world.core(leader), "the leader has a core");
+    const { round } = core.leadershipView();
+    await world.until("a heartbeat", () => core.leadershipView().round !== round);
+    await world.run(phaseMs);
+    const pods = victims === "the leader" ? [leader] : world.ordinals();
+    for (const pod of pods) world.pause(pod);
+    await world.run(1_500);
+    for (const pod of pods) world.resume(pod);
+  }
+
+  it.each([
+    { size: 1, victims: "the leader", phaseMs: 200 },
+    { size: 2, victims: "the leader", phaseMs: 380 },
+    { size: 3, victims: "the leader", phaseMs: 200 },
+    { size: 3, victims: "the leader", phaseMs: 380 },
+    { size: 3, victims: "every pod", phaseMs: 380 },
+  ])("cost $size pods two leaders if they hit $victims $phaseMs ms after a heartbeat", async (example) => {
+    const world = await NodeWorld.formed(example.size, { timing: TIMING });
+    const applications = startLibraryLeaders(world);
+    const tenures = [];
+    for (const pauseMs of [3 * D, 120_000, 120_000, 120_000]) {
+      await world.run(pauseMs, D);
+      await stall(world, example.victims, example.phaseMs);
+      await world.run(5 * D, D);
+      tenures.push(applications.flatMap(({ tokens }) => tokens).length);
+    }
+    expect(tenures).toEqual([2, 3, 3, 3]);
+  });
+
+  it("cost two leaders in an hour and no scheduled job, even in a crash", async () => {
+    const pods = new JobPods(await settled(3));
+    const { world } = pods;
+    const applications = startLibraryLeaders(world);
+    const runJob = (): Promise<readonly (string | null)[]> => {
+      const dueAt = pods.now(world.leader());
+      return pods.results(world.ordinals().map((pod) => pods.call(pod, { dueAt })));
+    };
+    for (const [nth, minutes] of [1, 2, 10, 3, 7, 10, 2, 5, 10, 10].entries()) {
+      await world.run(60_000 * minutes, D);
+      // The job is due in every pod at the moment that the stall ends.
+      await stall(world, "the leader", (380 + 170 * nth) % 400);
+      expect((await runJob()).filter((result) => result === "started")).toHaveLength(1);
+    }
+    expect(applications.flatMap(({ tokens }) => tokens)).toHaveLength(3);
+    await world.run(300_000, D);
+    expect(currentLeaseMs(world)).toBe(4 * D);
+    expect(await pods.run(world.leader(), { dueAt: pods.now(), workMs: 100 * D })).toBe("started");
+    await world.kill(world.leader(), "lost");
+    const [survivor = 0] = world.ordinals();
+    expect(await pods.run(survivor, { dueAt: pods.now(survivor) })).toBe("started");
   });
 });
 

@@ -18,10 +18,11 @@ const ONSET_MS = 10_000;
 const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
 const OBSERVED_MS = 15_000;
-/** Enough for a stretched lease to shrink, for lost members to be evicted, and for the tickets to be published. */
-const SETTLE_MS = 200_000;
+/** Enough for a lease to shrink after recurring stalls, for lost members to be evicted, and for the tickets to be published. */
+const SETTLE_MS = 1_200_000;
 /** Makes a promotion, and the listing of a ticket after it, long enough for a failure to interrupt them. */
 const PROMOTION_SYNC_MS = 100;
+const RECURRING_STALL_MS = 1_500;
 
 function slowDisks({ machines, prng }: Environment, syncMs: number): Undo {
   return slowDownDisks(machines, () => syncMs * prng.between(0.8, 1));
@@ -98,6 +99,32 @@ export function checkSlowEpisodes(world: World): void {
   }
   if (swarm.slowEpisodes > 0 && machines.length > 1) runSickFollower(world, env.prng.logUniform(1_000, 15_000));
   if (swarm.slowEpisodes > 0 && machines.length === 2) runDeathInPromotion(world, env.prng.logUniform(1, 1_000));
+  if (swarm.slowEpisodes > 0) runRecurringStalls(world);
+}
+
+/** The leader stalls three times, each time after a first stretch would have ended. Only two may cost a tenure. */
+function runRecurringStalls(world: World): void {
+  const { env, scheduler, machines } = world;
+  const undos = [slowDownApi(env, {})];
+  const stallLeader = (): void => {
+    const leader = machines.find(({ leads }) => leads);
+    leader?.pause();
+    scheduler.after(RECURRING_STALL_MS, () => leader?.resume());
+  };
+  for (let stalls = 0; stalls < 2; stalls += 1) {
+    scheduler.after(0, stallLeader);
+    world.runUntil(scheduler.nowMs + env.prng.between(90_000, 120_000));
+  }
+  const leader = machines.find(({ leads }) => leads);
+  check(
+    (leader?.sidecar?.lastView?.leaderLeaseMs ?? 0) > 2 * DEFAULT_TIMING.leaseDurationMs,
+    "slow faults",
+    () => `the lease has shrunk between recurring stalls; ${describeNodes(world)}`,
+  );
+  scheduler.after(0, stallLeader);
+  observe(world, OBSERVED_MS, 0, "the leader stalls for the third time");
+  env.counters.stallRecurred += 1;
+  recover(world, undos);
 }
 
 /** The second voter of a pair loses its seat in a pause, and dies at the given time after its next promotion begins. */

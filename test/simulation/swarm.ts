@@ -124,6 +124,8 @@ export const COVERAGE_COUNTERS = [
   "leaseLengthened",
   "leaseStretched",
   "leaseShrunk",
+  "stallRecurred",
+  "renewalAwaited",
   "groupLeaseChanged",
   "defaultGroupLeaseResized",
   "groupLeaseLapsed",

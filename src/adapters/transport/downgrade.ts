@@ -31,6 +31,7 @@ const FIELD_PROTOCOL_REVISIONS: ReadonlyMap<string, number> = new Map([
   ["failedAgoMs", 6],
   ["podRevision", 6],
   ["drainMs", 8],
+  ["stall", 8],
 ]);
 
 /** Returns null if the peer does not support the kind. */

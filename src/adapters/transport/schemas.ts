@@ -94,6 +94,7 @@ const appendReply: Schema<AppendReply> = v.object({
   podRevision: v.exactOptional(podRevision),
   leaving: flag,
   drainMs: v.exactOptional(durationUpTo(MAX_DRAIN_TIMEOUT_MS)),
+  stall: v.exactOptional(v.object({ delayMs: count, recurringMs: count })),
   groupLeaseLeftMs: durationUpTo(MAX_GROUP_LEASE_DURATION_MS),
   tokenCeiling: v.exactOptional(count),
   pledge: v.exactOptional(v.object({ ticket, leftMs: durationMs, discarded: list(ticket, 0, MAX_MEMBERS) })),

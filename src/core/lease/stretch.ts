@@ -1,8 +1,8 @@
 /**
  * How far the lease is stretched (L9): the factor by which a leader multiplies its configured lease duration.
  *
- * The factor rises as soon as this node observes a stall, and falls again when there has been none for a while. Any
- * factor is safe, because each round states the duration that it requests.
+ * The factor rises as soon as this node observes a stall, and falls again when there has been none for a while, which
+ * is longer if the stalls recur. Any factor is safe, because each round states the duration that it requests.
  *
  * Invariant: the factor falls so slowly that a round never requests less than what remains of an earlier one, for the
  * lease or for named locks. A voter that has missed rounds, or joined since, therefore backs all earlier deadlines too.
@@ -20,6 +20,32 @@ const LEASE_PER_STALL = 6;
 /** How long a stretch lasts before it begins to shrink, in configured lease durations: one minute by default. */
 const STRETCH_LEASES = 30;
 
+/**
+ * How long a stall is remembered, and how long a stretch lasts once stalls have recurred for STRETCH_LEASES: 15 minutes
+ * by default. Pod starts and CronJobs stall a node minutes apart, and each of those stalls could cost a leader.
+ */
+const MEMORY_LEASES = 450;
+const MAX_MEMORY_MS = 900_000;
+
+/** How long a former leader reports its stall. In a pair, it first has to join its successor's new group. */
+const REPORT_LEASES = 5;
+
+/** The stalls that a pod has observed. They outlive its group, because every failover of a pair starts a new one. */
+export class StallHistory {
+  /** The first and the last of the stalls that are remembered. */
+  firstAt = -Infinity;
+  lastAt = -Infinity;
+  /** The last stall of this pod as the leader. */
+  asLeader = { delayMs: 0, at: -Infinity };
+}
+
+/** A stall of a leader, as that pod reports it to its successor. */
+export interface StallReport {
+  readonly delayMs: number;
+  /** For how long that pod has been observing stalls. */
+  readonly recurringMs: number;
+}
+
 /** The largest factor that the settings allow. */
 export function maxStretchOf({ leaseDurationMs, maxLeaseStretch = 1 }: LeaseTiming): number {
   return Math.min(maxLeaseStretch, Math.floor(MAX_LEASE_DURATION_MS / leaseDurationMs));
@@ -27,29 +53,49 @@ export function maxStretchOf({ leaseDurationMs, maxLeaseStretch = 1 }: LeaseTimi
 
 export class LeaseStretch {
   readonly #leaseDurationMs: number;
+  readonly #holdMs: number;
+  readonly #memoryMs: number;
+  readonly #stalls: StallHistory;
   #maxFactor: number;
   #peak = 1;
   #shrinksAt = -Infinity;
 
-  constructor(timing: LeaseTiming) {
+  constructor(timing: LeaseTiming, stalls = new StallHistory()) {
+    this.#stalls = stalls;
     this.#leaseDurationMs = timing.leaseDurationMs;
+    this.#holdMs = STRETCH_LEASES * timing.leaseDurationMs;
+    this.#memoryMs = Math.max(this.#holdMs, Math.min(MEMORY_LEASES * timing.leaseDurationMs, MAX_MEMORY_MS));
     this.#maxFactor = maxStretchOf(timing);
   }
 
-  /** Records that a heartbeat, an acknowledgement or a timer was `delayMs` late. */
-  observeDelay(delayMs: number, now: MonotonicMs): void {
-    const leases = delayMs / this.#leaseDurationMs;
-    // No permitted lease would have survived this. It was an outage, and a longer lease would only delay failovers.
-    if (leases > this.#maxFactor) return;
-    const factor = Math.min(this.#maxFactor, Math.ceil(LEASE_PER_STALL * leases));
-    if (factor <= 1 || factor < this.factorAt(now)) return;
-    this.#peak = factor;
-    this.#shrinksAt = now + STRETCH_LEASES * this.#leaseDurationMs;
+  /**
+   * Records that a heartbeat, an acknowledgement or a timer was `delayMs` late.
+   *
+   * @param isOwnAsLeader It was this node's timer, while this node led.
+   */
+  observeDelay(delayMs: number, now: MonotonicMs, isOwnAsLeader = false): void {
+    const factor = this.#factorFor(delayMs);
+    if (factor <= 1) return;
+    if (isOwnAsLeader) this.#stalls.asLeader = { delayMs, at: now };
+    this.#raise(factor, this.#remember(0, now) ? this.#memoryMs : this.#holdMs, now);
+  }
+
+  /** The stall that has just interrupted this node as the leader. A successor cannot tell that from a crash. */
+  reportAt(now: MonotonicMs): StallReport | null {
+    const { delayMs, at } = this.#stalls.asLeader;
+    if (now - at >= REPORT_LEASES * this.#leaseDurationMs) return null;
+    return { delayMs: Math.ceil(delayMs), recurringMs: Math.floor(this.#stalls.lastAt - this.#stalls.firstAt) };
+  }
+
+  /** One stall of the previous leader says nothing about this node, so only a recurring one stretches the lease. */
+  observeReport({ delayMs, recurringMs }: StallReport, now: MonotonicMs): void {
+    const factor = this.#factorFor(delayMs);
+    if (factor > 1 && this.#remember(recurringMs, now)) this.#raise(factor, this.#memoryMs, now);
   }
 
   /** Stretches the lease to at least `durationMs`, as far as the settings allow. */
   cover(durationMs: number, now: MonotonicMs): void {
-    this.observeDelay(durationMs / LEASE_PER_STALL, now);
+    this.#raise(this.#factorFor(durationMs / LEASE_PER_STALL), this.#holdMs, now);
   }
 
   /** From now on, the lease is not stretched beyond `durationMs`. */
@@ -61,5 +107,26 @@ export class LeaseStretch {
   factorAt(now: MonotonicMs): number {
     const shrunk = Math.max(0, now - this.#shrinksAt) / namedLockTtlMs(this.#leaseDurationMs);
     return Math.max(1, this.#peak - shrunk);
+  }
+
+  #factorFor(delayMs: number): number {
+    const leases = delayMs / this.#leaseDurationMs;
+    // No permitted lease would have survived this. It was an outage, and a longer lease would only delay failovers.
+    if (leases > this.#maxFactor) return 1;
+    return Math.min(this.#maxFactor, Math.ceil(LEASE_PER_STALL * leases));
+  }
+
+  /** Records a stall, and returns whether stalls have been recurring for longer than a first stretch lasts. */
+  #remember(recurringMs: number, now: MonotonicMs): boolean {
+    const knownSince = now - this.#stalls.lastAt < this.#memoryMs ? this.#stalls.firstAt : now;
+    this.#stalls.firstAt = Math.min(knownSince, now - recurringMs);
+    this.#stalls.lastAt = now;
+    return now - this.#stalls.firstAt >= this.#holdMs;
+  }
+
+  #raise(factor: number, holdMs: number, now: MonotonicMs): void {
+    if (factor <= 1 || factor < this.factorAt(now)) return;
+    this.#peak = factor;
+    this.#shrinksAt = Math.max(this.#shrinksAt, now + holdMs);
   }
 }

@@ -152,6 +152,7 @@ function reply(
   const groupLeaseLeftMs = Math.min(Math.max(0, leftMs), MAX_GROUP_LEASE_DURATION_MS);
   const origin = { bootId: state.bootId, at: now.holderMs };
   const failedAgoMs = Math.round(now.monotonicMs - (state.failedAt ?? -Infinity));
+  const stall = state.stretch.reportAt(now.monotonicMs);
   const status = {
     eligible,
     ...(state.locksOnly && { locksOnly: state.locksOnly }),
@@ -163,6 +164,7 @@ function reply(
     ...(state.revision !== null && { podRevision: state.revision }),
     leaving,
     ...(state.drainMs !== undefined && { drainMs: state.drainMs }),
+    ...(stall !== null && { stall }),
     groupLeaseLeftMs,
     origin,
   };

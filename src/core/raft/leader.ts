@@ -119,6 +119,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   const needsWaiver = reply.leaving && !progress.leaving && reply.pledge !== undefined;
   progress.leaving = reply.leaving;
   progress.drainMs = reply.drainMs;
+  if (reply.stall !== undefined) state.stretch.observeReport(reply.stall, now.monotonicMs);
   progress.origin = reply.origin;
   progress.originReceivedAt = now.holderMs;
   if (!reply.accepted) {

@@ -7,6 +7,7 @@
  * sender or receiver, which the transport knows from the handshake.
  */
 import type { HolderMs, LogIndex, MemberId, Term } from "../../base/types.ts";
+import type { StallReport } from "../lease/stretch.ts";
 import type { CoreSnapshot, Entry } from "./entry.ts";
 
 /**
@@ -152,6 +153,8 @@ export interface AppendReply {
   readonly leaving: boolean;
   /** The leaving sender may use named locks for this long, and requests only its demotion for now. Added in 0.10.0. */
   readonly drainMs?: number;
+  /** Present if the sender has just stalled as the leader (L9). Added in 0.10.0. */
+  readonly stall?: StallReport;
   /**
    * The remaining validity of the sender's group lease at the time of the reply, or 0. It lets a leader that cannot
    * reach the API server continue (docs/internals/group-lease.md#g2).

@@ -7,7 +7,8 @@ import { expectsLegacyMember } from "./ticket-list.ts";
 
 /** Runs first in every step. A step that comes long after this node's timer was due means that the node has stalled. */
 export function observeOwnStall({ stretch, leadership, electionDeadline }: CoreState, now: Now): void {
-  stretch.observeDelay(now.monotonicMs - (leadership?.nextRoundAt ?? electionDeadline), now.monotonicMs);
+  const delayMs = now.monotonicMs - (leadership?.nextRoundAt ?? electionDeadline);
+  stretch.observeDelay(delayMs, now.monotonicMs, leadership !== null);
 }
 
 /**

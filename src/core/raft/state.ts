@@ -19,7 +19,7 @@ import type { HolderLease } from "../lease/holder-lease.ts";
 import { VoterPromise } from "../lease/promise.ts";
 import { LockRegister, type TenureHistory } from "../lease/register.ts";
 import type { ClaimState } from "../lease/claim-state.ts";
-import { LeaseStretch } from "../lease/stretch.ts";
+import { LeaseStretch, type StallHistory } from "../lease/stretch.ts";
 import { type LeaseTiming, usableLeaseMs } from "../lease/timing.ts";
 import { ceilingOf } from "../lease/token.ts";
 import type { HardState, Role } from "./effect.ts";
@@ -61,6 +61,8 @@ export interface CoreOptions {
   readonly tokenCeiling?: number | undefined;
   /** The expiry of this process's promise in its previous group. If null, it is derived from the hard state. */
   readonly promisedUntil?: MonotonicMs | null;
+  /** The stalls that this process has observed in its previous groups. The core adds to them. */
+  readonly stalls?: StallHistory;
   /** The initial policy for recovery tickets. Absent if this incarnation does not support them. */
   readonly ticketPolicy?: TicketPolicy | undefined;
   readonly limits?: CoreLimits;
@@ -283,7 +285,7 @@ export class CoreState {
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);
     this.earlierPromiseEnd = this.promise.deadline;
-    this.stretch = new LeaseStretch(options.timing);
+    this.stretch = new LeaseStretch(options.timing, options.stalls);
     this.tickets = new TicketState(options.ticketPolicy ?? null);
     this.bootedAt = options.bootedAt;
     this.bootId = options.seed;

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { present } from "../../../../src/base/assert.ts";
 import { MAX_LEASE_DURATION_MS } from "../../../../src/base/limits.ts";
 import { monotonicMs } from "../../../../src/base/types.ts";
 import { LeaseStretch, maxStretchOf } from "../../../../src/core/lease/stretch.ts";
@@ -31,8 +32,42 @@ describe("LeaseStretch", () => {
     expect(factors).toEqual([4, 3, 1, 1]);
   });
 
+  it.each([
+    { stalls: [0, 59], shrinksAt: 119 },
+    { stalls: [0, 120], shrinksAt: 1_020 },
+    { stalls: [0, 40, 80], shrinksAt: 980 },
+    { stalls: [0, 120, 130], shrinksAt: 1_030 },
+    { stalls: [0, 120, 1_020], shrinksAt: 1_080 },
+    { stalls: [0, 300], shrinksAt: 1_200, leaseDurationMs: 5_000 },
+  ])("shrinks at $shrinksAt s after stalls at $stalls s", ({ stalls, shrinksAt, leaseDurationMs = D }) => {
+    const stretch = new LeaseStretch({ ...TIMING, leaseDurationMs });
+    for (const second of stalls) stretch.observeDelay(leaseDurationMs, monotonicMs(1_000 * second));
+    expect(stretch.factorAt(monotonicMs(1_000 * shrinksAt))).toBe(4);
+    expect(stretch.factorAt(monotonicMs(1_000 * shrinksAt + 1))).toBeLessThan(4);
+  });
+
+  it("stretches for the stall of a previous leader only if it recurs", () => {
+    const [first, second, third] = [new LeaseStretch(TIMING), new LeaseStretch(TIMING), new LeaseStretch(TIMING)];
+    const replace = (leader: LeaseStretch, successor: LeaseStretch, atMs: number): number => {
+      const now = monotonicMs(atMs);
+      leader.observeDelay(1_500, now, true);
+      successor.observeReport(present(leader.reportAt(now), "the leader reports its stall"), now);
+      return successor.factorAt(now);
+    };
+    expect([replace(first, second, 0), replace(second, third, 300_000)]).toEqual([1, 4]);
+    expect(third.factorAt(monotonicMs(1_200_000))).toBe(4);
+    expect(second.reportAt(monotonicMs(300_000 + 5 * D))).toBeNull();
+  });
+
+  it("does not count the cover of an early handover as a stall", () => {
+    const stretch = new LeaseStretch(TIMING);
+    stretch.cover(4 * D, monotonicMs(0));
+    stretch.observeDelay(1_500, monotonicMs(120_000));
+    expect(stretch.factorAt(monotonicMs(200_000))).toBe(1);
+  });
+
   it("never lets a later named lock expire before an earlier one (L9)", () => {
-    const steps = fc.array(fc.record({ afterMs: fc.nat(40_000), delayMs: fc.nat(2_000) }));
+    const steps = fc.array(fc.record({ afterMs: fc.oneof(fc.nat(40_000), fc.nat(1_000_000)), delayMs: fc.nat(2_000) }));
     fc.assert(
       fc.property(steps, (observations) => {
         const stretch = new LeaseStretch(TIMING);
