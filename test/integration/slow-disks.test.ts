@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { lockClient } from "./support/lock-clients.ts";
@@ -195,4 +196,21 @@ describe("at the default timing", () => {
     await world.until("the pod has joined", () => world.core(3) !== null, 12_000);
     expect(world.holders()).not.toContain(holder);
   });
+});
+
+it("the liveness probe fails once a sync has hung for 30 s, and only until the sync ends", async () => {
+  const world = await NodeWorld.formed(3);
+  await world.run(5_000);
+  const hung = world.leader();
+  const probes = world.ordinals().map((pod) => new NodeApplication(world.node(pod)));
+  const failing = (): readonly number[] => world.ordinals().filter((pod) => probes[pod]?.live() === false);
+  world.syncMs = (pod) => (pod === hung ? 40_000 : 0);
+  void world.node(hung).replica?.perform({ kind: "reserve", entries: 1 });
+  await world.run(29_000, 1_000);
+  expect(failing()).toEqual([]);
+  await world.run(2_000);
+  expect(failing()).toEqual([hung]);
+  world.syncMs = () => 0;
+  await world.run(10_000, 1_000);
+  expect(failing()).toEqual([]);
 });

@@ -4,12 +4,15 @@
  */
 import type { FencingToken, HolderMs } from "../../src/base/types.ts";
 import type { NodeApplication } from "../../src/node/services/application.ts";
+import type { RenewalPoll } from "./renewal-poll.ts";
 
 export class Application {
   /** The client ID. Null for an anonymous process, which is the only process in its pod. */
   readonly name: string | null;
   /** The token with which a client library has started its work, which it does only with half a lease left. */
   workToken: FencingToken | null = null;
+  /** The long poll that a client library keeps pending while it holds the lock. */
+  renewalPoll: RenewalPoll | null = null;
   #node: NodeApplication | null = null;
   #disconnect: (() => void) | null = null;
   #actsUntil: HolderMs | null = null;
@@ -64,6 +67,7 @@ export class Application {
   /** Kills the process. Work that is already in flight continues until the deadline. */
   kill(): void {
     this.#ended = true;
+    this.renewalPoll?.abort();
     this.#disconnect?.();
     this.#disconnect = null;
   }

@@ -4,7 +4,9 @@
  * A crash may occur between any two effects, and only the disk survives it. A pause defers subsequent actions and does
  * not refresh clock readings taken before it.
  */
-import type { HolderMs } from "../../src/base/types.ts";
+import { type HolderMs, holderMs } from "../../src/base/types.ts";
+import type { LeaderResponse, PollTerms } from "../../src/ports/application.ts";
+import { areTimersSimulated } from "./api-timers.ts";
 import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
 import { deadlineOnHolderClock, requestExtension } from "./deadlines.ts";
@@ -13,6 +15,7 @@ import { NodeProcess } from "./node-process.ts";
 import { ApplicationProcesses } from "./processes.ts";
 import type { RequestTiming } from "./ports/memory-group-lease.ts";
 import { drainMicrotasks } from "./microtasks.ts";
+import { pollForRenewal } from "./renewal-poll.ts";
 import { Requests } from "./requests.ts";
 import { Disk } from "./ports/storage-port.ts";
 import type { Environment } from "./environment.ts";
@@ -259,8 +262,12 @@ export class Machine {
     this.sidecar?.clock.reschedule();
   }
 
-  /** Checks the core's current view, then lets each application process poll its sidecar. */
-  poll(): void {
+  /**
+   * Checks the core's current view, then lets each application process poll its sidecar.
+   *
+   * @param isRenewal The lease has been renewed, which a process with a pending long poll must learn from that poll.
+   */
+  poll(isRenewal = false): void {
     const { sidecar } = this;
     if (sidecar === null || this.paused) return;
     const { checks } = this.#env;
@@ -271,7 +278,8 @@ export class Machine {
         sidecar.lastView = view;
       }
       if (this.#env.swarm.readEveryMs === 0 || this.role !== "worker") return;
-      for (const process of this.#processes.current) if (!process.ended) this.#pollAs(sidecar, process);
+      for (const process of this.#processes.current)
+        if (!process.ended && !(isRenewal && process.renewalPoll?.sidecar === sidecar)) this.#pollAs(sidecar, process);
       // A health check sends no client ID and does not act on the response.
       if (this.application.name !== null) sidecar.application.leader();
     } catch (error) {
@@ -280,16 +288,47 @@ export class Machine {
   }
 
   #pollAs(sidecar: NodeProcess, process: Application): void {
-    const { checks } = this.#env;
     process.connect(sidecar.application);
-    const terms = { acceptsStretch: this.position % 3 !== 2, isContinuous: false };
-    const response = sidecar.application.leader(process.name, terms);
+    this.#receive(sidecar, process, sidecar.application.leader(process.name, this.#terms));
+  }
+
+  /** The processes of some pods stand for plain pollers, which send neither `stretch` nor `after`. */
+  get #terms(): PollTerms {
+    return { acceptsStretch: this.position % 3 !== 2, isContinuous: false };
+  }
+
+  /** Sends a long poll with `after`, unless one is pending. A response is sent from within the sidecar, so it waits. */
+  #awaitRenewal(sidecar: NodeProcess, process: Application, previous: LeaderResponse): void {
+    const { name } = process;
+    if (name === null || !this.#terms.acceptsStretch || !areTimersSimulated()) return;
+    this.#env.scheduler.after(0, () => {
+      if (sidecar.ended || this.paused || process.ended || process.renewalPoll?.sidecar === sidecar) return;
+      const sentAt = this.holderNow();
+      let isPending = true;
+      const poll = pollForRenewal(sidecar, name, this.#terms, previous, (response) => {
+        const { token, waitedMs = 0, remainingMs } = response;
+        isPending = false;
+        if (sidecar.ended) return;
+        process.renewalPoll = null;
+        if (this.paused) return;
+        if (token !== null && waitedMs > 0) this.#env.counters.renewalAwaited += 1;
+        this.#receive(sidecar, process, response, sentAt + waitedMs + remainingMs);
+      });
+      if (isPending) process.renewalPoll = poll;
+    });
+  }
+
+  /** @param countedUntil The deadline of a client that adds up durations, because it cannot read the sidecar's clock. */
+  #receive(sidecar: NodeProcess, process: Application, response: LeaderResponse, countedUntil = -Infinity): void {
+    const { checks } = this.#env;
     const { isLeader, token, deadlineMonotonicNs, reason, remainingMs, leaseMs } = response;
     checks.onResponse(sidecar, process, token);
     // The processes of some pods stand for clients that never extend.
-    if (reason === "draining" && this.position % 4 !== 1) this.#extendAs(sidecar, process, terms.acceptsStretch);
+    if (reason === "draining" && this.position % 4 !== 1) this.#extendAs(sidecar, process, this.#terms.acceptsStretch);
     if (!isLeader || token === null || deadlineMonotonicNs === null) return;
-    checks.onGrant(sidecar, process, token, deadlineOnHolderClock(deadlineMonotonicNs, sidecar));
+    const until = holderMs(Math.max(countedUntil, deadlineOnHolderClock(deadlineMonotonicNs, sidecar)));
+    checks.onGrant(sidecar, process, token, until);
+    this.#awaitRenewal(sidecar, process, response);
     // A client library stops a quarter of the lease before its deadline, and gives the token up.
     if (remainingMs > leaseMs / 2) process.workToken = token;
     const isLibrary = process.name !== null && process.workToken === token && this.#env.swarm.applicationTimeoutMs > 0;

@@ -224,7 +224,7 @@ export class NodeProcess {
       this.#monitor.onStep(step);
       this.lastView = view;
       // Poll only if the lease expiry has moved, because the response would otherwise be unchanged.
-      if (view.held !== null && view.held.end !== before?.held?.end) machine.poll();
+      if (view.held !== null && view.held.end !== before?.held?.end) machine.poll(true);
     } catch (error) {
       this.#env.fail(error);
     }
