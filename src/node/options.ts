@@ -1,6 +1,7 @@
 /** The ports and settings that a node is constructed from. sidecar.ts supplies the real adapters. */
 import { MAX_INPUT_QUEUE, SNAPSHOT_PART_RECORDS, TOKEN_HEADROOM } from "../base/limits.ts";
 import type { MemberId } from "../base/types.ts";
+import { MAX_STALL_MEMORY_MS } from "../core/lease/stretch.ts";
 import type { LeaseTiming } from "../core/lease/timing.ts";
 import { CORE_LIMITS, type CoreLimits } from "../core/raft/limits.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -29,6 +30,8 @@ export interface CapacityLimits extends CoreLimits {
   readonly tokenHeadroom: number;
   /** The shortest pledge of one of three or more voters, and so the time to recover from quorum loss. Default: 10 s. */
   readonly minPledgeMs: number;
+  /** The longest time for which recurring stalls keep the lease stretched. Default: MAX_STALL_MEMORY_MS. */
+  readonly maxStallMemoryMs: number;
   /** Job records per message of a snapshot. Default: SNAPSHOT_PART_RECORDS. */
   readonly snapshotPartRecords: number;
 }
@@ -39,6 +42,7 @@ export function capacityLimits({ limits }: Pick<NodeOptions, "limits">): Capacit
     maxInputQueue: MAX_INPUT_QUEUE,
     tokenHeadroom: TOKEN_HEADROOM,
     minPledgeMs: MIN_PLEDGE_MS,
+    maxStallMemoryMs: MAX_STALL_MEMORY_MS,
     snapshotPartRecords: SNAPSHOT_PART_RECORDS,
     ...limits,
   };

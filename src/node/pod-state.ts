@@ -31,20 +31,21 @@ export class PodState {
   /** The pod never holds the default lock. Unlike eligibility, this is fixed and does not affect named locks. */
   readonly locksOnly: boolean;
   readonly backoff = new Backoff();
-  readonly stalls = new StallHistory();
+  readonly stalls: StallHistory;
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #features: readonly Hooks[];
   #failure: Failure | null = null;
   #eligible: boolean;
   #stopping = false;
 
-  constructor(options: Pick<NodeOptions, Settings>, features: readonly Hooks[]) {
+  constructor(options: Pick<NodeOptions, Settings | "limits">, features: readonly Hooks[]) {
     const { clock, applicationTimeoutMs, timing } = options;
     this.#clock = clock;
     this.#features = features;
     this.revision = options.podRevision ?? revisionInName(options.name);
     this.locksOnly = options.locksOnly ?? false;
     this.#eligible = options.witness !== true;
+    this.stalls = new StallHistory(options.limits?.maxStallMemoryMs);
     this.activity = new ApplicationActivity(clock, applicationTimeoutMs, timing);
   }
 

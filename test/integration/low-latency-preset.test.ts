@@ -45,7 +45,7 @@ describe("with the low-latency preset", () => {
     await world.run(3_000);
     expect(await starve(world, { durationMs: 60_000, longestStallMs: 1_000, onsetMs: 5_000, seed: 1 })).toBe(0);
     expect(applications.flatMap(({ tokens }) => tokens)).toHaveLength(1);
-    await world.run(40_000);
+    await world.run(275_000, 1_000);
     expect(await freeLockAfterCrashMs(world)).toBeLessThan(1_500);
   });
 });

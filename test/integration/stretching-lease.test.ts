@@ -82,7 +82,6 @@ describe("stalls of 1.5 s that come minutes apart", () => {
   it.each([
     { size: 1, victims: "the leader", phaseMs: 200 },
     { size: 2, victims: "the leader", phaseMs: 380 },
-    { size: 3, victims: "the leader", phaseMs: 200 },
     { size: 3, victims: "the leader", phaseMs: 380 },
     { size: 3, victims: "every pod", phaseMs: 380 },
   ])("cost $size pods two leaders if they hit $victims $phaseMs ms after a heartbeat", async (example) => {

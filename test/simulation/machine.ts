@@ -300,7 +300,9 @@ export class Machine {
   /** Sends a long poll with `after`, unless one is pending. A response is sent from within the sidecar, so it waits. */
   #awaitRenewal(sidecar: NodeProcess, process: Application, previous: LeaderResponse): void {
     const { name } = process;
-    if (name === null || !this.#terms.acceptsStretch || !areTimersSimulated()) return;
+    if (name === null || !this.#terms.acceptsStretch || process.renewalPoll?.sidecar === sidecar) return;
+    // The long phase after the faults would double the cost of a seed.
+    if (!this.#env.isFaultPhase || !areTimersSimulated()) return;
     this.#env.scheduler.after(0, () => {
       if (sidecar.ended || this.paused || process.ended || process.renewalPoll?.sidecar === sidecar) return;
       const sentAt = this.holderNow();

@@ -21,7 +21,7 @@ import { SimulatedGroupLease } from "./ports/group-lease-port.ts";
 import { LimitMonitor } from "./limit-monitor.ts";
 import type { Machine } from "./machine.ts";
 import { LogMirror } from "./mirror.ts";
-import { maxTombstoneMs } from "./scenario.ts";
+import { maxTombstoneMs, SLOW_EPISODE_STALL_MEMORY_MS } from "./scenario.ts";
 import { SimulatedStorage } from "./ports/storage-port.ts";
 import type { Environment } from "./environment.ts";
 import { SimulatedTransport } from "./ports/transport-port.ts";
@@ -117,6 +117,7 @@ export class NodeProcess {
         ...(swarm.maxJobs > 0 && { maxJobs: swarm.maxJobs }),
         ...(swarm.tokenHeadroom > 0 && { tokenHeadroom: swarm.tokenHeadroom }),
         ...(swarm.minPledgeMs > 0 && { minPledgeMs: swarm.minPledgeMs }),
+        ...(swarm.slowEpisodes > 0 && { maxStallMemoryMs: SLOW_EPISODE_STALL_MEMORY_MS }),
         maxTombstoneMs: maxTombstoneMs(swarm),
       },
       ...settings.overrides,

@@ -58,6 +58,9 @@ function withTakeovers(swarm: Swarm, prng: Prng): Swarm {
   return { ...swarm, takeoverDelayMs: swarm.unitMs * prng.logUniform(0.5, 4), handoverOnApiLoss: prng.happens(0.4) };
 }
 
+/** Each slow episode first waits for the lease to shrink, which by default takes 15 minutes after recurring stalls. */
+export const SLOW_EPISODE_STALL_MEMORY_MS = 110_000;
+
 /** Gives all pods the default settings, to which the bounds of slow-episodes.ts apply. */
 export function withSlowEpisodes(swarm: Swarm, slowEpisodes: number): Swarm {
   const { leaseDurationMs, clockDrift } = DEFAULT_TIMING;

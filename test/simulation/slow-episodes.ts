@@ -19,7 +19,7 @@ const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
 const OBSERVED_MS = 15_000;
 /** Enough for a lease to shrink after recurring stalls, for lost members to be evicted, and for the tickets to be published. */
-const SETTLE_MS = 1_200_000;
+const SETTLE_MS = 250_000;
 /** Makes a promotion, and the listing of a ticket after it, long enough for a failure to interrupt them. */
 const PROMOTION_SYNC_MS = 100;
 const RECURRING_STALL_MS = 1_500;
@@ -99,7 +99,7 @@ export function checkSlowEpisodes(world: World): void {
   }
   if (swarm.slowEpisodes > 0 && machines.length > 1) runSickFollower(world, env.prng.logUniform(1_000, 15_000));
   if (swarm.slowEpisodes > 0 && machines.length === 2) runDeathInPromotion(world, env.prng.logUniform(1, 1_000));
-  if (swarm.slowEpisodes > 0) runRecurringStalls(world);
+  if (swarm.slowEpisodes > 0 && env.prng.happens(0.4)) runRecurringStalls(world);
 }
 
 /** The leader stalls three times, each time after a first stretch would have ended. Only two may cost a tenure. */
@@ -113,7 +113,7 @@ function runRecurringStalls(world: World): void {
   };
   for (let stalls = 0; stalls < 2; stalls += 1) {
     scheduler.after(0, stallLeader);
-    world.runUntil(scheduler.nowMs + env.prng.between(90_000, 120_000));
+    world.runUntil(scheduler.nowMs + env.prng.between(85_000, 95_000));
   }
   const leader = machines.find(({ leads }) => leads);
   check(

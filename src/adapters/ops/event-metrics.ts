@@ -63,7 +63,10 @@ interface Counters {
 function createCounters(factory: MetricFactory): Counters {
   const counter = (name: string, help: string): Counter => factory.counter(`tenure_${name}`, help);
   const countersByEvent = {
-    holding: counter("tenures_total", "Number of times this pod acquired leadership, not counting the new token for each poll of a slow poller."),
+    holding: counter(
+      "tenures_total",
+      "Number of times this pod acquired leadership, not counting the new token for each poll of a slow poller.",
+    ),
     renewed: counter("lease_renewals_total", "Number of leader lease renewals by this pod, one per heartbeat."),
     lapsed: counter(
       "lease_lapses_total",

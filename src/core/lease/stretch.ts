@@ -25,18 +25,23 @@ const STRETCH_LEASES = 30;
  * by default. Pod starts and CronJobs stall a node minutes apart, and each of those stalls could cost a leader.
  */
 const MEMORY_LEASES = 450;
-const MAX_MEMORY_MS = 900_000;
+export const MAX_STALL_MEMORY_MS = 900_000;
 
 /** How long a former leader reports its stall. In a pair, it first has to join its successor's new group. */
 const REPORT_LEASES = 5;
 
 /** The stalls that a pod has observed. They outlive its group, because every failover of a pair starts a new one. */
 export class StallHistory {
+  readonly maxMemoryMs: number;
   /** The first and the last of the stalls that are remembered. */
   firstAt = -Infinity;
   lastAt = -Infinity;
   /** The last stall of this pod as the leader. */
   asLeader = { delayMs: 0, at: -Infinity };
+
+  constructor(maxMemoryMs = MAX_STALL_MEMORY_MS) {
+    this.maxMemoryMs = maxMemoryMs;
+  }
 }
 
 /** A stall of a leader, as that pod reports it to its successor. */
@@ -64,7 +69,7 @@ export class LeaseStretch {
     this.#stalls = stalls;
     this.#leaseDurationMs = timing.leaseDurationMs;
     this.#holdMs = STRETCH_LEASES * timing.leaseDurationMs;
-    this.#memoryMs = Math.max(this.#holdMs, Math.min(MEMORY_LEASES * timing.leaseDurationMs, MAX_MEMORY_MS));
+    this.#memoryMs = Math.max(this.#holdMs, Math.min(MEMORY_LEASES * timing.leaseDurationMs, stalls.maxMemoryMs));
     this.#maxFactor = maxStretchOf(timing);
   }
 

@@ -108,8 +108,7 @@ export class HandoverDriver {
     const { client } = lock.status(now);
     const { sessions } = pod.activity;
     const isOwnerLate = client !== null && sessions.isLate(client, now.monotonicMs);
-    if (isOwnerLate || (client !== null && sessions.pollsRarely(client)))
-      lock.slowPollerToken = token;
+    if (isOwnerLate || (client !== null && sessions.pollsRarely(client))) lock.slowPollerToken = token;
     pod.recordFailure(token, client !== null && sessions.isConnected(client) ? client : null);
     this.submit({ cause: "failure", target: null, drainTimeoutMs: 0, isOwnerLate }, undefined, now);
   }

@@ -92,6 +92,7 @@ describe("frame validation", () => {
   const strict = golden.filter((each) => each.value.kind !== "refusal");
   // These fields are optional, because earlier releases do not send them.
   const optional = new Set([
+    "stall",
     "ineligible",
     "seat",
     "shares",
