@@ -24,6 +24,8 @@ import { Violation } from "./violation.ts";
 
 /** Far more than the backlog of the longest pause, which a sidecar handles in one event. */
 const MAX_STEPS_PER_EVENT = 100_000;
+/** Long polls are costly, so a seed sends only this many, and none after its faults. */
+const MAX_RENEWAL_POLLS = 2_000;
 /** How long the kubelet lets containers run after their grace period has ended. */
 export const MAX_SURVIVAL_MS = 2_000;
 
@@ -301,8 +303,8 @@ export class Machine {
   #awaitRenewal(sidecar: NodeProcess, process: Application, previous: LeaderResponse): void {
     const { name } = process;
     if (name === null || !this.#terms.acceptsStretch || process.renewalPoll?.sidecar === sidecar) return;
-    // The long phase after the faults would double the cost of a seed.
-    if (!this.#env.isFaultPhase || !areTimersSimulated()) return;
+    const { isFaultPhase, counters } = this.#env;
+    if (!isFaultPhase || counters.renewalAwaited >= MAX_RENEWAL_POLLS || !areTimersSimulated()) return;
     this.#env.scheduler.after(0, () => {
       if (sidecar.ended || this.paused || process.ended || process.renewalPoll?.sidecar === sidecar) return;
       const sentAt = this.holderNow();
@@ -313,7 +315,7 @@ export class Machine {
         if (sidecar.ended) return;
         process.renewalPoll = null;
         if (this.paused) return;
-        if (token !== null && waitedMs > 0) this.#env.counters.renewalAwaited += 1;
+        if (token !== null && waitedMs > 0) counters.renewalAwaited += 1;
         this.#receive(sidecar, process, response, sentAt + waitedMs + remainingMs);
       });
       if (isPending) process.renewalPoll = poll;
