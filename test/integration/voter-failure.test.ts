@@ -89,3 +89,13 @@ it.each([1, 100, 300])("promotes and removes voters at a latency of %i ms while 
   // The notice takes one latency, and the waiver of the ticket and the acknowledgements share one round trip.
   await world.until("the removal is appended", () => world.configuration().voters.length === 2, 3 * latencyMs + 50);
 });
+
+it("either follower of three voters suffices to renew the lease", async () => {
+  for (const nth of [0, 1]) {
+    const { world, followers } = await settled(3);
+    const leader = world.leader();
+    world.isolate(present(followers[nth], "there are two followers"));
+    await world.run(1_000);
+    expect(world.status(leader).remainingMs).toBeGreaterThan(1_200);
+  }
+});
