@@ -322,7 +322,7 @@ export class Machine {
     });
   }
 
-  /** @param countedUntil The deadline of a client that adds up durations, because it cannot read the sidecar's clock. */
+  /** @param countedUntil The deadline that a client without the sidecar's clock gets by adding up durations. */
   #receive(sidecar: NodeProcess, process: Application, response: LeaderResponse, countedUntil = -Infinity): void {
     const { checks } = this.#env;
     const { isLeader, token, deadlineMonotonicNs, reason, remainingMs, leaseMs } = response;

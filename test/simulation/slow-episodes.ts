@@ -18,7 +18,7 @@ const ONSET_MS = 10_000;
 const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
 const OBSERVED_MS = 15_000;
-/** Enough for a lease to shrink after recurring stalls, for lost members to be evicted, and for the tickets to be published. */
+/** Enough for a stretched lease to shrink, for lost members to be evicted, and for the tickets to be published. */
 const SETTLE_MS = 250_000;
 /** Makes a promotion, and the listing of a ticket after it, long enough for a failure to interrupt them. */
 const PROMOTION_SYNC_MS = 100;
