@@ -1,17 +1,28 @@
-# syntax=docker/dockerfile:1
-
 # The sidecar image contains only Node.js, the bundle and two small Go programs. It has no shell or package manager, and
-# does not run as root. Its software bill of materials is /app/dist/sbom.cdx.json.
+# does not run as root. /app/dist has its license notices (LICENSES.txt) and its bill of materials (sbom.cdx.json).
 #
 #   docker build --build-arg VERSION=0.10.0 --build-arg REVISION="$(git rev-parse HEAD)" -t tenure:0.10.0 .
 #
 # RUNTIME_IMAGE can be any image with Node 24 on its PATH or in /nodejs/bin, as in distroless images. BUILD_IMAGE needs
-# Node 24 with npm, and GO_IMAGE needs Go 1.21 or later. For a release, pin all three by digest.
+# Node 24 with npm, and GO_IMAGE needs Go 1.21 or later. A release needs a digest for all three, which
+# `npm run base-images -- --write` adds or updates.
 ARG BUILD_IMAGE=node:24-bookworm-slim
 ARG GO_IMAGE=golang:1.26-bookworm
 ARG RUNTIME_IMAGE=gcr.io/distroless/nodejs24-debian13:nonroot
 
-# Both build stages run on the build platform, regardless of the target platform.
+FROM ${RUNTIME_IMAGE} AS runtime
+
+# Both build stages run on the build platform, regardless of the target platform. This one builds two programs:
+# `tenure-run`, which `copy-run` copies to a volume for the pod's other containers, and `tenure`, which runs the
+# sidecar's commands.
+FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS run
+ARG TARGETARCH
+WORKDIR /src
+COPY clients/go ./
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags="-s -w" -o /programs/ ./cmd/...
+RUN mkdir /toolchain && go env GOVERSION >/toolchain/VERSION && \
+    find "$(go env GOROOT)/" -maxdepth 1 -name LICENSE -exec cp {} /toolchain/ ';'
+
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /src
 # Install the dependencies first, so that this layer is cached until the lock file changes.
@@ -22,20 +33,15 @@ COPY tsconfig.json LICENSE ./
 COPY scripts ./scripts
 COPY src ./src
 RUN npm run build
+# Adds Node.js and the Go programs to the license notices and the bill of materials.
+COPY --from=run /toolchain /toolchain
+RUN --mount=type=bind,from=runtime,target=/runtime node scripts/licenses.ts dist /runtime /toolchain
 
-# Builds two programs: `tenure-run`, which `copy-run` copies to a volume for the pod's other containers, and `tenure`,
-# which runs the sidecar's commands.
-FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS run
-ARG TARGETARCH
-WORKDIR /src
-COPY clients/go ./
-RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags="-s -w" -o /programs/ ./cmd/...
-
-FROM ${RUNTIME_IMAGE}
+FROM runtime
 ARG VERSION=0.0.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="tenure" \
-      org.opencontainers.image.description="A sidecar that elects one fenced lease holder among the replicas of an application" \
+      org.opencontainers.image.description="Leader election and distributed locks for Kubernetes, as a sidecar" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"

@@ -1,15 +1,20 @@
 /**
  * Lists the packages in a bundle, to produce dist/LICENSES.txt and the software bill of materials dist/sbom.cdx.json.
  * Packages that are used only for building or testing appear in neither file.
+ *
+ * The Dockerfile runs `node scripts/licenses.ts DIST RUNTIME TOOLCHAIN`, which adds the other contents of the image.
  */
 import type { Metafile } from "esbuild";
-import { readdirSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { appendFile, readFile, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 
 const PACKAGE = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/u;
 const LICENSE_FILE = /^(?:licen[cs]e|copying)(?:\.(?:md|txt))?$/iu;
 const RULER = "-".repeat(100);
+/** The directories in which an image can have Node.js, as bin/node. */
+const NODE_PREFIXES = ["nodejs", "usr/local", "usr"];
+const GO_PROGRAMS = ["tenure", "tenure-run"];
 
 interface Package {
   readonly directory: string;
@@ -54,13 +59,14 @@ export async function licensesOf(packages: readonly Package[], root: string): Pr
   return [head, ...sections].join(`\n${RULER}\n`);
 }
 
+function componentOf(type: string, { name, version, license }: Omit<Package, "directory">, purl: string): object {
+  return { type, "bom-ref": purl, name, version, licenses: [{ expression: license }], purl };
+}
+
 /** Returns the bill of materials as CycloneDX JSON. */
 export function materialsOf(packages: readonly Package[], version: string): string {
-  const component = (type: string, one: Omit<Package, "directory">): object => {
-    const purl = `pkg:npm/${one.name.replace("@", "%40")}@${one.version}`;
-    const licenses = [{ expression: one.license }];
-    return { type, "bom-ref": purl, name: one.name, version: one.version, licenses, purl };
-  };
+  const component = (type: string, one: Omit<Package, "directory">): object =>
+    componentOf(type, one, `pkg:npm/${one.name.replace("@", "%40")}@${one.version}`);
   const document = {
     bomFormat: "CycloneDX",
     specVersion: "1.6",
@@ -69,4 +75,48 @@ export function materialsOf(packages: readonly Package[], version: string): stri
     components: packages.map((one) => component("library", one)),
   };
   return `${JSON.stringify(document, null, 2)}\n`;
+}
+
+/** Reads the version from the program's bytes, because the image may be for another architecture. */
+async function nodeIn(image: string): Promise<Package> {
+  const prefix = NODE_PREFIXES.map((path) => join(image, path)).find((path) => existsSync(join(path, "bin", "node")));
+  const program = prefix === undefined ? "" : await readFile(join(prefix, "bin", "node"), "latin1");
+  const version = /node\.js\/v(\d+\.\d+\.\d+)/u.exec(program)?.[1] ?? "unknown";
+  if (version === "unknown") console.warn("the bill of materials lacks the version of the runtime image's Node.js");
+  // An image may omit the license. The `node` package has that of the same major version.
+  const own = join(dirname(import.meta.dirname), "node_modules/node/node_modules", `node-linux-${process.arch}`);
+  const directory = [prefix ?? own, own].find((path) => existsSync(join(path, "LICENSE"))) ?? image;
+  return { directory, name: "node", version, license: "MIT" };
+}
+
+/** @param toolchain a directory with the VERSION and LICENSE of the Go release that compiled the programs */
+async function addImageContents(dist: string, image: string, toolchain: string): Promise<void> {
+  const node = await nodeIn(image);
+  const [goVersion = "unknown"] = /[\d.]+/u.exec(await readFile(join(toolchain, "VERSION"), "utf8")) ?? [];
+  const go = { directory: toolchain, name: "stdlib", version: goVersion, license: "BSD-3-Clause" };
+  const sections = [
+    `The image also contains Node.js.\n\n${await sectionOf(node)}`,
+    `The programs ${GO_PROGRAMS.join(" and ")} contain the Go runtime and standard library.\n\n${await sectionOf(go)}`,
+  ];
+  await appendFile(join(dist, "LICENSES.txt"), ["", ...sections].join(`\n${RULER}\n`));
+  const path = join(dist, "sbom.cdx.json");
+  // The cast is safe because `materialsOf` wrote the file.
+  const document = JSON.parse(await readFile(path, "utf8")) as {
+    readonly metadata: { readonly component: { readonly version: string } };
+    readonly components: object[];
+  };
+  const { version } = document.metadata.component;
+  document.components.push(
+    componentOf("platform", node, `pkg:generic/node@${node.version}`),
+    componentOf("library", go, `pkg:golang/stdlib@${go.version}`),
+    ...GO_PROGRAMS.map((name) =>
+      componentOf("application", { name, version, license: "Apache-2.0" }, `pkg:generic/${name}@${version}`),
+    ),
+  );
+  await writeFile(path, `${JSON.stringify(document, null, 2)}\n`);
+}
+
+if (import.meta.main) {
+  const [dist = "", image = "", toolchain = ""] = process.argv.slice(2);
+  await addImageContents(dist, image, toolchain);
 }
