@@ -4,6 +4,8 @@
 #
 # The three base images are stand-ins that are assembled from this machine's Node.js, npm and Go. Like the real one, the
 # runtime image has no shell and does not have Node.js on its PATH.
+#
+# The last few images are cached by their inputs, so that the cluster tests and the release rehearsal share one build.
 set -euo pipefail
 name=$1 file=$2
 project=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -11,6 +13,15 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 path=/usr/local/go/bin:/usr/local/bin:/usr/bin:/bin
 certificates=/etc/ssl/certs/ca-certificates.crt
+
+images=${XDG_CACHE_HOME:-$HOME/.cache}/test-cluster/images
+inputs=$(
+  echo "$name" && go version && npm --version
+  sed -n 's/^!//p' "$project/.dockerignore" |
+    tar --sort=name --mtime=@0 -C "$project" -c Dockerfile test/cluster/machine/dockerfile.sh -T - | sha256sum
+)
+cached=$images/$(sha256sum <<<"$inputs" | head -c 32).tar
+! cp "$cached" "$file" 2>/dev/null || exit 0
 
 # The vfs driver and chroot isolation also work inside a container.
 buildah() { BUILDAH_ISOLATION=chroot command buildah --root "$work/images" --runroot "$work/run" --storage-driver vfs "$@"; }
@@ -42,6 +53,7 @@ fill_go() { # root
   add_shell "$1"
   mkdir -p "$1/usr/local/go"
   cp -rL "$(go env GOROOT)"/{bin,pkg,src,go.env,VERSION} "$1/usr/local/go/"
+  find "$(go env GOROOT)/" -maxdepth 1 -name LICENSE -exec cp {} "$1/usr/local/go/" ';'
 }
 
 fill_runtime() { # root
@@ -74,3 +86,7 @@ buildah build --format docker --pull-never --tag "$name" \
   "$project" >&2
 rm -f "$file"
 buildah push --quiet "$name" "docker-archive:$file:$name"
+mkdir -p "$images"
+find "$images" -name '*.tar' -printf '%T@ %p\n' | sort -rn | tail -n +3 | cut -d ' ' -f 2- | xargs -r -d '\n' rm -f
+cp "$file" "$cached.$$"
+mv "$cached.$$" "$cached"
