@@ -1,10 +1,11 @@
 # Proposes monthly updates of what the project builds and ships with. The client libraries are left out, because their
-# manifests state the oldest supported versions. Update scripts/tools.ts and the Dockerfile's base images by hand.
+# manifests state the oldest supported versions. Update scripts/tools.ts and .github/scripts/requirements.txt by hand.
 version: 2
 updates:
   - package-ecosystem: npm
     directory: /
     schedule: { interval: monthly }
+    cooldown: { default-days: 7 }
     # Keeps an exact version exact.
     versioning-strategy: increase
     groups:
@@ -21,5 +22,6 @@ updates:
   - package-ecosystem: github-actions
     directory: /
     schedule: { interval: monthly }
+    cooldown: { default-days: 7 }
     groups:
       actions: { patterns: ["*"] }

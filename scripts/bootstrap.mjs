@@ -34,6 +34,8 @@ const TASKS = {
   docs: [["scripts/docs.ts"]],
   "set-owner": [["scripts/release/set-owner.ts"]],
   "set-version": [["scripts/release/set-version.ts"]],
+  "base-images": [["scripts/release/base-images.ts"]],
+  release: [["scripts/release/artifacts.ts"]],
   tools: [["scripts/tools.ts"]],
   // npm runs this task before it packs the project or installs it from a Git URL.
   prepare: [["scripts/build.ts", "--package"]],

@@ -3,8 +3,8 @@
  *
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
- * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO and
- *   Node-RED.
+ * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO,
+ *   crane and Node-RED.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
@@ -56,6 +56,7 @@ const TABLE = {
   helm: { path: "helm.sh/helm/v4/cmd/helm", version: "v4.2.0", conda: "kubernetes-helm" },
   helm3: { path: "helm.sh/helm/v3/cmd/helm", version: "v3.19.0", conda: "kubernetes-helm", slow: true },
   actionlint: { path: "github.com/rhysd/actionlint/cmd/actionlint", version: "v1.7.12", conda: "actionlint" },
+  crane: { path: "github.com/google/go-containerregistry/cmd/crane", version: "v0.21.6", conda: "crane", slow: true },
   kubeconform: { path: "github.com/yannh/kubeconform/cmd/kubeconform", version: "v0.8.0" },
   kustomize: { path: "sigs.k8s.io/kustomize/kustomize/v5", version: "v5.8.1", conda: "kustomize" },
   "docker-compose": {

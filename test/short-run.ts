@@ -31,19 +31,14 @@ export const SOCKETS: readonly string[] = [
 ];
 
 /** These keep every core busy with compilers, which would delay the tests that measure time. */
-const COMPILING = [
-  "packages",
-  "go",
-  "go-static",
-  "fence/go",
-  "openapi-generator",
-  "python-checks",
-  "typescript-git",
-].map((name) => `test/clients/${name}.test.ts`);
+const COMPILING = ["go", "go-static", "fence/go", "openapi-generator", "python-checks", "typescript-git"].map(
+  (name) => `test/clients/${name}.test.ts`,
+);
 
 /** The suites that need other tools, and the slow tests of the project's own tooling. */
 export const EXTENDED: readonly string[] = [
   ...COMPILING,
+  "test/release/*.test.ts",
   "test/process/package.test.ts",
   "test/chart/**/*.test.ts",
   "test/{fuzz,mutants,support,unit/playground}/**/*.test.ts",
@@ -60,6 +55,7 @@ export const LONGEST: readonly string[] = [
   "test/simulation/sample.test.ts",
   "test/model/model.test.ts",
   "test/simulation/simulation.test.ts",
+  "test/release/rehearsal.test.ts",
   ...COMPILING,
   "test/integration/rolling-update.test.ts",
   "test/clients/real-sidecars.test.ts",

@@ -1,110 +1,104 @@
-# Pushing a tag such as v0.7.0 publishes the image, the chart and the clients. See docs/internals/release.md for the
-# steps before that. Every step skips what is already published, so the workflow can be re-run after a failure.
+# Pushing a tag such as v0.7.0 publishes a release; see docs/internals/release.md. On a branch, a manual run only tests
+# and builds. The job `publish` skips what is already published, so it can be re-run after a failure.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 concurrency: release-${{ github.ref }}
 
 jobs:
   test:
-    uses: ./.github/workflows/test.yml
+    uses: ./.github/workflows/test.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
 
-  publish:
-    needs: test
+  # Runs the compilers and their dependencies, and therefore has no credentials. It uses no cache, which another
+  # workflow could have written.
+  build:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    permissions:
-      contents: write # to create the GitHub release
-      packages: write
-      id-token: write # to sign with this workflow's identity
-      attestations: write
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with: { node-version: 24, cache: npm }
-      - name: Determine the version and artifact names
-        run: |
-          version=${GITHUB_REF_NAME#v}
-          test "$version" = "$(jq -r .version package.json)"
-          owner=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}
-          echo "VERSION=$version" >>"$GITHUB_ENV"
-          echo "IMAGE=$owner/tenure" >>"$GITHUB_ENV"
-          echo "CHARTS=$owner/charts" >>"$GITHUB_ENV"
-      - name: Extract the release notes from the changelog
-        run: |
-          awk -v heading="## $VERSION " 'index($0, "## ") == 1 { on = index($0, heading) == 1; next } on' \
-            CHANGELOG.md >"$RUNNER_TEMP/notes.md"
-          test -s "$RUNNER_TEMP/notes.md"
-      - uses: docker/login-action@v3
-        with:
-          registry: ghcr.io
-          username: ${{ github.actor }}
-          password: ${{ github.token }}
-      - uses: sigstore/cosign-installer@v3
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with: { node-version: 24, package-manager-cache: false }
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with: { go-version: "1.26", cache: false }
+      - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
+        with: { cache-binary: false }
+      - run: npm run tools -- helm
+      - run: npm run release
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with: { name: release, path: dist/release, if-no-files-found: error }
 
-      - uses: docker/setup-buildx-action@v3
-      - name: Look up the published image
-        id: published
+  # Only uploads and signs. test/release runs the same steps of publish.sh, in this order.
+  publish:
+    needs: [test, build]
+    if: github.ref_type == 'tag'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    environment: release
+    permissions:
+      contents: write # to create the Go tags and the GitHub release
+      packages: write # to push the image and the charts
+      id-token: write # to sign, and to publish to npm and PyPI, with this workflow's identity
+      attestations: write # to store the provenance
+    env:
+      OCI_REGISTRY: ghcr.io
+      PYPI_INDEX: https://pypi.org/simple
+      PYPI_UPLOAD: https://upload.pypi.org/legacy/
+      MAVEN_PORTAL: https://central.sonatype.com
+      MAVEN_REPOSITORY: https://repo1.maven.org/maven2
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: { name: release, path: dist/release }
+      - run: .github/scripts/publish.sh check
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with: { node-version: 24, package-manager-cache: false }
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with: { go-version: "1.26", cache: false }
+      - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
+      - name: Install the upload clients
         run: |
-          digest=$(.github/scripts/publish.sh image_digest)
-          echo "digest=$digest" >>"$GITHUB_OUTPUT"
-      - uses: docker/build-push-action@v6
-        if: steps.published.outputs.digest == ''
-        id: image
+          mkdir "$RUNNER_TEMP/bin"
+          export GOBIN=$RUNNER_TEMP/bin
+          go install github.com/google/go-containerregistry/cmd/crane@v0.21.6
+          go install helm.sh/helm/v4/cmd/helm@v4.2.0
+          python3 -m venv "$RUNNER_TEMP/python"
+          "$RUNNER_TEMP/python/bin/pip" install --no-deps --only-binary :all: -r .github/scripts/requirements.txt
+          ln -s ../python/bin/twine "$GOBIN/"
+          echo "$GOBIN" >>"$GITHUB_PATH"
+      - name: Log in
+        run: |
+          crane auth login "$OCI_REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          helm registry login "$OCI_REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          gh auth setup-git
+        env: { GH_TOKEN: "${{ github.token }}" }
+      # GitHub stores attestations for a private repository only with Enterprise Cloud.
+      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: ${{ !github.event.repository.private }}
         with:
-          push: true
-          platforms: linux/amd64,linux/arm64
-          tags: ${{ env.IMAGE }}:${{ env.VERSION }}
-          build-args: |
-            VERSION=${{ env.VERSION }}
-            REVISION=${{ github.sha }}
-          sbom: true
-          provenance: mode=max
-      - run: cosign sign --yes --recursive "$IMAGE@$DIGEST"
-        env: { DIGEST: "${{ steps.published.outputs.digest || steps.image.outputs.digest }}" }
+          subject-path: |
+            dist/release/charts/*
+            dist/release/files/*
 
-      - name: Publish the charts
-        id: chart
-        run: |
-          sed -i "s|^  repository: tenure$|  repository: $IMAGE|" charts/tenure/values.yaml
-          grep -qF "repository: $IMAGE" charts/tenure/values.yaml
-          helm package charts/tenure charts/tenure-inject
-          .github/scripts/publish.sh chart tenure-inject
-          digest=$(.github/scripts/publish.sh chart tenure)
-          echo "digest=$digest" >>"$GITHUB_OUTPUT"
-      - run: cosign sign --yes "$CHARTS/tenure@$DIGEST"
-        env: { DIGEST: "${{ steps.chart.outputs.digest }}" }
-      - uses: actions/attest-build-provenance@v3
-        with:
-          subject-name: ${{ env.CHARTS }}/tenure
-          subject-digest: ${{ steps.chart.outputs.digest }}
-          push-to-registry: true
-
-      - name: Build the client packages and tag the Go modules
-        run: |
-          npm ci
-          node scripts/release/packages.ts "https://github.com/$GITHUB_REPOSITORY"
-          tags=$(node scripts/release/go-tags.ts "github.com/$GITHUB_REPOSITORY")
-          xargs .github/scripts/publish.sh go_tags <<<"$tags"
-      - uses: actions/attest-build-provenance@v3
-        with: { subject-path: dist/packages/* }
-      # Each registry needs an account. The packages are attached to the GitHub release in any case.
-      - name: Publish to npm
-        if: vars.PUBLISH_NPM == 'true'
-        run: .github/scripts/publish.sh npm_package
-      - name: Select the files for PyPI
-        run: mkdir dist/pypi && cp dist/packages/*.whl dist/packages/*.tar.gz dist/pypi
-      - uses: pypa/gh-action-pypi-publish@release/v1
-        if: vars.PUBLISH_PYPI == 'true'
-        with: { packages-dir: dist/pypi, skip-existing: true }
-      - name: Sign and publish to Maven Central
+      # npm, PyPI and Maven Central each need an account. The packages are attached to the GitHub release in any case.
+      - run: .github/scripts/publish.sh maven_validation
         if: vars.PUBLISH_MAVEN == 'true'
-        run: .github/scripts/publish.sh maven_bundle
-        env: { KEY: "${{ secrets.MAVEN_KEY }}", TOKEN: "${{ secrets.MAVEN_TOKEN }}" }
-
-      - name: Create the GitHub release
-        run: .github/scripts/publish.sh github_release "$RUNNER_TEMP/notes.md"
+        env: { MAVEN_KEY: "${{ secrets.MAVEN_KEY }}", MAVEN_TOKEN: "${{ secrets.MAVEN_TOKEN }}" }
+      - run: .github/scripts/publish.sh image
+      - run: .github/scripts/publish.sh charts
+      - run: .github/scripts/publish.sh go_tags
+        env: { GH_TOKEN: "${{ github.token }}" }
+      - run: NPM_REGISTRY=$(npm config get registry) .github/scripts/publish.sh npm_packages
+        if: vars.PUBLISH_NPM == 'true'
+      - run: .github/scripts/publish.sh python_package
+        if: vars.PUBLISH_PYPI == 'true'
+      - run: .github/scripts/publish.sh maven_release
+        if: vars.PUBLISH_MAVEN == 'true'
+        env: { MAVEN_TOKEN: "${{ secrets.MAVEN_TOKEN }}" }
+      - run: .github/scripts/publish.sh github_release
         env: { GH_TOKEN: "${{ github.token }}" }

@@ -8,6 +8,8 @@ import { pathOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../chart/support/helm.ts";
 import { PROFILES } from "../simulation/profiles.ts";
 
+const WORKFLOWS = ".github/workflows";
+
 /** ShellCheck is disabled so that the result does not depend on whether it is installed. */
 const lint = (args: readonly string[], input = ""): string =>
   spawnSync(pathOf("actionlint"), ["-shellcheck=", "-oneline", ...args], { cwd: ROOT, input, encoding: "utf8" }).stdout;
@@ -15,8 +17,11 @@ const lint = (args: readonly string[], input = ""): string =>
 describe("workflows", () => {
   needs("actionlint");
 
-  it("are valid", () => {
-    expect(lint([])).toBe("");
+  // actionlint knows the inputs of an action only by its major version, which the comment after each commit gives.
+  it.each(readdirSync(join(ROOT, WORKFLOWS)))("are valid: %s", (name) => {
+    const path = `${WORKFLOWS}/${name}`;
+    const tagged = readFileSync(join(ROOT, path), "utf8").replaceAll(/@[\da-f]{40} # (v\d+).*/gu, "@$1");
+    expect(lint([path]) + lint([`-stdin-filename=${path}`, "-"], tagged)).toBe("");
   });
 
   it("are rejected if they pass an unknown input to an action", () => {
@@ -24,6 +29,11 @@ describe("workflows", () => {
     const workflow = `on: push\njobs: { a: { runs-on: ubuntu-24.04, steps: [${step}] } }\n`;
     expect(lint(["-"], workflow)).toContain('input "depth" is not defined');
   });
+});
+
+it.each(["crane", "helm"] as const)("the release workflow uploads with the %s of the rehearsal", (tool) => {
+  const [, version] = /-(v[\d.]+)\/\w+$/u.exec(pathOf(tool)) ?? [];
+  expect(readFileSync(join(ROOT, WORKFLOWS, "release.yml"), "utf8")).toContain(`/cmd/${tool}@${version}\n`);
 });
 
 it("the test workflow names the cluster suites that it skips", () => {
