@@ -1,11 +1,14 @@
-/** Packs the project from a local Git repository, installs the tarball, and runs `tenure` outside of the checkout. */
+/** Installs the project from a local Git repository as documented, and runs `tenure` outside of the checkout. */
 import { execFile, spawn } from "node:child_process";
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { readNames } from "../../scripts/release/names.ts";
 import { pathOf as pathOfTool, toolSkipReason } from "../../scripts/tools.ts";
+import { recipe } from "../chart/support/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
+import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
@@ -23,45 +26,60 @@ const DEPLOYMENT = {
   },
 };
 const INSTALL_TIMEOUT_MS = 400_000;
+/** The latest npm is the strictest: it refuses Git URLs and install scripts by default. */
+const NPM_VERSIONS = IS_FULL_SIZE ? ["10.9.11", "11.21.3", "12.2.3"] : ["12.2.3"];
+/** Packing is a separate step, because npm 10 passes `--global` on to the build of a Git URL, which then fails. */
+const COMMANDS = recipe("install", "docs/reference/command-line.md");
 
-describe.skipIf(missingProgram(["git"]) !== null)("the installed package (needs git)", () => {
-  let directory: TemporaryDirectory;
-  const pathOf = (...parts: readonly string[]): string => join(directory.path, ...parts);
-  const shell = async (script: string): Promise<string> =>
-    (await promisify(execFile)("sh", ["-ec", script], { cwd: directory.path })).stdout;
+describe.skipIf(missingProgram(["git"]) !== null).each(NPM_VERSIONS)(
+  "the package that npm %s installs (needs git)",
+  (npm) => {
+    let directory: TemporaryDirectory;
+    const pathOf = (...parts: readonly string[]): string => join(directory.path, ...parts);
+    const shell = async (script: string): Promise<string> =>
+      (await promisify(execFile)("sh", ["-ec", script], { cwd: directory.path })).stdout;
 
-  beforeAll(async () => {
-    directory = await createTemporaryDirectory();
-    for (const path of SOURCES) cpSync(join(ROOT, path), pathOf("repository", path), { recursive: true });
-    await shell(`
-      (cd repository && git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm a)
-      npm pack --silent --prefer-offline "git+file://$PWD/repository"
-      npm install --silent --prefer-offline --no-audit --global --prefix "$PWD/prefix" ./tenure-*.tgz`);
-  }, INSTALL_TIMEOUT_MS);
-  afterAll(() => directory.remove());
+    beforeAll(async () => {
+      directory = await createTemporaryDirectory();
+      for (const path of SOURCES) cpSync(join(ROOT, path), pathOf("repository", path), { recursive: true });
+      // The branch ends with an empty tree, so only an installation of the tag can succeed.
+      await shell(`
+      commit() { git -c user.name=test -c user.email=test@example.com commit -qm a; }
+      (cd repository && git init -q && git add . && commit && git tag ${readNames().tag} && git rm -qr . && commit)
+      tar -xzf "$(npm pack --silent --prefer-offline npm@${npm})"
+      export npm_config_prefix="$PWD/prefix"
+      npm() { node package/bin/npm-cli.js "$@" --loglevel=error --prefer-offline --no-audit; }
+      ${COMMANDS.replace(/git\+[^#\s]+/u, '"git+file://$PWD/repository"')}`);
+    }, INSTALL_TIMEOUT_MS);
+    afterAll(() => directory.remove());
 
-  it("contains no sources", () => {
-    const files = readdirSync(pathOf("prefix", "lib", "node_modules", "tenure"));
-    expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "node_modules", "package.json", "sql"]);
-  });
+    it("has the requested version", async () => {
+      expect(await shell("prefix/bin/tenure --version")).toBe(`tenure ${readNames().version}\n`);
+    });
 
-  it("runs `tenure inject`, with the chart in the package", async ({ skip }) => {
-    skip(toolSkipReason("helm") !== null, "needs helm");
-    writeFileSync(pathOf("web.json"), JSON.stringify(DEPLOYMENT));
-    writeFileSync(pathOf("values.yaml"), "lease: { duration: 7s }");
-    const inject = "prefix/bin/tenure inject --group lock --image example.com/tenure:1 < web.json";
-    expect(await shell(inject)).toContain("example.com/tenure:1");
-    expect(await shell(`HELM_BIN="${pathOfTool("helm")}" ${inject} --values values.yaml`)).toMatch(/\b7s\b/u);
-  });
+    it("contains no sources", () => {
+      const files = readdirSync(pathOf("prefix", "lib", "node_modules", "tenure"));
+      expect(files.toSorted()).toEqual(["LICENSE", "charts", "clients", "dist", "node_modules", "package.json", "sql"]);
+    });
 
-  it("runs `tenure dev`, with its status page", async () => {
-    const child = spawn(pathOf("prefix", "bin", "tenure"), ["dev", "--port=0"], { cwd: directory.path });
-    onTestFinished(() => void child.kill());
-    let output = "";
-    child.stdout.on("data", (bytes: Buffer) => (output += bytes.toString()));
-    const url = (): string => /http:\/\/127\.0\.0\.1:\d+\//u.exec(output)?.[0] ?? "";
-    await expect.poll(async () => (await fetch(`${url()}leader`)).status).toBe(200);
-    const page = await fetch(url(), { headers: { accept: "text/html" } });
-    expect(await page.text()).toContain("<title>");
-  });
-});
+    it("runs `tenure inject`, with the chart in the package", async ({ skip }) => {
+      skip(toolSkipReason("helm") !== null, "needs helm");
+      writeFileSync(pathOf("web.json"), JSON.stringify(DEPLOYMENT));
+      writeFileSync(pathOf("values.yaml"), "lease: { duration: 7s }");
+      const inject = "prefix/bin/tenure inject --group lock --image example.com/tenure:1 < web.json";
+      expect(await shell(inject)).toContain("example.com/tenure:1");
+      expect(await shell(`HELM_BIN="${pathOfTool("helm")}" ${inject} --values values.yaml`)).toMatch(/\b7s\b/u);
+    });
+
+    it("runs `tenure dev`, with its status page", async () => {
+      const child = spawn(pathOf("prefix", "bin", "tenure"), ["dev", "--port=0"], { cwd: directory.path });
+      onTestFinished(() => void child.kill());
+      let output = "";
+      child.stdout.on("data", (bytes: Buffer) => (output += bytes.toString()));
+      const url = (): string => /http:\/\/127\.0\.0\.1:\d+\//u.exec(output)?.[0] ?? "";
+      await expect.poll(async () => (await fetch(`${url()}leader`)).status).toBe(200);
+      const page = await fetch(url(), { headers: { accept: "text/html" } });
+      expect(await page.text()).toContain("<title>");
+    });
+  },
+);
