@@ -64,7 +64,7 @@ describe("status", () => {
     expect(document).toEqual({
       holder: { name: "app-1", token: TOKEN, forMs: 3_723_000 },
       leader: standing,
-      cluster: { ...application.cluster(), standing },
+      cluster: { ...application.cluster(), raftLeader: "app-1", standing },
       history: application.history(),
       locks: locks.list(),
     });
