@@ -1,3 +1,10 @@
+import { readNames } from "../../../../scripts/release/names.ts";
+
+const PUBLISHED_IMAGE = {
+  facts: /^chart value image\.repository by default: tenure, now ghcr\.io\/[\w-]+\/tenure$/u,
+  reason: "No registry had the old default. `npm run set-owner` replaces it with the published image.",
+};
+
 /**
  * Recorded facts about released versions that no longer hold, each with the reason why that is not a breaking change.
  */
@@ -23,6 +30,7 @@ export const CORRECTIONS: readonly { readonly facts: RegExp; readonly reason: st
     facts: /^(?:log event (?:formationGivenUp|rescued)|rule TenureRescueNeeded): gone/u,
     reason: "These events no longer occur, because a group never needs a manual rescue.",
   },
+  ...(readNames().repository === null ? [] : [PUBLISHED_IMAGE]),
   {
     facts: /^chart value .* by default: .*, now nothing$/u,
     reason: "The chart still accepts the value, and uses its current behavior if the value is absent.",
