@@ -104,7 +104,8 @@ func (f *Fence) Transaction(
 		case call.hasStarted:
 			return err
 		case call.dialect.isMissingTable(err):
-			return errorOf(ErrFence, "the table tenure_fence does not exist. Create it with: %s", call.dialect.createTable)
+			return errorOf(ErrFence, "the table tenure_fence does not exist. If PostgreSQL has it in another schema, "+
+				"add that to search_path. Otherwise create it with: %s", call.dialect.createTable)
 		case !errors.Is(err, errBehind) && !call.dialect.isTransient(err):
 			return err
 		}

@@ -109,7 +109,11 @@ export class Fence {
         if (stored !== undefined && stored > row.token) throw explainHigherToken(hold, row, stored);
       } catch (error) {
         if (dialect.isMissingTable(error)) {
-          throw new FenceError(`the fence's table does not exist. Create it: ${dialect.createTable}`, { cause: error });
+          throw new FenceError(
+            "the fence's table does not exist. If PostgreSQL has it in another schema, add that to search_path. " +
+              `Otherwise create it: ${dialect.createTable}`,
+            { cause: error },
+          );
         }
         if (!dialect.isConflict(error)) throw error;
         conflict = error;

@@ -123,7 +123,7 @@ class Cases:
         ADMIN.query("ALTER TABLE tenure_fence RENAME TO hidden")
         self.addCleanup(ADMIN.query, "ALTER TABLE hidden RENAME TO tenure_fence")
         with lock() as hold:
-            self.assertRaisesRegex(tenure.FenceError, "CREATE TABLE tenure_fence", self.deposit, hold)
+            self.assertRaisesRegex(tenure.FenceError, "search_path.*CREATE TABLE tenure_fence", self.deposit, hold)
 
     def test_leaves_a_transaction_in_progress_alone(self):
         with lock() as hold, ExitStack() as stack:

@@ -232,6 +232,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     const hold = await acquire();
     await pool.query("DROP TABLE tenure_fence");
     await expect(pool.transaction(fence, hold, deposit)).rejects.toThrow(FenceError);
+    await expect(pool.transaction(fence, hold, deposit)).rejects.toThrow("in another schema, add that to search_path");
     await createFenceTable();
     await pool.transaction(fence, hold, deposit);
     expect(await pool.query(BALANCE)).toBe("1");

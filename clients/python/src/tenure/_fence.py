@@ -181,7 +181,10 @@ class _Transaction:
                 code = sql.code_of(error)
                 if code in sql.MISSING_TABLE:
                     create = self._driver.dialect.create_table
-                    raise FenceError(f"the table tenure_fence does not exist; create it with: {create}") from error
+                    raise FenceError(
+                        "the table tenure_fence does not exist. If PostgreSQL has it in another schema, "
+                        f"add that to search_path. Otherwise create it with: {create}"
+                    ) from error
                 if code not in sql.CONFLICT:
                     raise
         raise FenceError(f"could not store the token in tenure_fence in {_MAX_ATTEMPTS} attempts")

@@ -95,7 +95,8 @@ final class FencedTransaction implements AutoCloseable {
                 needsClaim = true;
             } catch (SQLException error) {
                 if (row.isMissingTable(error)) {
-                    throw new FenceException("the fence's table is missing. Create it: " + row.definition(), error);
+                    throw new FenceException("the fence's table is missing. If PostgreSQL has it in another schema, "
+                            + "add that to search_path. Otherwise create it: " + row.definition(), error);
                 }
                 if (!FenceRow.isConflict(error)) throw error;
                 conflict = error;
