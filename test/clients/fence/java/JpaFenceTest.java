@@ -335,6 +335,21 @@ final class JpaFenceTest extends DatabaseTest {
     }
 
     @Test
+    void savesAReturnToTheLoadedValueAfterBothSidesHaveChangedIt() throws Exception {
+        execute(observer, "UPDATE account SET note = 'a', city = 'a'");
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 1);
+            Dynamic dynamic = view.find(Dynamic.class, 2);
+            account.address.city = "b";
+            dynamic.note = "c";
+            execute(observer, "UPDATE account SET city = 'b' WHERE id = 1");
+            execute(observer, "UPDATE account SET note = 'b' WHERE id = 2");
+            fenced(() -> account.address.city = dynamic.note = "a");
+        }
+        assertEquals("aa", query(observer, "SELECT concat(max(note), max(city)) FROM account"));
+    }
+
+    @Test
     void letsTheApplicationDiscardAnEarlierChangeUntilItIsFlushed() throws Exception {
         try (EntityManager view = entities) {
             Account account = view.find(Account.class, 1);

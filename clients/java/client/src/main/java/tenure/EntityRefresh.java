@@ -160,7 +160,10 @@ final class EntityRefresh {
             mergeEmbedded(path, type, base[index], earlier, stored);
         } else if (!values.isSame(type, base[index], stored)) {
             if (!values.isSame(type, base[index], earlier)) {
-                if (!isRounded(base[index], stored)) reportConflict(path, type, earlier, stored);
+                if (!isRounded(base[index], stored) && resolveConflict(path, type, earlier, stored)) {
+                    // Otherwise Hibernate would not save a later return to the value that it has loaded.
+                    base[index] = values.adopt(type, stored, otherSession, entity);
+                }
                 return;
             }
             current[index] = values.adopt(type, stored, otherSession, entity);
@@ -177,10 +180,13 @@ final class EntityRefresh {
         Object[] current = values.parts(type, object);
         Object[] stored = values.parts(type, storedObject);
         Object[] before = current.clone();
+        Object[] baseBefore = base.clone();
         for (int i = 0; i < subtypes.length; i++) {
             merge(path + "." + names[i], subtypes[i], base, current, i, stored[i]);
         }
-        if (IntStream.range(0, subtypes.length).allMatch(i -> current[i] == before[i])) return;
+        if (IntStream.range(0, subtypes.length).allMatch(i -> current[i] == before[i] && base[i] == baseBefore[i])) {
+            return;
+        }
         values.setParts(type, baseObject, base);
         values.setParts(type, object, current);
     }
@@ -221,21 +227,25 @@ final class EntityRefresh {
                 ? collection : null;
     }
 
-    /** Both the application and another transaction have changed the value. With a version, Hibernate checks this. */
-    private void reportConflict(String path, Object type, Object own, Object stored) {
-        if (is(persister, "isVersioned")) return;
+    /**
+     * Both the application and another transaction have changed the value. Returns whether the application's may
+     * replace the other. If not, the commit fails. With a version, Hibernate checks this.
+     */
+    private boolean resolveConflict(String path, Object type, Object own, Object stored) {
+        if (is(persister, "isVersioned")) return false;
         // A number or a mutable value has probably been computed from the outdated one.
         if (!(own instanceof Number) && !is(type, "isMutable")) {
-            if (values.isSame(type, own, stored)) return;
+            if (values.isSame(type, own, stored)) return true;
             Object model = has(persister, "isDynamicUpdate") ? persister : call(persister, "getEntityMetamodel");
             if (is(model, "isDynamicUpdate")) {
                 Log.warnOnce("overwrite", path + " was assigned before join, and overwrites a newer value. "
                         + PersistenceContexts.REMEDY);
-                return;
+                return true;
             }
         }
         // The application can still discard its change, by refreshing or detaching the entity before it is saved.
         addConflict(path, () -> call(entry, "getLoadedState") != loaded || isManaged());
+        return false;
     }
 
     private void addConflict(String path, BooleanSupplier isSaved) {
