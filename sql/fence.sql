@@ -2,8 +2,8 @@
 --
 --   psql -v ON_ERROR_STOP=1 -f fence.sql "$DATABASE_URL"
 --
--- The file is one statement, and can be applied again at any time. The functions are created beside the table
--- tenure_fence. If the database has no such table, everything is created in the first schema of the search path.
+-- The file is one statement, and can be applied again at any time. The functions are created beside an existing table
+-- tenure_fence. Otherwise everything is created in the first schema of the search path.
 --
 -- An application's role needs USAGE on that schema, and SELECT, INSERT and UPDATE on the table. It also needs EXECUTE
 -- on the function tenure_fence, which PostgreSQL grants to every role by default.
@@ -12,23 +12,26 @@ DECLARE
   original_path text := current_setting('search_path');
   home text;
   homes text[];
+  is_owner boolean;
 BEGIN
   -- Several replicas may apply this file as they start.
   PERFORM pg_advisory_xact_lock(hashtext('tenure_fence'));
 
-  -- A second table would split the holders of one lock between two fences.
+  -- A second table would split the holders of one lock between two fences, but a tenant may want its own. The default
+  -- path and that of the guide express no such wish.
   SELECT min(relnamespace::regnamespace::text) FILTER (WHERE pg_table_is_visible(oid)),
-      array_agg(relnamespace::regnamespace::text)
-    INTO home, homes FROM pg_class WHERE relname = 'tenure_fence' AND relpersistence <> 't';
-  IF home IS NULL AND cardinality(homes) = 1 AND current_schema() = 'public' THEN
+      array_agg(relnamespace::regnamespace::text), bool_and(pg_has_role(relowner, 'USAGE'))
+    INTO home, homes, is_owner FROM pg_class WHERE relname = 'tenure_fence' AND relpersistence <> 't';
+  IF home IS NULL AND cardinality(homes) = 1 AND is_owner
+    AND (original_path, current_schema()) IN (('"$user", public', 'public'), ('tenure, public', 'tenure'))
+  THEN
     home := homes[1];
     RAISE NOTICE 'tenure: updating the existing fence in the schema %', home;
-  ELSIF home IS NULL AND homes IS NOT NULL THEN
-    RAISE 'tenure: the search path (%) does not lead to the existing fence in the schema %',
-      original_path, array_to_string(homes, ' or ')
-      USING ERRCODE = 'duplicate_table',
-        HINT = 'Add that schema to search_path. For an independent fence, first create the table in its own schema: '
-          'CREATE TABLE tenure_fence (scope text, resource text, token bigint NOT NULL, PRIMARY KEY (scope, resource))';
+  ELSIF home IS NULL AND homes IS NOT NULL AND current_schema() IS NOT NULL THEN
+    RAISE WARNING 'tenure: creating a fence in the schema %, which is independent of that in %',
+      current_schema(), homes[1]
+      USING HINT = 'All holders of a lock must use one fence. If you meant to update that one, drop the new table and '
+        'functions, and add its schema to search_path.';
   END IF;
   home := coalesce(home, quote_ident(current_schema()));
   IF home IS NULL THEN
@@ -133,6 +136,7 @@ BEGIN
         wake timestamptz;
         former record;
         is_next boolean := false;
+        forbidden text;
         has_warned boolean := false;
       BEGIN
         WHILE NOT is_next LOOP
@@ -147,31 +151,37 @@ BEGIN
               PERFORM pg_stat_clear_snapshot();
               -- These sessions use the stored token, or are replacing it with a token below this one. A session is
               -- overdue unless it is still executing an earlier statement. Another role's activity may be null.
-              FOR former IN
-                SELECT pid, usename, wait_event_type, query_start > began + patience
-                  OR (wait_event_type = 'Client' OR query_start IS NULL)
-                    AND least(state_change, began) + patience <= clock_timestamp() AS is_overdue
-                FROM pg_stat_activity
-                WHERE datname = current_database() AND pid <> pg_backend_pid() AND pid IN (
-                  SELECT pid FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint # row_key) AS k (held)
-                  WHERE locktype = 'advisory' AND objsubid = 1 AND granted GROUP BY pid
-                  HAVING bool_or(held = stored) AND NOT bool_or(held = own_token) AND (
-                    bool_and(held <> stored OR mode = 'ShareLock') OR bool_or(held > stored AND held < own_token)))
-              LOOP
-                BEGIN
-                  PERFORM pg_terminate_backend(former.pid) WHERE former.is_overdue;
-                  IF clock_timestamp() >= began + patience AND former.wait_event_type IS DISTINCT FROM 'Lock' THEN
-                    wake := clock_timestamp() + '0.1 s';
-                  END IF;
-                EXCEPTION WHEN insufficient_privilege THEN
-                  CONTINUE WHEN has_warned;
-                  has_warned := true;
-                  RAISE WARNING USING ERRCODE = 'TN004', MESSAGE = concat(
-                    'tenure: the claim of "', own_resource, '" keeps waiting for a former holder, because the role ',
-                    current_user, ' may not end the session ', former.pid, ' of the role ', former.usename,
-                    '. Use one role for all holders, or grant pg_signal_backend and pg_read_all_stats');
-                END;
-              END LOOP;
+              BEGIN
+                FOR former IN
+                  SELECT pid, usename, wait_event_type, query_start > began + patience
+                    OR (wait_event_type = 'Client' OR query_start IS NULL)
+                      AND least(state_change, began) + patience <= clock_timestamp() AS is_overdue
+                  FROM pg_stat_activity
+                  WHERE datname = current_database() AND pid <> pg_backend_pid() AND pid IN (
+                    SELECT pid
+                    FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint # row_key) AS k (held)
+                    WHERE locktype = 'advisory' AND objsubid = 1 AND granted GROUP BY pid
+                    HAVING bool_or(held = stored) AND NOT bool_or(held = own_token) AND (
+                      bool_and(held <> stored OR mode = 'ShareLock') OR bool_or(held > stored AND held < own_token)))
+                LOOP
+                  BEGIN
+                    PERFORM pg_terminate_backend(former.pid) WHERE former.is_overdue;
+                    IF clock_timestamp() >= began + patience AND former.wait_event_type IS DISTINCT FROM 'Lock' THEN
+                      wake := clock_timestamp() + '0.1 s';
+                    END IF;
+                  EXCEPTION WHEN insufficient_privilege THEN
+                    forbidden := concat('end the session ', former.pid, ' of the role ', former.usename,
+                      '. Use one role for all holders, or grant pg_signal_backend and pg_read_all_stats');
+                  END;
+                END LOOP;
+              EXCEPTION WHEN insufficient_privilege THEN
+                forbidden := 'read pg_locks and pg_stat_activity';
+              END;
+              IF forbidden IS NOT NULL AND NOT has_warned THEN
+                has_warned := true;
+                RAISE WARNING USING ERRCODE = 'TN004', MESSAGE = concat('tenure: the claim of "', own_resource,
+                  '" keeps waiting for a former holder, because the role ', current_user, ' may not ', forbidden);
+              END IF;
               PERFORM set_config('lock_timeout',
                 greatest(1, ceil(extract(epoch FROM least(wake, give_up) - clock_timestamp()) * 1000))::text, true);
               PERFORM pg_advisory_xact_lock(row_key # stored);

@@ -71,6 +71,10 @@ async function freeze(call: string, statement = LARGE_RESULT, url?: string): Pro
   };
 }
 
+function warningOf(client: Client): Promise<unknown> {
+  return new Promise((resolve) => void client.once("notice", ({ message }) => resolve(message)));
+}
+
 async function untilWaiting(sessions: number): Promise<void> {
   await expect.poll(() => admin("SELECT count(*)::int FROM pg_locks WHERE NOT granted")).toBe(sessions);
 }
@@ -114,14 +118,21 @@ describe("the installation", () => {
     expect(await admin(fence(7), "COMMIT", "SELECT token FROM public.tenure_fence")).toBe("7");
   });
 
-  it("creates a second fence only beside a table that was created for it", async () => {
+  it("updates the fence of another schema, unless the search path asks for a second one", async () => {
     await expect(admin("SET search_path = absent", INSTALL)).rejects.toThrow("no schema of the search path (absent)");
     await admin("CREATE SCHEMA one", "CREATE SCHEMA two", "SET search_path = one", INSTALL);
     onTestFinished(async () => void (await admin("DROP SCHEMA one, two CASCADE")));
     expect(await admin("RESET search_path", INSTALL, "SELECT to_regclass('public.tenure_fence')")).toBeNull();
-    await expect(admin("SET search_path = two", INSTALL)).rejects.toThrow("the existing fence in the schema one");
-    const neighbor = await connect();
-    await admin(RELEASED_TABLE, INSTALL, fence(1));
+    await admin("BEGIN", "CREATE SCHEMA tenure", "SET search_path = tenure, public", INSTALL);
+    expect(await admin("SELECT to_regclass('tenure_fence')")).toBeNull();
+    expect(await admin("ROLLBACK", "BEGIN", "SET search_path = public", INSTALL, fence(1))).toBe("1");
+    await admin("ROLLBACK", "CREATE ROLE stranger", "GRANT ALL ON SCHEMA public TO stranger");
+    expect(await admin("BEGIN", "SET ROLE stranger", INSTALL, fence(1))).toBe("1");
+    await admin("ROLLBACK", "SET search_path = two");
+    const [tenant, neighbor] = [await open(), await connect()];
+    const warning = warningOf(tenant);
+    await tenant.query(`SET search_path = two; ${INSTALL}; ${fence(1)}`);
+    expect(await warning).toContain("in the schema two, which is independent of that in one");
     await neighbor("SET search_path = one", fence(1), "BEGIN", fence(1));
     await admin(claim(2));
     expect(await neighbor("COMMIT", fence(1))).toBe("1");
@@ -348,10 +359,23 @@ describe("a successor", () => {
     await admin("GRANT SELECT, INSERT, UPDATE ON tenure_fence TO other");
     const resume = await freeze(fence(1));
     const successor = await open(postgres.url.replace("postgres@", "other@"));
-    const warning = new Promise((resolve) => void successor.once("notice", ({ message }) => resolve(message)));
+    const warning = warningOf(successor);
     const claimed = successor.query(claim(2));
     expect(await warning).toMatch(/the role other may not end the session \d+ of the role postgres/u);
     expect([await resume(), (await claimed).rowCount]).toEqual(["committed", 1]);
+  });
+
+  it("keeps waiting in a database that hides its sessions", async () => {
+    await admin("CREATE ROLE blind LOGIN", "GRANT USAGE ON SCHEMA public TO blind");
+    await admin("GRANT SELECT, INSERT, UPDATE ON tenure_fence TO blind", "REVOKE SELECT ON pg_locks FROM PUBLIC");
+    onTestFinished(async () => void (await admin("GRANT SELECT ON pg_locks TO PUBLIC")));
+    const [holder, successor] = [await connect(), await open(postgres.url.replace("postgres@", "blind@"))];
+    await holder("BEGIN", fence(1));
+    const warning = warningOf(successor);
+    const claimed = successor.query(fence(2));
+    expect(await Promise.race([warning, claimed])).toContain("may not read pg_locks and pg_stat_activity");
+    await holder("COMMIT");
+    expect((await claimed).rowCount).toBe(1);
   });
 });
 

@@ -44,6 +44,7 @@ DECLARE
   wake timestamptz;
   former record;
   is_next boolean := false;
+  forbidden text;
   has_warned boolean := false;
 BEGIN
   WHILE NOT is_next LOOP
@@ -55,31 +56,37 @@ BEGIN
         wake := CASE WHEN clock_timestamp() < began + patience THEN began + patience
           ELSE clock_timestamp() + current_setting('deadlock_timeout')::interval + '0.1 s' END;
         PERFORM pg_stat_clear_snapshot();
-        FOR former IN
-          SELECT pid, usename, wait_event_type, query_start > began + patience
-            OR (wait_event_type = 'Client' OR query_start IS NULL)
-              AND least(state_change, began) + patience <= clock_timestamp() AS is_overdue
-          FROM pg_stat_activity
-          WHERE datname = current_database() AND pid <> pg_backend_pid() AND pid IN (
-            SELECT pid FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint # row_key) AS k (held)
-            WHERE locktype = 'advisory' AND objsubid = 1 AND granted GROUP BY pid
-            HAVING bool_or(held = stored) AND NOT bool_or(held = own_token) AND (
-              bool_and(held <> stored OR mode = 'ShareLock') OR bool_or(held > stored AND held < own_token)))
-        LOOP
-          BEGIN
-            PERFORM pg_terminate_backend(former.pid) WHERE former.is_overdue;
-            IF clock_timestamp() >= began + patience AND former.wait_event_type IS DISTINCT FROM 'Lock' THEN
-              wake := clock_timestamp() + '0.1 s';
-            END IF;
-          EXCEPTION WHEN insufficient_privilege THEN
-            CONTINUE WHEN has_warned;
-            has_warned := true;
-            RAISE {level} USING ERRCODE = 'TN004', MESSAGE = concat(
-              'tenure: the claim of "', own_resource, '" keeps waiting for a former holder, because the role ',
-              current_user, ' may not end the session ', former.pid, ' of the role ', former.usename,
-              '. Use one role for all holders, or grant pg_signal_backend and pg_read_all_stats');
-          END;
-        END LOOP;
+        BEGIN
+          FOR former IN
+            SELECT pid, usename, wait_event_type, query_start > began + patience
+              OR (wait_event_type = 'Client' OR query_start IS NULL)
+                AND least(state_change, began) + patience <= clock_timestamp() AS is_overdue
+            FROM pg_stat_activity
+            WHERE datname = current_database() AND pid <> pg_backend_pid() AND pid IN (
+              SELECT pid
+              FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint # row_key) AS k (held)
+              WHERE locktype = 'advisory' AND objsubid = 1 AND granted GROUP BY pid
+              HAVING bool_or(held = stored) AND NOT bool_or(held = own_token) AND (
+                bool_and(held <> stored OR mode = 'ShareLock') OR bool_or(held > stored AND held < own_token)))
+          LOOP
+            BEGIN
+              PERFORM pg_terminate_backend(former.pid) WHERE former.is_overdue;
+              IF clock_timestamp() >= began + patience AND former.wait_event_type IS DISTINCT FROM 'Lock' THEN
+                wake := clock_timestamp() + '0.1 s';
+              END IF;
+            EXCEPTION WHEN insufficient_privilege THEN
+              forbidden := concat('end the session ', former.pid, ' of the role ', former.usename,
+                '. Use one role for all holders, or grant pg_signal_backend and pg_read_all_stats');
+            END;
+          END LOOP;
+        EXCEPTION WHEN insufficient_privilege THEN
+          forbidden := 'read pg_locks and pg_stat_activity';
+        END;
+        IF forbidden IS NOT NULL AND NOT has_warned THEN
+          has_warned := true;
+          RAISE {level} USING ERRCODE = 'TN004', MESSAGE = concat('tenure: the claim of "', own_resource,
+            '" keeps waiting for a former holder, because the role ', current_user, ' may not ', forbidden);
+        END IF;
         PERFORM set_config('lock_timeout',
           greatest(1, ceil(extract(epoch FROM least(wake, give_up) - clock_timestamp()) * 1000))::text, true);
         PERFORM pg_advisory_xact_lock(row_key # stored);
