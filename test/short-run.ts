@@ -1,6 +1,6 @@
 /** Selects the slow tests that `npm test` runs. `npm test -- --all` runs all of them. */
 
-/** One process test for each guarantee, given as a file in test/process and a substring of the test's title. */
+/** Process tests of the main guarantees, given as a file in test/process and a substring of the test's title. */
 export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
   // Failover with mutual exclusion, when the old leader has crashed or resumes too late.
   ["group", "replace a killed leader"],
@@ -11,10 +11,6 @@ export const SHORT_RUN: readonly (readonly [file: string, title: string])[] = [
   ["restart", "restarts as the same group"],
   ["membership", "of 3 pods preserves the group"],
   ["membership", "all pods makes the new pods bootstrap"],
-  // An upgrade from the first release, whose peer protocol is incompatible.
-  ["released", "even if the current version ran before"],
-  // A connection flood does not lock out a peer.
-  ["bad-peers", "with a thousand idle connections"],
   // The example worker, through a drain, a crash and a step that outlasts its deadline.
   ["examples", "in python"],
 ];
