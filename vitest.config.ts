@@ -13,10 +13,13 @@ import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION, SOCKETS } from "./test
 const PROCESS_TESTS = ["test/{process,chaos}/**/*.test.ts", "test/unit/adapters/transport/rotation.test.ts"];
 const CLIENT_TESTS = ["test/{clients,bank}/**/*.test.ts"];
 /**
- * Only tests at the lowest priority run beside these. Most keep two cores busy while they renew leases, and the quick
- * start has the fixed waits of its page.
+ * Only tests at the lowest priority run beside these. Most keep two cores busy while they renew leases, the quick
+ * start has the fixed waits of its page, and the routes run six groups with the default lease.
  */
-const CAPACITY_TESTS = ["test/process/{capacity,limits,quick-start}.test.ts", "test/clients/pauses/pauses.test.ts"];
+const CAPACITY_TESTS = [
+  "test/process/{capacity,limits,quick-start,routes/routes}.test.ts",
+  "test/clients/pauses/pauses.test.ts",
+];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";
 /** The cluster tests that break or cordon nodes, and therefore cannot run alongside others. */
 const BREAK_NODES = ["faults", "quorum-loss", "reboot", "restricted", "singleton", "workloads"].map(
