@@ -78,7 +78,7 @@ class Shell {
       mkdirSync(dirname(path), { recursive: true });
       symlinkSync(join(import.meta.dirname, "fixtures", "wiki"), path);
     }
-    for (const name of ["cat", "sed"]) symlinkSync(`/bin/${name}`, join(this.#home, name));
+    for (const name of ["awk", "cat", "sed"]) symlinkSync(`/usr/bin/${name}`, join(this.#home, name));
     symlinkSync(pathOf(tool), join(this.#home, "helm"));
     symlinkSync(ROOT, join(this.#home, "vendor", "tenure"));
     installCommand(this.#home);
@@ -256,7 +256,9 @@ describe.each(["helm3", "helm"] as const)("with %s, the documented recipe", (too
   it.each(["Deployment", "Pod"] as const)("restores the release if a policy rejects its %s", async (kind) => {
     shell.write("values.yaml", { tag: "9" });
     await shell.reject(kind);
-    const output = await shell.run(DEFINITIONS + recipe("adopt"));
+    // An upgrade without the deletion fails, and must not become the revision to restore.
+    const attempt = kind === "Deployment" ? "upgrade --no-hooks\n" : "";
+    const output = await shell.run(DEFINITIONS + attempt + recipe("adopt"));
     await shell.reject("none");
     expect(output).toMatch(RESTORED);
     const restored = await shell.deployment();
