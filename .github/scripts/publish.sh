@@ -36,7 +36,8 @@ request() { curl --fail-with-body --silent --show-error "$@"; }
 check() {
   local tag
   tag=$(name .tag)
-  [[ ${GITHUB_REF_NAME:?} == "$tag" ]] || fail "the tag is $GITHUB_REF_NAME, but the version in package.json needs $tag"
+  [[ ${GITHUB_REF_TYPE:-} == branch || ${GITHUB_REF_NAME:?} == "$tag" ]] ||
+    fail "the tag is $GITHUB_REF_NAME, but the version in package.json needs $tag"
   [[ ${GITHUB_REPOSITORY:?} == "$repository" ]] ||
     fail "the artifacts belong to $repository: run \`npm run set-owner -- $GITHUB_REPOSITORY\`, and commit the changes"
 }
@@ -44,7 +45,8 @@ check() {
 # Pushes an image or a chart unless its tag exists, and signs what the tag refers to.
 push_and_sign() { # reference, command...
   local digest
-  digest=$(lookup 'MANIFEST_UNKNOWN|NAME_UNKNOWN' crane digest "$1:$version")
+  # A registry may deny access to a package that does not exist yet. If the package does exist, it denies the push too.
+  digest=$(lookup 'MANIFEST_UNKNOWN|NAME_UNKNOWN|DENIED' crane digest "$1:$version")
   if [[ -z $digest ]]; then
     "${@:2}"
     digest=$(crane digest "$1:$version")

@@ -29,6 +29,8 @@ jobs:
         with: { cache-binary: false }
       - run: npm run tools -- helm
       - run: npm run release
+      # In this job, so that a manual run reports a wrong owner before there is a tag.
+      - run: .github/scripts/publish.sh check
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with: { name: release, path: dist/release, if-no-files-found: error }
 
@@ -55,7 +57,6 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { name: release, path: dist/release }
-      - run: .github/scripts/publish.sh check
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with: { node-version: 24, package-manager-cache: false }
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0

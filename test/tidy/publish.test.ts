@@ -56,6 +56,7 @@ async function run(step: string, first: string, later = "true", settings: object
 describe.skipIf(spawnSync("jq", ["--version"]).status !== 0)("publish.sh (needs jq)", () => {
   describe.each([
     ["image", "MANIFEST_UNKNOWN", /^crane push image fake\/a\/tenure:1\.0\.0\n/u],
+    ["image", "DENIED", /^crane push /u],
     ["charts", "NAME_UNKNOWN", /^helm push charts\/tenure-1\.0\.0\.tgz oci:\/\/fake\/a\/charts\n/u],
     ["npm_packages", "npm error code E404", /^npm publish --registry fake --access public \.\/files/u],
     ["python_package", "curl: (22) The requested URL returned error: 404", /^twine upload .*--repository-url fake /u],
@@ -97,6 +98,7 @@ describe.skipIf(spawnSync("jq", ["--version"]).status !== 0)("publish.sh (needs 
   it.each([
     [{ GITHUB_REF_NAME: "v1.0.1" }, "needs v1.0.0"],
     [{ GITHUB_REPOSITORY: "b/fork" }, "npm run set-owner -- b/fork"],
+    [{ GITHUB_REF_TYPE: "branch", GITHUB_REF_NAME: "main", GITHUB_REPOSITORY: "A/tenure" }, "set-owner -- A/tenure"],
   ])("refuses a run with %j", async (setting, message) => {
     const { status, stderr } = await run("check", "true", "true", { ...SETTINGS, ...setting });
     expect(stderr).toContain(message);
