@@ -82,7 +82,7 @@ jobs:
   # The test workflow again, with every released version and every seed of the samples.
   full-size:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }
