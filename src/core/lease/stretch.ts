@@ -124,7 +124,7 @@ export class LeaseStretch {
   /** Records a stall, and returns whether stalls have been recurring for longer than a first stretch lasts. */
   #remember(recurringMs: number, now: MonotonicMs): boolean {
     const knownSince = now - this.#stalls.lastAt < this.#memoryMs ? this.#stalls.firstAt : now;
-    this.#stalls.firstAt = Math.min(knownSince, now - recurringMs);
+    this.#stalls.firstAt = Math.min(knownSince, now - Math.min(recurringMs, this.#memoryMs));
     this.#stalls.lastAt = now;
     return now - this.#stalls.firstAt >= this.#holdMs;
   }

@@ -59,6 +59,13 @@ describe("LeaseStretch", () => {
     expect(second.reportAt(monotonicMs(300_000 + 5 * D))).toBeNull();
   });
 
+  it("sends a valid report after it has received the largest one that the protocol allows", () => {
+    const stretch = new LeaseStretch(TIMING);
+    stretch.observeReport({ delayMs: 1_500, recurringMs: Number.MAX_SAFE_INTEGER }, monotonicMs(0));
+    stretch.observeDelay(1_500, monotonicMs(10_000), true);
+    expect(stretch.reportAt(monotonicMs(10_000))?.recurringMs).toSatisfy(Number.isSafeInteger);
+  });
+
   it("does not count the cover of an early handover as a stall", () => {
     const stretch = new LeaseStretch(TIMING);
     stretch.cover(4 * D, monotonicMs(0));
