@@ -334,7 +334,9 @@ export class ApplicationActivity {
    */
   isStartingToPoll(now: MonotonicMs): boolean {
     const isNew = this.#isFirstRun && this.#timeoutMs < Infinity;
-    return isNew && this.#polledMs(now) >= this.#timing.heartbeatIntervalMs && this.hasOnlyAnonymousRequests(now);
+    // A few requests by hand must not count until they time out.
+    const minPolledMs = Math.max(this.#timing.heartbeatIntervalMs, this.idleMs(now) / 2);
+    return isNew && this.#polledMs(now) >= minPolledMs && this.hasOnlyAnonymousRequests(now);
   }
 
   /** Whether a process in this pod has requested the lock recently, however rarely it does so. */

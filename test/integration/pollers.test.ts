@@ -286,6 +286,20 @@ it("leadership stays in one pod if slow pollers without a client ID send two req
   expect(workers).toBe(1);
 });
 
+it("two requests in a preferred pod do not take leadership from an anonymous poller", async () => {
+  const options = { ...DEFAULTS, priorityTakeoverDelayMs: 5_000 };
+  const world = await NodeWorld.formed(2, options);
+  void new Poller(world, world.leader(), CALLERS["no client ID"], 250);
+  await world.add(2, { ...options, priority: 10 });
+  await world.run(30_000, HEARTBEAT_MS);
+  const start = world.events.length;
+  const curl = new Poller(world, 2, CALLERS["no client ID"], 1_000);
+  await world.run(1_500);
+  curl.isStopped = true;
+  await world.run(25_000, HEARTBEAT_MS);
+  expect(holdersSince(world, start)).toEqual([]);
+});
+
 /** Runs a poller with a client ID in a follower for ten rounds, while every pod has a health check of `/leader`. */
 async function besideHealthChecks(intervalMs: number): Promise<{ world: NodeWorld; poller: Poller }> {
   const world = await NodeWorld.formed(3, DEFAULTS);
