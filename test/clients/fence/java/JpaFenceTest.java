@@ -372,6 +372,32 @@ final class JpaFenceTest extends DatabaseTest {
     }
 
     @Test
+    void refusesToDropAnEarlierChangeWhenTheSessionIsCleared() throws Exception {
+        try (EntityManager view = entities) {
+            view.find(Account.class, 1).balance += 5;
+            assertRefused("detached without a flush", () -> fenced(view::clear));
+            view.find(Account.class, 1).balance += 10;
+            fenced(() -> {
+                view.flush();
+                view.clear();
+            });
+            Account merged = view.find(Account.class, 1);
+            merged.balance += 100;
+            fenced(() -> {
+                view.clear();
+                view.merge(merged);
+            });
+            Account discarded = view.find(Account.class, 1);
+            discarded.balance += 5;
+            fenced(() -> {
+                view.refresh(discarded);
+                view.clear();
+            });
+        }
+        assertEquals("110", balanceOf(1));
+    }
+
+    @Test
     void skipsAnEntityWithoutATable() throws Exception {
         try (EntityManager view = entities) {
             view.createNativeQuery("SELECT 1 AS id, count(*) AS total FROM account", Summary.class).getSingleResult();

@@ -130,6 +130,7 @@ final class EntityRefresh {
         boolean isTrackedAsClean = has(entity, HAS_DIRTY_ATTRIBUTES) && !is(entity, HAS_DIRTY_ATTRIBUTES);
         int version = !is(persister, "isVersioned") ? -1
                 : (int) call(persister, has(persister, VERSION_INDEX) ? VERSION_INDEX : "getVersionProperty");
+        int conflicts = history.conflicts.size();
         for (int i = 0; i < types.length; i++) {
             // The application may rely on the version to reject a change that it has computed from the earlier state.
             if (i == version && loaded != null) continue;
@@ -143,6 +144,8 @@ final class EntityRefresh {
             merge(name + "." + names[i], types[i], base, current, i, value);
             if (current[i] != before) call(persister, "setPropertyValue", entity, i, current[i]);
         }
+        // A conflicting change can only be discarded.
+        if (history.conflicts.size() == conflicts && hasPendingChanges()) watchPendingChanges();
         if (!isChanged) return;
         if (isTrackedAsClean) call(entity, "$$_hibernate_clearDirtyAttributes");
         // The application's callback may derive transient fields, or overwrite a pending change.
@@ -246,6 +249,28 @@ final class EntityRefresh {
         // The application can still discard its change, by refreshing or detaching the entity before it is saved.
         addConflict(path, () -> call(entry, "getLoadedState") != loaded || isManaged());
         return false;
+    }
+
+    /** A flush here would keep the application from discarding its change, but programs for 0.9.0 may expect one. */
+    private void watchPendingChanges() {
+        Log.warnOnce("pending", name + " was modified before join, which does not flush. Flush the EntityManager "
+                + "before you clear it, or use the same rows through JDBC");
+        Object[] pending = array(persister, "getPropertyValues", entity);
+        int[] dirty = (int[]) call(persister, "findDirty", pending, loaded, entity, values.session);
+        if (dirty == null) return;
+        String problem = name + " was modified before join, and detached without a flush or a refresh";
+        history.conflicts.add(new Risk(problem, () -> {
+            boolean isFlushed = call(entry, "getLoadedState") != loaded;
+            if (isFlushed || call(values.context, "getEntry", entity) != null) return false;
+            // The application may have merged the entity, or deleted its row.
+            Object saved = call(values.session, "internalLoad", name, copyId(), true, true);
+            if (saved == null) return false;
+            saved = call(values.context, "unproxyAndReassociate", saved);
+            Object[] stored = array(persister, "getPropertyValues", saved);
+            Object[] current = array(persister, "getPropertyValues", entity);
+            return Arrays.stream(dirty).anyMatch(i ->
+                    values.isSame(types[i], current[i], pending[i]) && values.isSame(types[i], stored[i], loaded[i]));
+        }));
     }
 
     private void addConflict(String path, BooleanSupplier isSaved) {

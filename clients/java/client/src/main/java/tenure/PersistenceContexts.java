@@ -26,7 +26,7 @@ final class PersistenceContexts {
 
         /** Whether the rows of each entity name can be selected. The result of a native query may have no table. */
         final transient Map<Object, Boolean> isReadable = new HashMap<>();
-        /** Changes from before the latest join that would overwrite those of another transaction. */
+        /** Changes from before the latest join that would be lost, or overwrite those of another transaction. */
         final transient List<Risk> conflicts = new ArrayList<>();
         /** Objects that Hibernate no longer saves, although the application may still refer to them. */
         final transient List<Risk> abandoned = new ArrayList<>();
