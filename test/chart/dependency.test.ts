@@ -50,7 +50,7 @@ describe("a parent chart", () => {
     });
     const volumes = at(podSpecOf(deployment), "volumes") as readonly object[];
     expect(volumes.map((volume) => at(volume, "name"))).toEqual(["tenure-data", "tenure-token", "tenure-tls"]);
-    expect(rendering.all("ConfigMap").map(({ metadata }) => metadata.name)).toEqual(["app-tenure-test-script"]);
+    expect(rendering.all("ConfigMap").map(({ metadata }) => metadata.name)).toEqual(["app-tenure-test-holder"]);
   });
 
   it("gets the supporting objects, which select its pods by tenure.podLabels", () => {

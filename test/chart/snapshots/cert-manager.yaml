@@ -388,7 +388,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: app-test-script
+  name: app-test-holder
   namespace: default
   labels:
     app.kubernetes.io/instance: app
@@ -456,5 +456,5 @@ spec:
         - { name: script, mountPath: /opt/test, readOnly: true }
   volumes:
     - name: script
-      configMap: { name: app-test-script }
+      configMap: { name: app-test-holder }
 

@@ -1,12 +1,10 @@
 {{- include "tenure.accept" . -}}
 {{- if .Values.tests.enabled -}}
 {{- $name := printf "%s-test-holder" (include "tenure.fullname" .) -}}
-{{- /* With the pod's name, `helm test --logs` would print the log once for each hook. */ -}}
-{{- $script := printf "%s-test-script" (include "tenure.fullname" .) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "tenure.metadata" (list . $script) | nindent 2 }}
+  {{- include "tenure.metadata" (list . $name) | nindent 2 }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -46,5 +44,5 @@ spec:
         - { name: script, mountPath: /opt/test, readOnly: true }
   volumes:
     - name: script
-      configMap: { name: {{ $script }} }
+      configMap: { name: {{ $name }} }
 {{- end }}
