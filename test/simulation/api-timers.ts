@@ -16,12 +16,6 @@ interface Timer {
 
 /** The process whose handler is running, and which therefore owns new timers. */
 let current: NodeProcess | null = null;
-let isSimulating = false;
-
-/** Whether a request handler may set timers. */
-export function areTimersSimulated(): boolean {
-  return isSimulating;
-}
 
 export function runAs(sidecar: NodeProcess, handler: () => void): void {
   const previous = current;
@@ -58,11 +52,9 @@ export function withSimulatedTimers<T>({ scheduler, fail }: Environment, work: (
       Promise.resolve().then(task).catch(fail);
     },
   });
-  isSimulating = true;
   try {
     return work();
   } finally {
-    isSimulating = false;
     Object.assign(globalThis, { setTimeout, clearTimeout, queueMicrotask });
   }
 }

@@ -1,6 +1,7 @@
 /** The state and services of a `World` that are shared by its machines, ports and fault injectors. */
 import type { MemoryGroupLease, RequestTiming } from "./ports/memory-group-lease.ts";
 import type { Scheduler } from "./scheduler.ts";
+import type { pollForRenewal } from "./renewal-poll.ts";
 import type { Prng } from "./prng.ts";
 import type { InvariantChecker } from "./invariants/checks.ts";
 import type { SimulatedDns } from "./dns.ts";
@@ -36,6 +37,8 @@ export interface Environment {
   readonly spectator: Spectator;
   /** Whether faults may be injected now. */
   isFaultPhase: boolean;
+  /** Is set only while a seed runs. The shipped handler needs simulated global timers, and cannot run in a browser. */
+  pollForRenewal?: typeof pollForRenewal;
   /** Reports that a sidecar has exited on its own, so that the world schedules a restart. */
   readonly onExit: (machine: Machine) => void;
   /** Reports that a node was elected or became the holder, which may trigger a follow-up fault. */

@@ -6,7 +6,6 @@
  */
 import { type HolderMs, holderMs } from "../../src/base/types.ts";
 import type { LeaderResponse, PollTerms } from "../../src/ports/application.ts";
-import { areTimersSimulated } from "./api-timers.ts";
 import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
 import { deadlineOnHolderClock, requestExtension } from "./deadlines.ts";
@@ -15,7 +14,6 @@ import { NodeProcess } from "./node-process.ts";
 import { ApplicationProcesses } from "./processes.ts";
 import type { RequestTiming } from "./ports/memory-group-lease.ts";
 import { drainMicrotasks } from "./microtasks.ts";
-import { pollForRenewal } from "./renewal-poll.ts";
 import { Requests } from "./requests.ts";
 import { Disk } from "./ports/storage-port.ts";
 import type { Environment } from "./environment.ts";
@@ -303,8 +301,8 @@ export class Machine {
   #awaitRenewal(sidecar: NodeProcess, process: Application, previous: LeaderResponse): void {
     const { name } = process;
     if (name === null || !this.#terms.acceptsStretch || process.renewalPoll?.sidecar === sidecar) return;
-    const { isFaultPhase, counters } = this.#env;
-    if (!isFaultPhase || counters.renewalAwaited >= MAX_RENEWAL_POLLS || !areTimersSimulated()) return;
+    const { isFaultPhase, counters, pollForRenewal } = this.#env;
+    if (!isFaultPhase || counters.renewalAwaited >= MAX_RENEWAL_POLLS || pollForRenewal === undefined) return;
     this.#env.scheduler.after(0, () => {
       if (sidecar.ended || this.paused || process.ended || process.renewalPoll?.sidecar === sidecar) return;
       const sentAt = this.holderNow();

@@ -1,5 +1,6 @@
 /** Runs one seed and returns its outcome. Equal seeds give equal outcomes. */
 import { withSimulatedTimers } from "./api-timers.ts";
+import { pollForRenewal } from "./renewal-poll.ts";
 import { type LivenessResult, checkLiveness, checkRecovery } from "./liveness.ts";
 import { injectResidualFaults } from "./residual-faults.ts";
 import { Prng } from "./prng.ts";
@@ -52,6 +53,7 @@ export function play(world: World): LivenessResult {
   const jobs = swarm.maxJobs > 0 ? new JobSchedule(world) : null;
   const faults = new FaultInjector(env);
   world.faults = faults;
+  env.pollForRenewal = pollForRenewal;
   try {
     return withSimulatedTimers(env, () => {
       clients.start();
