@@ -119,12 +119,7 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
       programs: [programs.poller, programs.poller, programs.poller],
     });
     for (const fault of [OVERLAP, LATE, { ...OVERLAP, kind: "partition" } as const]) {
-      const depositor = (): number => bank.pods.findIndex(({ worker }) => worker.isStopped);
-      for (const { worker } of bank.pods) worker.stopsAt = (point) => point === "committed";
-      await bank.until("the leader to deposit", () => depositor() >= 0);
-      const pod = depositor();
-      for (const { worker } of bank.pods) worker.proceed();
-      await inject(bank, { ...fault, pod });
+      await inject(bank, { ...fault, pod: "first" });
     }
     expect((await bank.audit()).lost).toBe(0);
     expect(bank.journal.errors).toContainEqual(expect.stringContaining("is superseded by"));

@@ -11,8 +11,8 @@ const REQUESTS = 6;
 
 export interface Fault {
   readonly kind: "pause" | "partition" | "kill" | "roll";
-  /** The ordinal of the pod. */
-  readonly pod: number;
+  /** The ordinal of the pod, or whichever pod reaches the point first. Among pollers, only the leader ever does. */
+  readonly pod: number | "first";
   /** The first deposit of a hold claims the fence, and the second only checks it. */
   readonly deposit: number;
   readonly point: Point;
@@ -51,10 +51,10 @@ export function faultAt(index: number, pods: number): Fault {
 
 /** Injects and heals a fault. Rejects unless the other pods take over, and every pod deposits again afterwards. */
 export async function inject(bank: Bank, fault: Fault): Promise<void> {
-  const pod = bank.pods[fault.pod];
-  if (pod === undefined) throw new Error(`there is no pod ${fault.pod}`);
   try {
-    await aim(bank, pod, fault);
+    const pod = fault.pod === "first" ? await aimAtFirst(bank, fault) : bank.pods[fault.pod];
+    if (pod === undefined) throw new Error(`there is no pod ${fault.pod}`);
+    if (fault.pod !== "first") await aim(bank, pod, fault);
     await INJECTORS[fault.kind](bank, pod, fault);
     for (const { worker } of bank.pods) worker.proceed();
     await bank.untilWorking();
@@ -83,6 +83,18 @@ async function aim(bank: Bank, { worker, options }: Pod, { point, deposit, reque
     return false;
   };
   await bank.until("the worker to reach the point", () => (request === 0 ? worker.isStopped : requests === request));
+}
+
+/** Resolves with the first pod whose worker stops at the fault's point. */
+async function aimAtFirst(bank: Bank, { point, deposit }: Fault): Promise<Pod | undefined> {
+  for (const { worker } of bank.pods) {
+    worker.proceed();
+    worker.stopsAt = (reached) => reached === point && worker.deposit === deposit;
+  }
+  await bank.until("a worker to reach the point", () => bank.pods.some(({ worker }) => worker.isStopped));
+  const first = bank.pods.find(({ worker }) => worker.isStopped);
+  for (const pod of bank.pods) if (pod !== first) pod.worker.proceed();
+  return first;
 }
 
 const INJECTORS: Record<Fault["kind"], (bank: Bank, pod: Pod, fault: Fault) => Promise<void>> = {
