@@ -17,7 +17,7 @@ const CLIENT_TESTS = ["test/{clients,bank}/**/*.test.ts"];
  * start has the fixed waits of its page, and the routes run six groups with the default lease.
  */
 const CAPACITY_TESTS = [
-  "test/process/{capacity,limits,quick-start,routes/routes}.test.ts",
+  "test/process/{bad-peers,capacity,limits,quick-start,routes/routes}.test.ts",
   "test/clients/pauses/pauses.test.ts",
 ];
 const CLUSTER_TESTS = "test/cluster/**/*.test.ts";

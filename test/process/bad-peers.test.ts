@@ -3,7 +3,7 @@
  * and counted. The leader must keep its tenure without a single 503, and memory must stay bounded.
  */
 import { connect, type Socket } from "node:net";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
 import { rawFrame, RawPeer } from "../support/raw-peer.ts";
 import type { Sidecar } from "../support/sidecar.ts";
@@ -35,8 +35,11 @@ afterEach(async () => {
 });
 
 afterAll(async () => {
-  await guard.stop();
-  await group.stop();
+  try {
+    await guard.stop();
+  } finally {
+    await group.stop();
+  }
 });
 
 function follower(): Sidecar {
@@ -193,6 +196,7 @@ describe("unknown clients on the peer port", () => {
     const peer = follower();
     await peer.crash();
     const flood = setInterval(() => idle.push(...dialMany(holder.ports.peers, 10)), 5);
+    onTestFinished(() => clearInterval(flood));
     await group.startMember(peer.name);
     await connectedTo(peer.name);
     clearInterval(flood);
