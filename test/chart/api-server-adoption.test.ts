@@ -232,6 +232,10 @@ describe("under a policy that rejects tenure, a documented recipe restores", () 
     const install = `helm install ${release} vendor/shop --create-namespace --set deploymentName=${deploymentName}`;
     expect(await shell.run(install)).toMatch(SUCCESS);
     const spec = at(await shell.deployment(deploymentName), "spec");
+    // An earlier upgrade has failed, and must not become the revision to restore.
+    await shell.reject("Deployment");
+    const attempt = await shell.run(`helm upgrade ${release} vendor/shop --reuse-values -f tenure.yaml --no-hooks`);
+    expect(attempt).toContain("UPGRADE FAILED");
     await shell.reject(kind);
     const script = name === "hub" ? recipe(name, "examples/kubernetes/README.md") : recipe(name);
     expect(await shell.run(script)).toMatch(RESTORED);
