@@ -141,6 +141,7 @@ export default defineConfig({
           fileParallelism: false,
           maxConcurrency: 12,
           testTimeout: 300_000,
+          hookTimeout: 120_000,
           sequence: { groupOrder: 4 },
         },
       },
