@@ -115,7 +115,8 @@ const stall: Fault = async (pods, task, route) => {
     await delay(stallMs);
     sidecar.resume();
     thaw();
-    await delay(800);
+    // With a constant gap, each stall could begin just after a heartbeat, and delay the next one too little to count.
+    await delay(route.isScheduled ? 800 : 800 + ((110 * round) % 400));
   }
   const after = await pods.next("work after the stalls", ({ event }) => event === "done");
   pods.outages.push([task, after]);
