@@ -62,7 +62,7 @@ export class Peers {
     const members = [...this.#dueMembers(now), ...transient].filter(({ name }) => name !== this.#self);
     this.#peerNames = new Set(members.map(({ name }) => name));
     for (const name of this.#contacts.keys()) if (!this.#peerNames.has(name)) this.#contacts.delete(name);
-    this.#transport.setPeers(members);
+    this.#transport.setPeers(members, standbyMembers(this.#membership()));
   }
 
   /** Keeps a connection to the peer for the next TRANSIENT_TTL_MS, so that messages can be exchanged. */
@@ -151,4 +151,11 @@ function wantedMembers({ self, configuration, committedConfiguration }: Membersh
   const voters = [...configuration.voters, ...committedConfiguration.voters];
   if (voters.every(({ id }) => id !== self.id)) return voters;
   return [...voters, ...configuration.learners, ...committedConfiguration.learners];
+}
+
+/** A learner and a voter exchange no messages unless one is the leader, and no election depends on their connection. */
+function standbyMembers(membership: Membership | null): readonly Member[] {
+  if (membership === null) return [];
+  const { voters, learners } = membership.configuration;
+  return learners.some(({ id }) => id === membership.self.id) ? voters : learners;
 }

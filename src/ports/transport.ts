@@ -60,6 +60,8 @@ export const MIN_PROTOCOL_REVISION_SNAPSHOT_PLEDGE = 7;
 export const MIN_PROTOCOL_REVISION_EARLY_HANDOVER = 8;
 /** An older leader would remove a member that is still draining. */
 export const MIN_PROTOCOL_REVISION_DRAINING = 8;
+/** An older acceptor would close a connection that is pinged only every STANDBY_PING_TICKS. */
+export const MIN_PROTOCOL_REVISION_STANDBY = 8;
 /**
  * The backward-compatible revision of the peer protocol. It increases whenever senders need to know that a field or
  * kind is supported. Revision 0 rejects everything except the original fields of protocol 4. Later revisions ignore
@@ -113,9 +115,9 @@ export interface Transport {
   setLocal(local: LocalPeer): void;
   /**
    * Sets the peers to stay connected to, excluding this node. Each is dialled at the address that it last connected
-   * from or advertised, and otherwise at the address given here.
+   * from or advertised, and otherwise at the address given here. Idle `standby` peers are pinged rarely.
    */
-  setPeers(peers: readonly Member[]): void;
+  setPeers(peers: readonly Member[], standby?: readonly Member[]): void;
   /**
    * Probes an address and records the location of the peer found there. Resolves to null if nothing is listening, or if
    * the listener belongs to another Service or could not be in this node's group. Never rejects.

@@ -75,8 +75,8 @@ export class Dialler {
     return !this.#isStopped && this.#connection !== null && this.#connection.send(frame);
   }
 
-  tick(): void {
-    this.#connection?.tick();
+  tick(isStandby: boolean): void {
+    this.#connection?.tick(isStandby);
   }
 
   /** Keeps dialling until `stop` is called. Resolves when the last connection has closed. */

@@ -11,7 +11,7 @@ import {
   MAX_FRAME_BYTES,
   MAX_HANDSHAKE_FRAME_BYTES,
   PEER_PING_INTERVAL_MS,
-  PEER_PING_TIMEOUT_MS,
+  STANDBY_PING_TICKS,
 } from "../../base/limits.ts";
 import type { PeerMessage } from "../../ports/transport.ts";
 import type { Member } from "../../core/raft/entry.ts";
@@ -58,8 +58,8 @@ export interface InboundOptions {
 }
 
 const PONG = encode({ kind: "pong" });
-/** In ticks of PEER_PING_INTERVAL_MS. The limit is doubled because an idle dialler pings only on every second tick. */
-const MAX_IDLE_TICKS = 2 * Math.ceil(PEER_PING_TIMEOUT_MS / PEER_PING_INTERVAL_MS) + 1;
+/** The longest silence of a live dialler, with a margin for a stall. */
+const MAX_IDLE_MS = (STANDBY_PING_TICKS + 2) * PEER_PING_INTERVAL_MS;
 
 export class InboundConnection {
   readonly #options: InboundOptions;
@@ -91,8 +91,8 @@ export class InboundConnection {
   /** Called every PEER_PING_INTERVAL_MS. The dialler sends pings, so an idle connection is considered dead. */
   tick(): void {
     if (isExpired(this.#options.tls?.certificate)) this.end();
-    if (this.#connection.tick() < MAX_IDLE_TICKS) return;
-    this.fail(new TenureError("peer_timeout", `no message or ping received for over ${2 * PEER_PING_TIMEOUT_MS} ms`));
+    if (this.#connection.tick() * PEER_PING_INTERVAL_MS <= MAX_IDLE_MS) return;
+    this.fail(new TenureError("peer_timeout", `no message or ping received for over ${MAX_IDLE_MS} ms`));
   }
 
   end(): void {

@@ -11,13 +11,16 @@ import type { TLSSocket } from "node:tls";
 import { unreachable } from "../../base/assert.ts";
 import { TenureError } from "../../base/errors.ts";
 import {
+  IDLE_PING_TICKS,
   MAX_HANDSHAKE_FRAME_BYTES,
   MAX_PEER_QUEUE_BYTES,
   PEER_CLOSE_TIMEOUT_MS,
   PEER_CONNECT_TIMEOUT_MS,
   PEER_HANDSHAKE_TIMEOUT_MS,
+  STANDBY_PING_TICKS,
 } from "../../base/limits.ts";
 import type { PeerAddress } from "../../ports/discovery.ts";
+import { MIN_PROTOCOL_REVISION_STANDBY } from "../../ports/transport.ts";
 import { isExpired, validateCertificate, chainErrorOf } from "./certificate.ts";
 import { decodeAcceptorFrame, decodeHandshakeResponse, encode } from "./codec.ts";
 import { Connection } from "./connection.ts";
@@ -158,10 +161,11 @@ export class OutboundConnection {
   }
 
   /** Called every PEER_PING_INTERVAL_MS. */
-  tick(): void {
+  tick(isStandby: boolean): void {
     if (this.#state.phase !== "ready") return;
+    const isRare = isStandby && this.#state.peer.protocolRevision >= MIN_PROTOCOL_REVISION_STANDBY;
     if (isExpired(this.#state.certificate)) this.#state.connection.end();
-    else this.#state.pings.tick();
+    else this.#state.pings.tick(isRare ? STANDBY_PING_TICKS : IDLE_PING_TICKS);
   }
 
   /** Closes within PEER_CLOSE_TIMEOUT_MS: gracefully if ready, after TLS if that is in progress, else immediately. */

@@ -20,10 +20,10 @@ type Writer = Pick<Connection<object>, "write" | "endWith" | "fail">;
 export class Pings {
   readonly #connection: Writer;
   readonly #onRoundTrip: (durationMs: number) => void;
-  #isDue = false;
   /** The send time of the outstanding ping, or null. */
   #sentAtMs: number | null = null;
-  #missedTicks = 0;
+  /** The ticks since the last ping or pong. */
+  #ticks = 0;
 
   constructor(connection: Writer, onRoundTrip: (durationMs: number) => void) {
     this.#connection = connection;
@@ -32,26 +32,24 @@ export class Pings {
 
   /** Writes a frame, followed by a ping if one is due. Returns false if the connection is closing. */
   write(frame: Buffer): boolean {
-    if (!this.#isDue) return this.#connection.write(frame);
+    if (this.#ticks === 0 || this.#sentAtMs !== null) return this.#connection.write(frame);
     if (!this.#connection.write(Buffer.concat([frame, PING]))) return false;
-    this.#isDue = false;
+    this.#ticks = 0;
     this.#sentAtMs = performance.now();
     return true;
   }
 
   /**
-   * Called every PEER_PING_INTERVAL_MS. A due ping is sent with the next message, or alone on the next tick.
-   * Piggybacking saves CPU, because waking an idle process costs more than handling the ping.
+   * Called every PEER_PING_INTERVAL_MS. After one tick, a ping is sent with the next message, and after `idleTicks`
+   * alone. Piggybacking saves CPU, because waking an idle process costs more than handling the ping.
    */
-  tick(): void {
+  tick(idleTicks: number): void {
+    this.#ticks += 1;
     if (this.#sentAtMs === null) {
-      this.#missedTicks = 0;
-      if (this.#isDue) this.write(EMPTY);
-      this.#isDue = this.#sentAtMs === null;
+      if (this.#ticks >= idleTicks) this.write(EMPTY);
       return;
     }
-    this.#missedTicks += 1;
-    if (this.#missedTicks < MAX_MISSED_TICKS || performance.now() - this.#sentAtMs < PEER_PING_TIMEOUT_MS) return;
+    if (this.#ticks < MAX_MISSED_TICKS || performance.now() - this.#sentAtMs < PEER_PING_TIMEOUT_MS) return;
     this.#connection.fail(new TenureError("peer_timeout", `no pong received within ${PEER_PING_TIMEOUT_MS} ms`));
   }
 
@@ -61,6 +59,7 @@ export class Pings {
     }
     const durationMs = performance.now() - this.#sentAtMs;
     this.#sentAtMs = null;
+    this.#ticks = 0;
     this.#onRoundTrip(durationMs);
   }
 }

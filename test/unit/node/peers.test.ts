@@ -1,4 +1,5 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { monotonicMs } from "../../../src/base/types.ts";
 import { Peers } from "../../../src/node/peers.ts";
 import { memberAt } from "../../support/cluster.ts";
 
@@ -11,4 +12,16 @@ it("does not follow a redirect loop between two members that name each other as 
     [peers.shouldFollowRedirect(one, two), peers.shouldFollowRedirect(two, three)],
     "the next search round",
   ).toEqual([true, true]);
+});
+
+it.each([
+  ["a voter", 0, [3, 4]],
+  ["a learner", 3, [0, 1, 2]],
+])("puts only the connections between learners and voters on standby, in %s", (_role, own, standby) => {
+  const transport = { setPeers: vi.fn(), connectedId: () => null, hostOf: () => null };
+  const configuration = { voters: [0, 1, 2].map((nth) => memberAt(nth)), learners: [memberAt(3), memberAt(4)] };
+  const self = memberAt(own);
+  const membership = { self, isLeader: false, configuration, committedConfiguration: configuration };
+  new Peers(self.name, transport, () => membership).syncConnections(monotonicMs(0));
+  expect(transport.setPeers.mock.lastCall?.[1]).toEqual(standby.map((nth) => memberAt(nth)));
 });

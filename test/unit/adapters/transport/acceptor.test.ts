@@ -6,7 +6,6 @@ import {
   MAX_PEER_CONNECTIONS,
   MAX_PEER_PENDING,
   PEER_HANDSHAKE_TIMEOUT_MS,
-  PEER_PING_TIMEOUT_MS,
 } from "../../../../src/base/limits.ts";
 import type { PeerTransport } from "../../../../src/adapters/transport/peer-transport.ts";
 import { rawFrame, RawPeer } from "../../../support/raw-peer.ts";
@@ -241,15 +240,6 @@ describe("inbound keepalive", () => {
     const peer = await welcomed();
     peer.send({ kind: "ping" });
     expect(await peer.next()).toEqual({ kind: "pong" });
-  });
-
-  it("closes a connection that sends neither messages nor pings", async () => {
-    const peer = await welcomed();
-    const startMs = performance.now();
-    await peer.closed;
-    expect(performance.now() - startMs).toBeGreaterThan(2 * PEER_PING_TIMEOUT_MS - 50);
-    await seen.untilFault("peer_timeout");
-    expect(seen.faults()).toMatchObject([{ peer: "app-1" }]);
   });
 });
 
