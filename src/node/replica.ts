@@ -125,6 +125,8 @@ export class Replica {
   #ticketPolicy: TicketPolicy | undefined;
   readonly #unsent: UnsentMessages;
   #nextDiskProbeAtMs = -Infinity;
+  /** The lease duration that this pod requested in its last batch, or 0 if it was not the Raft leader. */
+  #requestedLeaseMs = 0;
   /** The features that have entered the group. */
   #features: readonly Hooks[] = [];
   #isStopped = false;
@@ -292,6 +294,7 @@ export class Replica {
       }
     }
     this.#watchHolder(now);
+    this.#watchStretch(now);
     // After a handover, a feature can send its state directly behind the handover message.
     for (const feature of this.#features) feature.afterBatch?.(batch, now);
     this.changes.wake();
@@ -329,6 +332,14 @@ export class Replica {
     if (seen === null) return;
     this.#options.pod.backoff.onTenure(seen.holder, released, now.monotonicMs);
     this.#options.observe({ kind: "tenureSeen", ...seen });
+  }
+
+  #watchStretch(now: Now): void {
+    const { role, leaderLeaseMs } = this.core.lockView(now);
+    const previousMs = Math.max(this.#requestedLeaseMs, this.#options.node.timing.leaseDurationMs);
+    this.#requestedLeaseMs = role === "leader" ? Math.round(leaderLeaseMs) : 0;
+    if (this.#requestedLeaseMs > previousMs)
+      this.#options.observe({ kind: "leaseStretched", leaseMs: this.#requestedLeaseMs });
   }
 
   // Renewing the group lease

@@ -46,6 +46,7 @@ export type ElectionEvent =
   /** This node holds the lock. With `isForNextPoll`, it has only replaced the expired token of a slow poller. */
   | { readonly kind: "holding"; readonly term: Term; readonly token: FencingToken; readonly isForNextPoll?: true }
   | { readonly kind: "renewed" }
+  | { readonly kind: "leaseStretched"; readonly leaseMs: number }
   | { readonly kind: "lapsed"; readonly term: Term; readonly token: FencingToken }
   | { readonly kind: "released"; readonly term: Term; readonly token: FencingToken }
   /** This node learned of a new holder after knowing of none for `leaderlessMs` (null for the first since startup). */

@@ -65,6 +65,17 @@ describe("a starved group", () => {
   });
 });
 
+it("reports a stretch once, on the leader", async () => {
+  const world = await settled(3);
+  const reports = () => world.events.filter(({ event }) => event.kind === "leaseStretched").map(({ event }) => event);
+  expect(reports()).toEqual([]);
+  await stallLeader(world);
+  await world.until("the lease has stretched", () => currentLeaseMs(world) > D);
+  await world.run(120_000);
+  expect(currentLeaseMs(world)).toBe(D);
+  expect(reports()).toEqual([{ kind: "leaseStretched", leaseMs: 4 * D }]);
+});
+
 describe("stalls of 1.5 s that come minutes apart", () => {
   /** Pauses the pods from `phaseMs` after a heartbeat. From about 300 ms, the followers replace a stalled leader. */
   async function stall(world: NodeWorld, victims: string, phaseMs: number): Promise<void> {
