@@ -12,25 +12,29 @@ import { Driver } from "../test/clients/driver.ts";
 import { LANGUAGES } from "../test/clients/languages.ts";
 import { missingProgram } from "../test/support/example-worker.ts";
 import type { LocalGroup } from "../test/support/local-group.ts";
-import { Sidecar } from "../test/support/sidecar.ts";
+import { MAIN, Sidecar } from "../test/support/sidecar.ts";
 import { anonymousMiB, cpuMs, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
 import type { Log } from "./load-program.ts";
 import { type Row, scalarRow } from "./statistics.ts";
 
 const FLOOR = join(import.meta.dirname, "floor");
-/** The chart's probes, and a typical scrape interval. */
-const MONITORING_MS = { "/readyz?recovering": 5_000, "/healthz": 10_000, "/metrics": 15_000 };
+/** The chart's probes, and a typical scrape interval. The kubelet opens a connection for each probe. */
+const PROBES_MS = { "/readyz?recovering": 5_000, "/healthz": 10_000 };
+const PROBE = { headers: { connection: "close" } };
+const SCRAPE_MS = 15_000;
 const PLAIN_POLL_MS = 100;
 const MEMORY_SAMPLES = 12;
-/** Larger groups are measured one at a time, so that they fit into memory. */
-const MAX_CONCURRENT_PODS = 5;
+/** Larger groups run only the Go client, because the cost of a library does not depend on the size. */
+const MAX_PODS_FOR_ALL_CLIENTS = 5;
 const GO_GOALS = { millicores: "3 x", wakeups: "2 x", memoryMiB: "2 x" };
 
 interface Client {
   readonly name: string;
   /** Null for the plain poller. It runs in this process, so only the sidecars are measured. */
   readonly command: readonly string[] | null;
+  /** The bundle of another version. */
+  readonly main?: string;
 }
 
 interface Setup {
@@ -53,7 +57,8 @@ class Pods {
   constructor(sidecars: readonly Sidecar[], command: readonly string[] | null) {
     this.#sidecars = sidecars;
     for (const sidecar of sidecars) {
-      for (const [path, intervalMs] of Object.entries(MONITORING_MS)) this.#repeat(() => sidecar.ops(path), intervalMs);
+      for (const [path, ms] of Object.entries(PROBES_MS)) this.#repeat(() => sidecar.ops(path, PROBE), ms);
+      this.#repeat(() => sidecar.ops("/metrics"), SCRAPE_MS);
       if (command === null) this.#repeat(() => sidecar.leader(), PLAIN_POLL_MS);
       else this.#applications.push(new Driver(command, `http://127.0.0.1:${sidecar.ports.api}`));
     }
@@ -151,7 +156,12 @@ async function prepare(directory: string, quick: boolean): Promise<Setup> {
   return { floorSidecar, floorClient, warmUpMs: quick ? 30_000 : 150_000, measureMs: quick ? 30_000 : 60_000 };
 }
 
-export async function measureIdle(sizes: readonly number[], quick: boolean, log: Log): Promise<readonly Row[]> {
+export async function measureIdle(
+  sizes: readonly number[],
+  quick: boolean,
+  log: Log,
+  baseline?: string,
+): Promise<readonly Row[]> {
   if (missingProgram(["go"]) !== null) {
     log("skipping the idle cost, whose floor needs Go");
     return [];
@@ -166,13 +176,24 @@ export async function measureIdle(sizes: readonly number[], quick: boolean, log:
       ...libraries.map(({ name, command }) => ({ name, command: command(directory) })),
       { name: "plain poller", command: null },
     ];
+    const go = clients.filter(({ name }) => name === "go");
+    const older = baseline === undefined ? [] : go.map((each) => ({ ...each, name: "go, baseline", main: baseline }));
     const rows: Row[] = [];
     for (const size of sizes) {
-      for (const batch of size <= MAX_CONCURRENT_PODS ? [clients] : clients.map((client) => [client])) {
-        log(`idle cost of ${size} pods with ${batch.map(({ name }) => name).join(", ")} …`);
-        const runs = batch.map((client) => withGroup((group) => compare(group, client, setup), { size }));
-        rows.push(...(await Promise.all(runs)).flat());
+      const batch = [...(size <= MAX_PODS_FOR_ALL_CLIENTS ? clients : go), ...older];
+      log(`idle cost of ${size} pods with ${batch.map(({ name }) => name).join("; ")} …`);
+      const runs: Promise<readonly Row[]>[] = [];
+      for (const client of batch) {
+        // The groups form one at a time, because two large ones would starve each other.
+        const formed = Promise.withResolvers<void>();
+        const run = (group: LocalGroup): Promise<readonly Row[]> => {
+          formed.resolve();
+          return compare(group, client, setup);
+        };
+        runs.push(withGroup(run, { size, main: client.main ?? MAIN }));
+        await Promise.race([formed.promise, ...runs]);
       }
+      rows.push(...(await Promise.all(runs)).flat());
     }
     return rows;
   } finally {

@@ -34,7 +34,7 @@ installed.
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30)
   --baseline FILE
-                the dist/main.js of another version, which then takes turns in the benchmarks "leader" and "locks"
+                the dist/main.js of another version, which is then also measured in "leader", "idle" and "locks"
   --help        print this help
 `;
 
@@ -122,10 +122,10 @@ async function footprint(): Promise<readonly Row[]> {
 }
 
 function idleCost(): Promise<readonly Row[]> {
-  if (values.pods === undefined) return measureIdle(quick ? [3] : [3, 30], quick, log);
+  if (values.pods === undefined) return measureIdle(quick ? [3] : [3, 30], quick, log, values.baseline);
   const size = Number(values.pods);
   if (!Number.isInteger(size) || size < 2) throw new Error(`--pods must be an integer from 2, not ${values.pods}`);
-  return measureIdle([size], quick, log);
+  return measureIdle([size], quick, log, values.baseline);
 }
 
 async function members(): Promise<readonly Row[]> {

@@ -235,7 +235,6 @@ async function runHardStops(): Promise<void> {
       printRow(row, await Promise.all(cells));
     }),
   );
-  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
 }
 
 /** Whether force-deleted pods release their group is a race, so `force-delete-all` shows only one of two outcomes. */
@@ -311,7 +310,6 @@ async function runApiReplacement(): Promise<void> {
   proxy.refuseOpenConnections();
   await delay(Math.max(...(await Promise.all(elections.map((election) => election.leaseMs())))));
   printRow("api-replaced", await Promise.all(elections.map((election) => measure(election, startMs))));
-  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
   proxy.close();
 }
 
@@ -388,9 +386,9 @@ await runForceDeleteRate();
 await runNodeFailure();
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
 await runReboots();
-await runApiReplacement();
+await Promise.all([runApiReplacement(), runHardStops()]);
+await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
 await runApiOutage();
-await runHardStops();
 await runVanishedNode();
 await run("kubectl", ["delete", "namespace", NAMESPACE, "--wait=false"]);
 await run("kubectl", ["delete", "flowschemas", `--selector=benchmark=${NAMESPACE}`]);
