@@ -153,7 +153,7 @@ function wantedMembers({ self, configuration, committedConfiguration }: Membersh
   return [...voters, ...configuration.learners, ...committedConfiguration.learners];
 }
 
-/** A learner and a voter exchange no messages unless one is the leader, and no election depends on their connection. */
+/** No election depends on a connection between a learner and a voter, and it is mostly idle unless the voter leads. */
 function standbyMembers(membership: Membership | null): readonly Member[] {
   if (membership === null) return [];
   const { voters, learners } = membership.configuration;

@@ -50,6 +50,8 @@ export class Dialler {
   #expectedPeer: PeerIdentity | null = null;
   /** Whether `connected` has been emitted without a subsequent `disconnected`. */
   #isConnectNotified = false;
+  /** Whether the peer has reconnected since its last pong, as it does after a restart at another address. */
+  #mayBeStale = false;
 
   constructor(options: DiallerOptions) {
     this.#options = options;
@@ -76,7 +78,7 @@ export class Dialler {
   }
 
   tick(isStandby: boolean): void {
-    this.#connection?.tick(isStandby);
+    this.#connection?.tick(isStandby && !this.#mayBeStale);
   }
 
   /** Keeps dialling until `stop` is called. Resolves when the last connection has closed. */
@@ -92,7 +94,8 @@ export class Dialler {
   wake(expected: PeerIdentity): void {
     const connection = this.#connection;
     const peer = connection?.peer ?? null;
-    if (peer !== null && isSameIdentity(peer, expected)) return;
+    this.#mayBeStale = peer !== null && isSameIdentity(peer, expected);
+    if (this.#mayBeStale) return;
     this.#failedRounds = 0;
     this.#expectedPeer = expected;
     // Let a handshake in progress finish. A new hello would wake the peer's dialler in turn, which could livelock.
@@ -153,6 +156,7 @@ export class Dialler {
             if (wasNotified) events.disconnected();
           },
           roundTrip: (durationMs) => {
+            this.#mayBeStale = false;
             if (!this.#isStopped) events.roundTrip(durationMs);
           },
         },

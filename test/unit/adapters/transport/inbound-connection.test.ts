@@ -97,7 +97,7 @@ describe("InboundConnection", () => {
   it("closes after the maximum number of idle ticks", () => {
     const socket = new StuckSocket();
     const connection = connectionOn(socket, () => undefined);
-    for (let tick = 0; tick < 4; tick += 1) connection.tick();
+    for (let tick = 0; tick < 12; tick += 1) connection.tick();
     expect(socket.destroyed).toBe(false);
     connection.tick();
     expect(socket.destroyed).toBe(true);

@@ -51,6 +51,13 @@ it("pings a standby peer with the first message that needs the connection", asyn
   expect([await peer.next(), await peer.next()]).toMatchObject([{ kind: "appendRequest" }, { kind: "ping" }]);
 });
 
+it("pings a standby peer soon after that peer has reconnected", async () => {
+  const { transport, peer } = await connect(true);
+  await RawPeer.dial(transport.port).send(HELLO).next();
+  tick(IDLE_PING_TICKS);
+  expect(await peer.next()).toEqual({ kind: "ping" });
+});
+
 it("keeps the connection of a standby peer, and closes one that sends neither messages nor pings", async () => {
   const transport = await fixture.dial([]);
   transport.setPeers([]);
