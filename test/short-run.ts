@@ -27,18 +27,30 @@ export const SOCKETS: readonly string[] = [
 ];
 
 /** These keep every core busy with compilers, which would delay the tests that measure time. */
-const COMPILING = ["go", "go-static", "fence/go", "openapi-generator", "python-checks", "typescript-git"].map(
+const COMPILING = ["go", "fence/go", "openapi-generator", "python-checks"].map(
   (name) => `test/clients/${name}.test.ts`,
 );
 
+/** These run other tools, but measure no time and start no server with its own deadlines, so they may run slowly. */
+export const BUILDING: readonly string[] = [
+  "test/clients/{go-static,typescript-git}.test.ts",
+  "test/process/package.test.ts",
+  "test/chart/!(api-server*|inject-values).test.ts",
+  "test/fuzz/{engine,group/state-machine}.test.ts",
+  "test/mutants/mutants.test.ts",
+  "test/{support,unit/playground}/**/*.test.ts",
+  "test/tidy/{build,parts,purity}.test.ts",
+];
+
 /** The suites that need other tools, and the slow tests of the project's own tooling. */
 export const EXTENDED: readonly string[] = [
+  ...BUILDING,
   ...COMPILING,
   "test/release/*.test.ts",
-  "test/process/package.test.ts",
-  "test/chart/**/*.test.ts",
-  "test/{fuzz,mutants,support,unit/playground}/**/*.test.ts",
-  "test/tidy/{bootstrap,build,closing-line,parts,purity,retry,spawn}.test.ts",
+  "test/chart/{api-server*,inject-values}.test.ts",
+  "test/fuzz/fuzz.test.ts",
+  "test/mutants/killers.test.ts",
+  "test/tidy/{bootstrap,closing-line,retry,spawn}.test.ts",
   // This test replaces a module, so it needs its own process.
   "test/unit/adapters/group-lease-store/file-group-lease-pauses.test.ts",
 ];

@@ -4,11 +4,10 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 import { MODFILE_FLAG } from "./controller-runtime.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
-/** Allows for the first compilation of client-go. */
-const TIMEOUT_MS = 1_200_000;
 
 const exempt = readFileSync(join(import.meta.dirname, "go-static-exempt.txt"), "utf8")
   .split("\n")
@@ -35,7 +34,7 @@ function findingsOf(program: string, args: readonly string[], directory = ".", i
   return status === 0 ? output : `${output}exit status ${status}`;
 }
 
-describe("static checks", { timeout: TIMEOUT_MS }, () => {
+describe("static checks", { timeout: HANG_TIMEOUT_MS }, () => {
   it("exempt only files that exist", () => {
     expect(exempt.filter((file) => !existsSync(join(ROOT, file)))).toEqual([]);
   });

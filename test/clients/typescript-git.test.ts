@@ -5,12 +5,12 @@ import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const PACKAGE_MANAGERS = "pnpm@12.30.1 @yarnpkg/cli-dist@4.19.0";
 /** Yarn does not accept file URLs, so Git redirects this placeholder to the local repository. */
 const PLACEHOLDER_URL = "https://git.example.com/team/tenure.git";
-const TIMEOUT_MS = 300_000;
 const PROGRAM = `require("tenure-client/testing").FakeSidecar.install();
 require("tenure-client").withLock("a", ({ token }) => console.log("token " + token));
 `;
@@ -29,7 +29,7 @@ describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a 
       YARN_GLOBAL_FOLDER: pathOf("yarn-home"),
       YARN_ENABLE_TELEMETRY: "0",
     };
-    return execFileSync("sh", ["-ec", script], { cwd: pathOf(name), env, encoding: "utf8", timeout: TIMEOUT_MS });
+    return execFileSync("sh", ["-ec", script], { cwd: pathOf(name), env, encoding: "utf8", timeout: HANG_TIMEOUT_MS });
   };
   const createProject = (name: string): void => {
     mkdirSync(pathOf(name));
@@ -50,7 +50,7 @@ describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a 
     commit = runIn("tenure", "git init -q && git add . && git commit -qm client && git rev-parse HEAD").trim();
     createProject("tools");
     runIn("tools", `npm install --silent --no-audit ${PACKAGE_MANAGERS}`);
-  }, TIMEOUT_MS);
+  }, HANG_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
   /** Runs the README's commands for this package manager in a new project, and then `PROGRAM`. */
@@ -66,11 +66,11 @@ describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a 
     return runIn(name, `${node} main.cjs`);
   };
 
-  it("works with pnpm", { timeout: TIMEOUT_MS }, () => {
+  it("works with pnpm", { timeout: HANG_TIMEOUT_MS }, () => {
     expect(installAndRun("pnpm", `file://${pathOf("tenure")}`, "node")).toBe("token 1\n");
   });
 
-  it("works with Yarn", { timeout: TIMEOUT_MS }, () => {
+  it("works with Yarn", { timeout: HANG_TIMEOUT_MS }, () => {
     expect(installAndRun("Yarn", PLACEHOLDER_URL, "yarn node")).toBe("token 1\n");
   });
 });

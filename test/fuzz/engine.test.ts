@@ -12,7 +12,6 @@ import { Finding, type Target } from "./engine/target.ts";
 import { fromLine, readInputs, toLine } from "./engine/corpus-file.ts";
 
 const SEARCH = join(import.meta.dirname, "fixtures", "search.ts");
-const DEADLINE_MS = 60_000;
 
 function searched(...args: readonly string[]): unknown {
   const { stdout, stderr, status } = spawnSync(process.execPath, [SEARCH, ...args], { encoding: "utf8" });
@@ -31,7 +30,7 @@ const picky: Target = {
 };
 
 describe("fuzz", () => {
-  it("finds with coverage guidance a failure that it misses without", { timeout: DEADLINE_MS }, () => {
+  it("finds with coverage guidance a failure that it misses without", () => {
     expect(searched("coverage", "200000")).toMatchObject({ found: ["lock"] });
     expect(searched("blind", "200000")).toMatchObject({ found: [], kept: 1 });
   });
@@ -87,7 +86,7 @@ describe("the corpus file format", () => {
 });
 
 describe("the watchdog", () => {
-  it("kills a run that hangs and saves the input", { timeout: DEADLINE_MS }, () => {
+  it("kills a run that hangs and saves the input", () => {
     const { signal, stderr } = spawnSync(process.execPath, [SEARCH, "hang"], { encoding: "utf8" });
     expect(signal).toBe("SIGKILL");
     const path = / --replay (\S+)/u.exec(stderr)?.[1] ?? expect.fail(stderr);

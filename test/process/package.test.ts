@@ -10,6 +10,7 @@ import { recipe } from "../chart/support/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const SOURCES = [
@@ -25,7 +26,6 @@ const DEPLOYMENT = {
     template: { metadata: { labels: { app: "web" } }, spec: { containers: [{ name: "web", image: "web" }] } },
   },
 };
-const INSTALL_TIMEOUT_MS = 400_000;
 /** The latest npm is the strictest: it refuses Git URLs and install scripts by default. */
 const NPM_VERSIONS = IS_FULL_SIZE ? ["10.9.11", "11.21.3", "12.2.3"] : ["12.2.3"];
 /** Packing is a separate step, because npm 10 passes `--global` on to the build of a Git URL, which then fails. */
@@ -50,7 +50,7 @@ describe.skipIf(missingProgram(["git"]) !== null).each(NPM_VERSIONS)(
       export npm_config_prefix="$PWD/prefix"
       npm() { node package/bin/npm-cli.js "$@" --loglevel=error --prefer-offline --no-audit; }
       ${COMMANDS.replace(/git\+[^#\s]+/u, '"git+file://$PWD/repository"')}`);
-    }, INSTALL_TIMEOUT_MS);
+    }, HANG_TIMEOUT_MS);
     afterAll(() => directory.remove());
 
     it("has the requested version", async () => {
@@ -77,7 +77,10 @@ describe.skipIf(missingProgram(["git"]) !== null).each(NPM_VERSIONS)(
       let output = "";
       child.stdout.on("data", (bytes: Buffer) => (output += bytes.toString()));
       const url = (): string => /http:\/\/127\.0\.0\.1:\d+\//u.exec(output)?.[0] ?? "";
-      await expect.poll(async () => (await fetch(`${url()}leader`)).status).toBe(200);
+      const isSettled = async (): Promise<boolean> =>
+        child.exitCode !== null || (await fetch(`${url()}leader`)).status === 200;
+      await expect.poll(isSettled, { timeout: HANG_TIMEOUT_MS, interval: 250 }).toBe(true);
+      expect(child.exitCode, output).toBeNull();
       const page = await fetch(url(), { headers: { accept: "text/html" } });
       expect(await page.text()).toContain("<title>");
     });

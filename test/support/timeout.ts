@@ -4,6 +4,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Violation } from "./violation.ts";
 
+/** A limit that only detects a hang. Even a test at the lowest priority on a busy machine finishes sooner. */
+export const HANG_TIMEOUT_MS = 3_600_000;
+
 /** Something that had to happen did not happen in time. Never use this error for something that must not happen. */
 export class Timeout extends Error {
   override readonly name = "Timeout";
