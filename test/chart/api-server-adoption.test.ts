@@ -11,6 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { ApiServer } from "./support/api-server.ts";
+import { FEWER_COLLECTIONS } from "./support/go-runtime.ts";
 import { at, type KubeObject, needs, podSpecOf, ROOT, sidecarOf } from "./support/helm.ts";
 import { installCommand, recipe } from "./support/recipes.ts";
 
@@ -127,6 +128,7 @@ class Shell {
     const standIns = `npm() { echo "$HOME/vendor"; }
       kubectl() { "${process.execPath}" "${join(import.meta.dirname, "support", "kubectl.ts")}" "$@"; }`;
     const env = {
+      ...FEWER_COLLECTIONS,
       PATH: this.#home,
       HOME: this.#home,
       KUBECONFIG: api.kubeconfig,

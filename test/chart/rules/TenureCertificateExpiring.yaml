@@ -1,6 +1,6 @@
 # TenureCertificateExpiring: a certificate expires in less than a week.
 rule_files: [../../../charts/tenure/files/rules.yaml]
-evaluation_interval: 15s
+evaluation_interval: 1m
 tests:
   - name: fires a week before expiry
     interval: 15s

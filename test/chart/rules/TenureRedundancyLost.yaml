@@ -1,6 +1,6 @@
 # TenureRedundancyLost: the group has shrunk to one or two voters.
 rule_files: [../../../charts/tenure/files/rules.yaml]
-evaluation_interval: 15s
+evaluation_interval: 1m
 tests:
   - name: fires when one of three pods stays lost, and resolves when it is replaced
     interval: 15s

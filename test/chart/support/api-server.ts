@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathOf } from "../../../scripts/tools.ts";
+import { FEWER_COLLECTIONS } from "./go-runtime.ts";
 import type { KubeObject } from "./helm.ts";
 
 export const TOKEN = "an-administrator-of-this-test";
@@ -81,6 +82,7 @@ export class ApiServer {
       `--service-account-signing-key-file=${key}`,
       `--token-auth-file=${tokens}`,
       "--authorization-mode=RBAC",
+      "--enable-priority-and-fairness=false",
       ...extraFlags,
     ]);
     const server = new ApiServer(directory, port, [api, etcd]);
@@ -108,6 +110,7 @@ export class ApiServer {
     const cluster = {
       server: `https://127.0.0.1:${this.port}`,
       "certificate-authority": join(this.directory, "certificates", "apiserver.crt"),
+      "disable-compression": true,
     };
     const config = {
       apiVersion: "v1",
@@ -148,7 +151,8 @@ export class ApiServer {
   /** Runs Helm against this server, and returns its output. Throws Helm's error if it fails. */
   helm(namespace: string, ...args: readonly string[]): string {
     const all = [...args, "--kubeconfig", this.kubeconfig, "--namespace", namespace];
-    const { status, stdout, stderr } = spawnSync(pathOf("helm"), all, { encoding: "utf8" });
+    const env = { ...process.env, ...FEWER_COLLECTIONS };
+    const { status, stdout, stderr } = spawnSync(pathOf("helm"), all, { env, encoding: "utf8" });
     if (status !== 0) throw new Error(stderr);
     return stdout;
   }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { beforeEach } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { toolSkipReason, type Requirement, pathOf } from "../../../scripts/tools.ts";
+import { FEWER_COLLECTIONS } from "./go-runtime.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
 export const CHART = join(ROOT, "charts", "tenure");
@@ -44,7 +45,7 @@ export function runHelm(
   input = "",
 ): { status: number | null; stdout: string; stderr: string } {
   // Isolate Helm from the user's plugins and cluster.
-  const env = { ...process.env, HELM_NO_PLUGINS: "1", KUBECONFIG: "/dev/null" };
+  const env = { ...process.env, ...FEWER_COLLECTIONS, HELM_NO_PLUGINS: "1", KUBECONFIG: "/dev/null" };
   return spawnSync(pathOf("helm"), args, { cwd: ROOT, env, input, encoding: "utf8", maxBuffer: 2 ** 26 });
 }
 

@@ -19,9 +19,12 @@ export function singletonLease(): string {
   return lease;
 }
 
-/** Writes a `tenure` command. Without `exec`, its caller is not the program's parent, as with a wrapper script. */
+/**
+ * Writes a `tenure` command that runs the bundle, which `npm test` builds. Without `exec`, its caller is not the
+ * program's parent, as with a wrapper script.
+ */
 export function installCommand(directory: string): void {
   const cache = `NODE_COMPILE_CACHE="${join(directory, "compiled")}"`;
-  const script = `#!/bin/sh\n${cache} "${process.execPath}" "${join(ROOT, "src", "main.ts")}" "$@"\nexit\n`;
+  const script = `#!/bin/sh\n${cache} "${process.execPath}" "${join(ROOT, "dist", "main.js")}" "$@"\nexit\n`;
   writeFileSync(join(directory, "tenure"), script, { mode: 0o755 });
 }
