@@ -30,6 +30,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
+import org.hibernate.FlushMode;
+import org.hibernate.Hibernate;
 import org.hibernate.Session;
 import org.hibernate.SessionFactory;
 import org.hibernate.annotations.DynamicUpdate;
@@ -76,6 +78,14 @@ final class JpaFenceTest extends DatabaseTest {
         int balance;
         String note;
         @ManyToOne(cascade = CascadeType.ALL) Dynamic parent;
+    }
+
+    /** Its ID is null until it is saved. */
+    @Entity(name = "Node")
+    @Table(name = "account")
+    public static class Node {
+        @Id Integer id;
+        @ManyToOne Node parent;
     }
 
     /** The result of a native query, which has no table. */
@@ -135,7 +145,7 @@ final class JpaFenceTest extends DatabaseTest {
         bean.setDataSource(SOURCE);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
         bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName(), Dynamic.class.getName(),
-                Versioned.class.getName(), Summary.class.getName(), Document.class.getName()));
+                Versioned.class.getName(), Summary.class.getName(), Document.class.getName(), Node.class.getName()));
         bean.setJpaPropertyMap(Map.of("hibernate.generate_statistics", true, "hibernate.session.events.log", false));
         bean.afterPropertiesSet();
         factory = bean.getObject();
@@ -148,7 +158,7 @@ final class JpaFenceTest extends DatabaseTest {
 
     @BeforeEach
     void createAccounts() throws Exception {
-        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned, document, line, step, total");
+        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned, document, line, step, total, summary");
         execute(observer, "CREATE TABLE tag (id INT, tags VARCHAR(9))");
         execute(observer,
                 "CREATE TABLE account (id INT PRIMARY KEY, balance INT, parent_id INT, note TEXT, city TEXT)");
@@ -375,7 +385,7 @@ final class JpaFenceTest extends DatabaseTest {
     void refusesToDropAnEarlierChangeWhenTheSessionIsCleared() throws Exception {
         try (EntityManager view = entities) {
             view.find(Account.class, 1).balance += 5;
-            assertRefused("detached without a flush", () -> fenced(view::clear));
+            assertRefused("To keep the change, flush", () -> fenced(view::clear));
             view.find(Account.class, 1).balance += 10;
             fenced(() -> {
                 view.flush();
@@ -395,6 +405,168 @@ final class JpaFenceTest extends DatabaseTest {
             });
         }
         assertEquals("110", balanceOf(1));
+    }
+
+    @Test
+    void savesAnEarlierReferenceToAnEntityThatIsPersistedAfterJoin() throws Exception {
+        try (EntityManager view = entities) {
+            Node parent = new Node();
+            view.find(Node.class, 1).parent = parent;
+            fenced(() -> {
+                parent.id = 4;
+                view.persist(parent);
+            });
+        }
+        assertEquals("4", query(observer, "SELECT parent_id FROM account WHERE id = 1"));
+    }
+
+    @Test
+    void acceptsAMergeOrRefreshOfAConvertedValueOrAReplacedCollection() throws Exception {
+        try (EntityManager view = entities) {
+            Document merged = loadDocument(view);
+            merged.saved = Instant.ofEpochSecond(1_000_000);
+            merged.steps = new ArrayList<>(List.of("b"));
+            fenced(() -> {
+                view.clear();
+                view.merge(merged).totals.put("a", 1);
+            });
+            Document discarded = view.find(Document.class, 1);
+            discarded.steps = new ArrayList<>(List.of("c"));
+            fenced(() -> {
+                view.refresh(discarded);
+                view.clear();
+            });
+        }
+        assertEquals("b1", query(observer, "SELECT concat(steps, totals) FROM step, total"));
+    }
+
+    @Test
+    void acceptsAClearThatDropsNoEarlierChange() throws Exception {
+        try (EntityManager view = entities) {
+            loadDocument(view);
+            fenced(view::clear);
+            view.find(Account.class, 1).balance += 5;
+            fenced(() -> {
+                view.createQuery("UPDATE account SET balance = balance + 10").executeUpdate();
+                view.clear();
+            });
+            Account proxy = view.getReference(Account.class, 1);
+            Account account = (Account) Hibernate.unproxy(proxy);
+            account.balance += 100;
+            fenced(() -> {
+                view.clear();
+                view.merge(proxy).note = "merged";
+            });
+            view.find(Account.class, 3).balance++;
+            fenced(() -> {
+                view.clear();
+                view.remove(view.find(Account.class, 3));
+            });
+            view.find(Account.class, 2).balance++;
+            assertThrows(IllegalStateException.class, () -> fenced(() -> {
+                throw new IllegalStateException();
+            }));
+            fenced(view::clear);
+        }
+        assertEquals("125", query(observer, "SELECT sum(balance) FROM account"));
+    }
+
+    @Test
+    void doesNotMistakeALaterWriteOrAnUnsavedMergeForTheEarlierChange() throws Exception {
+        try (EntityManager view = entities) {
+            assertDropRefused(() -> view.find(Account.class, 1).balance += 5, () -> {
+                view.clear();
+                view.find(Account.class, 1).balance += 10;
+            });
+            Account account = view.find(Account.class, 1);
+            assertDropRefused(() -> account.balance += 5, () -> {
+                view.clear();
+                view.merge(account);
+                view.clear();
+            });
+        }
+        assertEquals("0", balanceOf(1));
+    }
+
+    @Test
+    void refusesToDropAnEarlierChangeOfACollection() throws Exception {
+        try (EntityManager view = entities) {
+            assertDropRefused(() -> view.find(Account.class, 1).tags.add("a"), view::clear);
+            assertDropRefused(() -> view.find(Account.class, 1).children.add(new Account()), view::clear);
+            assertDropRefused(() -> view.find(Account.class, 2).children.remove(0), view::clear);
+            Address address = loadDocument(view).bag.get(0);
+            assertDropRefused(() -> address.city = "b", view::clear);
+        }
+    }
+
+    @Test
+    void refusesToDropAnEarlierPersist() throws Exception {
+        try (EntityManager view = entities) {
+            assertDropRefused(() -> view.persist(new Account()), view::clear);
+            view.persist(new Account());
+            fenced(() -> {});
+        }
+        assertEquals("0", balanceOf(0));
+    }
+
+    @Test
+    void refusesToDropAnEarlierRemoval() throws Exception {
+        execute(observer, "CREATE TABLE summary (id INT, total INT)");
+        execute(observer, "INSERT INTO summary VALUES (1, 0)");
+        try (EntityManager view = entities) {
+            for (Class<?> type : List.of(Account.class, Summary.class)) {
+                assertDropRefused(() -> view.remove(view.getReference(type, 1)), view::clear);
+                view.remove(view.getReference(type, 1));
+                fenced(() -> {
+                    view.flush();
+                    view.clear();
+                });
+                assertNull(view.find(type, 1));
+            }
+        }
+    }
+
+    @Test
+    void refusesToDropOrMergeAnEarlierChangeThatConflicts() throws Exception {
+        try (EntityManager view = entities) {
+            view.find(Account.class, 1).balance += 5;
+            execute(observer, "UPDATE account SET balance = 10");
+            assertDropRefused(() -> {}, view::clear);
+            Account account = view.find(Account.class, 1);
+            account.balance += 5;
+            execute(observer, "UPDATE account SET balance = 20");
+            assertRefused("another transaction has changed it", () -> fenced(() -> {
+                view.clear();
+                view.merge(account);
+            }));
+        }
+        assertEquals("20", balanceOf(1));
+    }
+
+    @Test
+    void refusesToDropAnEarlierChangeOfAnEntityThatBecomesReadOnly() throws Exception {
+        try (EntityManager view = entities) {
+            Account account = view.find(Account.class, 1);
+            assertDropRefused(() -> account.balance++, () -> {
+                view.unwrap(Session.class).setReadOnly(account, true);
+                view.flush();
+            });
+        }
+    }
+
+    @Test
+    void refusesToLeaveAnEarlierChangeUnsavedInManualFlushMode() throws Exception {
+        try (EntityManager view = entities) {
+            // Spring replaces this mode when a transaction begins.
+            Runnable setManual = () -> view.unwrap(Session.class).setHibernateFlushMode(FlushMode.MANUAL);
+            assertDropRefused(() -> view.find(Account.class, 1).balance += 5, setManual);
+            view.find(Account.class, 1).balance += 10;
+            fenced(() -> {
+                setManual.run();
+                view.flush();
+            });
+        }
+        assertEquals("10", balanceOf(1));
     }
 
     @Test
@@ -542,6 +714,11 @@ final class JpaFenceTest extends DatabaseTest {
         } finally {
             TransactionSynchronizationManager.unbindResource(factory);
         }
+    }
+
+    private void assertDropRefused(Runnable beforeJoin, Runnable afterJoin) {
+        beforeJoin.run();
+        assertRefused("the commit would not save", () -> fenced(afterJoin));
     }
 
     private String balanceOf(int id) throws Exception {

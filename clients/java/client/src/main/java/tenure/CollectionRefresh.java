@@ -60,9 +60,13 @@ final class CollectionRefresh {
     }
 
     boolean hasPendingChanges() {
+        return hasPendingChanges(collection, entry, persister);
+    }
+
+    static boolean hasPendingChanges(Object collection, Object entry, Object persister) {
         if (is(collection, "isDirty")) return true;
         Object snapshot = call(entry, "getSnapshot");
-        return snapshot != null && !is(collection, "equalsSnapshot", persister);
+        return snapshot != null && is(collection, "wasInitialized") && !is(collection, "equalsSnapshot", persister);
     }
 
     /** Whether Hibernate saves a change by deleting all rows, including those of other transactions. */

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import tenure.PersistenceContexts.History;
 import tenure.PersistenceContexts.Risk;
 
@@ -59,12 +60,7 @@ final class EntityRefresh {
 
     /** Refreshes all entities. Returns false if the pending changes of an outdated collection must be flushed first. */
     static boolean run(Object session, History history) {
-        EntityValues values = new EntityValues(session);
-        List<EntityRefresh> all = new ArrayList<>();
-        for (Map.Entry<?, ?> each : (Map.Entry<?, ?>[]) call(values.context, "reentrantSafeEntityEntries")) {
-            EntityRefresh refresh = new EntityRefresh(values, history, each.getKey(), each.getValue());
-            if (refresh.isRefreshable()) all.add(refresh);
-        }
+        List<EntityRefresh> all = entitiesOf(session, history).filter(EntityRefresh::isRefreshable).toList();
         if (all.isEmpty()) return true;
         if (all.size() > MANY_ENTITIES) {
             Log.warnOnce("entities", "join is slow, because it reads more than " + MANY_ENTITIES + " entities again. "
@@ -87,6 +83,17 @@ final class EntityRefresh {
             for (EntityRefresh each : all) if (!each.isManaged()) each.watchDetached();
         }
         return all.stream().noneMatch(each -> each.needsFlush);
+    }
+
+    /** Lists the entities with an assignment that a flush would save. */
+    static List<Object> modifiedEntities(Object session, History history) {
+        return entitiesOf(session, history).filter(EntityRefresh::isModified).map(each -> each.entity).toList();
+    }
+
+    private static Stream<EntityRefresh> entitiesOf(Object session, History history) {
+        EntityValues values = new EntityValues(session);
+        return Arrays.stream((Map.Entry<?, ?>[]) call(values.context, "reentrantSafeEntityEntries"))
+                .map(each -> new EntityRefresh(values, history, each.getKey(), each.getValue()));
     }
 
     /** Sends one query for each entity name. */
@@ -130,7 +137,6 @@ final class EntityRefresh {
         boolean isTrackedAsClean = has(entity, HAS_DIRTY_ATTRIBUTES) && !is(entity, HAS_DIRTY_ATTRIBUTES);
         int version = !is(persister, "isVersioned") ? -1
                 : (int) call(persister, has(persister, VERSION_INDEX) ? VERSION_INDEX : "getVersionProperty");
-        int conflicts = history.conflicts.size();
         for (int i = 0; i < types.length; i++) {
             // The application may rely on the version to reject a change that it has computed from the earlier state.
             if (i == version && loaded != null) continue;
@@ -144,8 +150,6 @@ final class EntityRefresh {
             merge(name + "." + names[i], types[i], base, current, i, value);
             if (current[i] != before) call(persister, "setPropertyValue", entity, i, current[i]);
         }
-        // A conflicting change can only be discarded.
-        if (history.conflicts.size() == conflicts && hasPendingChanges()) watchPendingChanges();
         if (!isChanged) return;
         if (isTrackedAsClean) call(entity, "$$_hibernate_clearDirtyAttributes");
         // The application's callback may derive transient fields, or overwrite a pending change.
@@ -246,31 +250,10 @@ final class EntityRefresh {
                 return true;
             }
         }
-        // The application can still discard its change, by refreshing or detaching the entity before it is saved.
-        addConflict(path, () -> call(entry, "getLoadedState") != loaded || isManaged());
+        // The application can still discard its change, by refreshing the entity before it is saved.
+        addConflict(path, () -> call(entry, "getLoadedState") != loaded || isManaged()
+                || history.pending.isMerged(entity));
         return false;
-    }
-
-    /** A flush here would keep the application from discarding its change, but programs for 0.9.0 may expect one. */
-    private void watchPendingChanges() {
-        Log.warnOnce("pending", name + " was modified before join, which does not flush. Flush the EntityManager "
-                + "before you clear it, or use the same rows through JDBC");
-        Object[] pending = array(persister, "getPropertyValues", entity);
-        int[] dirty = (int[]) call(persister, "findDirty", pending, loaded, entity, values.session);
-        if (dirty == null) return;
-        String problem = name + " was modified before join, and detached without a flush or a refresh";
-        history.conflicts.add(new Risk(problem, () -> {
-            boolean isFlushed = call(entry, "getLoadedState") != loaded;
-            if (isFlushed || call(values.context, "getEntry", entity) != null) return false;
-            // The application may have merged the entity, or deleted its row.
-            Object saved = call(values.session, "internalLoad", name, copyId(), true, true);
-            if (saved == null) return false;
-            saved = call(values.context, "unproxyAndReassociate", saved);
-            Object[] stored = array(persister, "getPropertyValues", saved);
-            Object[] current = array(persister, "getPropertyValues", entity);
-            return Arrays.stream(dirty).anyMatch(i ->
-                    values.isSame(types[i], current[i], pending[i]) && values.isSame(types[i], stored[i], loaded[i]));
-        }));
     }
 
     private void addConflict(String path, BooleanSupplier isSaved) {
@@ -312,6 +295,20 @@ final class EntityRefresh {
 
     private boolean isManaged() {
         return call(values.context, "getEntry", entity) == entry;
+    }
+
+    /** Hibernate's own comparison throws if the entity refers to an unsaved one. */
+    private boolean isModified() {
+        if (loaded == null) return false;
+        Object[] current = array(persister, "getPropertyValues", entity);
+        boolean[] isUpdatable = (boolean[]) call(persister, "getPropertyUpdateability");
+        return IntStream.range(0, types.length).anyMatch(i -> {
+            if (current[i] == loaded[i] || isUnfetched(current[i])) return false;
+            if (is(types[i], "isCollectionType")) return current[i] == null || !has(current[i], "isDirty");
+            // An association without a column can still cascade.
+            if (!isUpdatable[i] && !is(types[i], "isEntityType")) return false;
+            return isUnfetched(loaded[i]) || !values.isSame(types[i], loaded[i], current[i]);
+        });
     }
 
     private boolean hasPendingChanges() {

@@ -26,10 +26,11 @@ final class PersistenceContexts {
 
         /** Whether the rows of each entity name can be selected. The result of a native query may have no table. */
         final transient Map<Object, Boolean> isReadable = new HashMap<>();
-        /** Changes from before the latest join that would be lost, or overwrite those of another transaction. */
+        /** Changes from before the latest join that would overwrite those of another transaction. */
         final transient List<Risk> conflicts = new ArrayList<>();
         /** Objects that Hibernate no longer saves, although the application may still refer to them. */
         final transient List<Risk> abandoned = new ArrayList<>();
+        final transient PendingChanges pending = new PendingChanges();
         /** The key of the latest join. No other holder can have written since, if that key joins again. */
         private transient Object key;
 
@@ -37,7 +38,8 @@ final class PersistenceContexts {
             return new History();
         }
 
-        private void verify() {
+        /** Throws if the commit would lose a write. */
+        void verify() {
             for (List<Risk> risks : List.of(conflicts, abandoned)) {
                 for (Risk risk : risks) {
                     if (!risk.hasOccurred().getAsBoolean()) continue;
@@ -45,6 +47,12 @@ final class PersistenceContexts {
                     key = null;
                     throw new FenceException(risk.problem() + ". " + REMEDY);
                 }
+            }
+            try {
+                pending.verify();
+            } catch (FenceException refusal) {
+                key = null;
+                throw refusal;
             }
         }
     }
@@ -63,9 +71,9 @@ final class PersistenceContexts {
      *
      * @param resources what Spring has bound to this thread
      * @param key identifies the hold and the fence's row
-     * @return a check that throws if the commit would lose a write
+     * @return the history of each session, to verify before the commit
      */
-    static Runnable refresh(Collection<?> resources, Object key) {
+    static List<History> refresh(Collection<?> resources, Object key) {
         List<History> histories = new ArrayList<>();
         for (Object resource : resources.toArray()) {
             if (!isHolder(resource.getClass())) continue;
@@ -78,7 +86,7 @@ final class PersistenceContexts {
                 histories.add(refreshSession(session, key));
             }
         }
-        return () -> histories.forEach(History::verify);
+        return histories;
     }
 
     /** This is not an error, because a function that uses only JDBC, or flushes, is correct. */
@@ -95,16 +103,21 @@ final class PersistenceContexts {
         return type != null && (type.getName().equals(HOLDER) || isHolder(type.getSuperclass()));
     }
 
+    /** Returns null if the session has never joined a fence. */
+    static History historyOf(Object session) {
+        return ((Map<?, ?>) call(session, "getProperties")).get(PROPERTY) instanceof History known ? known : null;
+    }
+
     private static History refreshSession(Object session, Object key) {
-        Object property = ((Map<?, ?>) call(session, "getProperties")).get(PROPERTY);
-        History history = property instanceof History known ? known : new History();
-        if (property == null) call(session, "setProperty", PROPERTY, history);
+        if (historyOf(session) == null) call(session, "setProperty", PROPERTY, new History());
+        History history = historyOf(session);
         if (key.equals(history.key) && history.conflicts.isEmpty()) return history;
         history.conflicts.clear();
         if (!EntityRefresh.run(session, history)) {
             call(session, "flush");
             EntityRefresh.run(session, history);
         }
+        history.pending.watch(session, EntityRefresh.modifiedEntities(session, history));
         history.key = key;
         return history;
     }

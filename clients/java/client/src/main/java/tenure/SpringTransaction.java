@@ -9,6 +9,7 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import javax.sql.DataSource;
+import tenure.PersistenceContexts.History;
 
 /**
  * Ties a {@link FencedTransaction} to Spring's current transaction, as a {@code TransactionSynchronization}. It calls
@@ -25,7 +26,7 @@ final class SpringTransaction implements InvocationHandler {
     private final Object key;
     /** Null if the fence has refused the transaction. */
     private FencedTransaction transaction;
-    private Runnable verifyEntities;
+    private List<History> histories = List.of();
     /** Whether {@link #join} has returned normally. */
     private boolean isJoined;
 
@@ -51,7 +52,7 @@ final class SpringTransaction implements InvocationHandler {
             throw translate(error);
         }
         Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
-        joined.verifyEntities = PersistenceContexts.refresh(resources.values(), key);
+        joined.histories = PersistenceContexts.refresh(resources.values(), key);
         joined.isJoined = true;
     }
 
@@ -64,6 +65,7 @@ final class SpringTransaction implements InvocationHandler {
             }
             // Spring still has the connection at these points.
             case "afterCommit", "afterCompletion" -> {
+                histories.forEach(history -> history.pending.forget());
                 if (transaction != null) transaction.restoreSession();
                 yield null;
             }
@@ -85,7 +87,7 @@ final class SpringTransaction implements InvocationHandler {
         } catch (SQLException error) {
             throw translate(error);
         }
-        verifyEntities.run();
+        histories.forEach(History::verify);
     }
 
     private static boolean hasJoined(Object key) {
