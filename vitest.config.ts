@@ -7,7 +7,7 @@ import { existsSync, globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { requireListed } from "./test/support/listed-files.ts";
-import { COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION, SOCKETS } from "./test/short-run.ts";
+import { BUILDING, COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION, SOCKETS } from "./test/short-run.ts";
 
 /** The rotation test is included because it waits in real time for certificates to expire. */
 const PROCESS_TESTS = ["test/{process,chaos}/**/*.test.ts", "test/unit/adapters/transport/rotation.test.ts"];
@@ -28,7 +28,7 @@ const BREAK_NODES = ["faults", "quorum-loss", "reboot", "restricted", "singleton
 
 requireListed(import.meta.dirname, [
   ...[PROCESS_TESTS, CLIENT_TESTS, CAPACITY_TESTS, CLUSTER_TESTS, BREAK_NODES].flat(),
-  ...[SOCKETS, COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION].flat(),
+  ...[SOCKETS, BUILDING, COMPUTING, EXTENDED, LONGEST, QUICK_INTEGRATION].flat(),
 ]);
 
 /** A contract file runs as a test unless a `.test.ts` file of the same name runs it against its implementations. */
@@ -38,7 +38,7 @@ const contracts = globSync("test/contract/**/*.contract.ts", { cwd: import.meta.
 
 const fastTests = globSync("test/**/*.test.ts", {
   cwd: import.meta.dirname,
-  exclude: [...PROCESS_TESTS, ...CLIENT_TESTS, CLUSTER_TESTS, ...EXTENDED, ...COMPUTING, "**/node_modules"],
+  exclude: [PROCESS_TESTS, CLIENT_TESTS, CLUSTER_TESTS, EXTENDED, BUILDING, COMPUTING, "**/node_modules"].flat(),
 });
 
 /** Starts the slowest files first. Without cached timings, vitest would order files by size. */
@@ -71,19 +71,18 @@ const SHARED_PROCESS = {
 };
 
 /** These tests run at the lowest priority, so they can take many times longer than on an idle machine. */
-const SIMULATED_TIMEOUT_MS = 3_600_000;
+const LOWEST_PRIORITY = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
 
 const SIMULATED = {
   ...SHARED_PROCESS,
   setupFiles: [...SHARED_PROCESS.setupFiles, "test/support/lowest-priority.ts"],
-  testTimeout: SIMULATED_TIMEOUT_MS,
-  hookTimeout: SIMULATED_TIMEOUT_MS,
+  ...LOWEST_PRIORITY,
   // The simulator allocates many short-lived objects.
   execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"],
 };
 
 const REAL_PROCESSES = {
-  exclude: [...CAPACITY_TESTS, ...EXTENDED],
+  exclude: [...CAPACITY_TESTS, ...EXTENDED, ...BUILDING],
   pool: "forks",
   // These tests mostly wait, but they also measure time. Four workers delay each other only briefly.
   maxWorkers: 4,
@@ -117,6 +116,15 @@ export default defineConfig({
           ...SETTINGS,
           testTimeout: 180_000,
           hookTimeout: 180_000,
+        },
+      },
+      {
+        test: {
+          name: "building",
+          include: [...BUILDING],
+          ...SETTINGS,
+          ...LOWEST_PRIORITY,
+          setupFiles: ["test/support/property-seed.ts", "test/support/lowest-priority.ts"],
         },
       },
       { test: { name: "computing", include: [...COMPUTING], exclude: [...QUICK_INTEGRATION], ...SIMULATED } },

@@ -31,7 +31,7 @@ const COMPILING = ["go", "fence/go", "openapi-generator", "python-checks"].map(
   (name) => `test/clients/${name}.test.ts`,
 );
 
-/** These run other tools, but measure no time and start no server with its own deadlines, so they may run slowly. */
+/** Like EXTENDED, but these measure no time and start no server with its own deadlines, so they may run slowly. */
 export const BUILDING: readonly string[] = [
   "test/clients/{go-static,typescript-git}.test.ts",
   "test/process/package.test.ts",
@@ -44,7 +44,6 @@ export const BUILDING: readonly string[] = [
 
 /** The suites that need other tools, and the slow tests of the project's own tooling. */
 export const EXTENDED: readonly string[] = [
-  ...BUILDING,
   ...COMPILING,
   "test/release/*.test.ts",
   "test/chart/{api-server*,inject-values}.test.ts",

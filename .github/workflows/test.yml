@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [fast, sockets, process, clients, cluster, nodes, extended, capacity, computing]
+        part: [fast, sockets, process, clients, cluster, nodes, extended, capacity, building, computing]
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }

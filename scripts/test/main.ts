@@ -35,6 +35,7 @@ export const PARTS: readonly string[] = [
   "nodes",
   "extended",
   "capacity",
+  "building",
   "computing",
 ];
 
@@ -161,8 +162,8 @@ function shortRun(): Tests {
 
 /**
  * Stages run in order. The socket, process, client and capacity tests include real timeouts of a second or less, so
- * they share the machine with neither the cluster nor the compilers. The tests in simulated time run at the lowest
- * priority, and use the CPU time that the others leave.
+ * they share the machine with neither the cluster nor the compilers. The tests that measure no real time run at the
+ * lowest priority, and use the CPU time that the others leave.
  */
 export function stagesOf(options: readonly string[]): readonly Stage[] {
   const alone = (tests: Tests): Stage => [[tests]];
@@ -175,7 +176,7 @@ export function stagesOf(options: readonly string[]): readonly Stage[] {
       testsOf("extended"),
       testsOf("capacity"),
     ];
-    return [alone(testsOf("fast", "sockets")), [inRealTime, [testsOf("computing")]]];
+    return [alone(testsOf("fast", "sockets")), [inRealTime, [testsOf("building", "computing")]]];
   }
   return options.length > 0 ? [alone({ name: "tests", args: options })] : [alone(testsOf("fast")), alone(shortRun())];
 }
