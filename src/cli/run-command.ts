@@ -31,12 +31,7 @@ const OPTIONS = {
   version: { type: "boolean", short: "v" },
 } as const;
 
-interface Flags {
-  readonly to?: string;
-  readonly token?: string;
-  readonly confirm?: string;
-  readonly json?: boolean;
-}
+type Flags = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"];
 
 const COMMANDS: ReadonlySet<string> = new Set("status jobs locks revoke transfer resign recover copy-run".split(" "));
 const REQUESTS_FOR_INFO: ReadonlySet<string> = new Set(["help", "--help", "-h", "--version", "-v"]);

@@ -22,9 +22,10 @@ export function toNodeEvent(
     case "waiting":
     case "renewed":
     case "transferFailed":
+    case "snapshotTaken":
       return event;
     case "leaderChanged":
-      return { kind: "leaderChanged", leader: nameOf(event.leader, core), term: event.term };
+      return { ...event, leader: nameOf(event.leader, core) };
     case "holding":
       return { kind: "holding", term: event.tenure.term, token: event.tenure.token };
     case "lapsed":
@@ -44,8 +45,6 @@ export function toNodeEvent(
       const { voters, learners } = event.configuration;
       return { kind: "configurationChanged", voters: voters.map(nameOfMember), learners: learners.map(nameOfMember) };
     }
-    case "snapshotTaken":
-      return { kind: "snapshotTaken", index: event.index, from: event.from };
     case "configurationCommitted":
     case "removed":
       // A configuration is reported when it is appended, and a removal when the node acts on it.

@@ -12,7 +12,6 @@ import type { JobRecord } from "../core/job-records/table.ts";
 import { tokenBaseAfter } from "../core/lease/token.ts";
 import type { Effects } from "../core/raft/effect.ts";
 import type { GroupRecord, Release } from "../ports/group-lease.ts";
-import type { NodeEvent } from "../ports/observer.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer, MembershipMessage } from "../ports/transport.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./group-lease/duration.ts";
@@ -20,7 +19,6 @@ import type { Bootstrap } from "./group-lease/manager.ts";
 import type { Validity } from "./group-lease/tracker.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
-import type { PodState } from "./pod-state.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 
 type LogState = Pick<StoredState, "hardState" | "entries">;
@@ -36,17 +34,14 @@ export function storedPodUid(podUid: string | null): string {
   return `${podUid ?? ""}+tickets`;
 }
 
-export interface ReplicaManagerOptions extends Pick<ReplicaOptions, "features" | "publishedTickets" | "snapshots"> {
+type PassedOn = "changed" | "fail" | "features" | "observe" | "pod" | "publishedTickets" | "snapshots";
+
+export interface ReplicaManagerOptions extends Pick<ReplicaOptions, PassedOn> {
   readonly node: NodeOptions;
-  readonly pod: PodState;
-  readonly observe: (event: NodeEvent) => void;
   /** Called after each batch of the replica's Raft core. */
   readonly afterBatch: (replica: Replica, batch: readonly Effects[], now: Now) => void;
-  /** Called when the lock status may have changed. */
-  readonly changed: (now?: Now) => void;
   /** Called when this pod has entered or left a group. */
   readonly onGroupChanged: () => void;
-  readonly fail: (error: unknown) => void;
 }
 
 export class ReplicaManager {

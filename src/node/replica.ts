@@ -19,7 +19,7 @@ import type { MembershipMessage, Transport } from "../ports/transport.ts";
 import { historyOf } from "./cluster-view.ts";
 import { DefaultLock } from "./default-lock/default-lock.ts";
 import { HandoverDriver } from "./default-lock/handover-driver.ts";
-import { HandoverTriggers } from "./default-lock/handover-triggers.ts";
+import { HandoverTriggers, type TriggerSettings } from "./default-lock/handover-triggers.ts";
 import { toNodeEvent } from "./event.ts";
 import { GroupLeaseDuration } from "./group-lease/duration.ts";
 import type { LocalGroup } from "./group-lease/policy.ts";
@@ -47,27 +47,11 @@ const GROUP_LEASE_TRIGGERS: ReadonlySet<string> = new Set([
 const SHARED_PASS_HEARTBEATS = 1 / 32;
 
 /** The subset of the node's ports and settings that a replica uses. */
-export type ReplicaDependencies = Omit<NodeDependencies, "storage" | "transport"> & {
+export interface ReplicaDependencies extends TriggerSettings, Pick<NodeOptions, Settings> {
   readonly storage: Pick<Storage, "append" | "saveSnapshot">;
   readonly transport: Pick<Transport, "address" | "connectedId" | "send" | "sendTo">;
-};
-type NodeDependencies = Pick<
-  NodeOptions,
-  | "applicationTimeoutMs"
-  | "clock"
-  | "drainTimeoutMs"
-  | "entropy"
-  | "fastRecovery"
-  | "groupLeaseDurationMs"
-  | "handoverOnApiLoss"
-  | "limits"
-  | "locksOnly"
-  | "priority"
-  | "priorityTakeoverDelayMs"
-  | "storage"
-  | "timing"
-  | "transport"
->;
+}
+type Settings = "entropy" | "fastRecovery" | "groupLeaseDurationMs" | "limits" | "locksOnly";
 
 export interface ReplicaOptions {
   readonly node: ReplicaDependencies;

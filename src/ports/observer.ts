@@ -6,14 +6,10 @@
  */
 import type { ErrorCode } from "../base/errors.ts";
 import type { FencingToken, Term } from "../base/types.ts";
-import { type JobEvent, ROLES, type Role } from "../core/raft/effect.ts";
+import { type CoreEvent, ELECTION_OUTCOMES, type JobEvent, type Role, ROLES } from "../core/raft/effect.ts";
 import type { ChangeCause } from "./application.ts";
 
-export { ROLES, type Role };
-
-export const ELECTION_OUTCOMES = ["won", "lost", "refused"] as const;
-/** `refused` means that the PreVote did not reach a quorum, so the term was not incremented. */
-export type ElectionOutcome = (typeof ELECTION_OUTCOMES)[number];
+export { ELECTION_OUTCOMES, ROLES, type Role };
 
 /** Each feature adds a property with the union of its events. */
 export interface FeatureEvents {}
@@ -21,6 +17,7 @@ export interface FeatureEvents {}
 export type NodeEvent = ElectionEvent | JobEvent | FeatureEvents[keyof FeatureEvents];
 
 export type ElectionEvent =
+  | Extract<CoreEvent, { readonly kind: "roleChanged" | "electionEnded" | "waiting" | "renewed" | "transferFailed" }>
   | { readonly kind: "started"; readonly member: string; readonly incarnation: string; readonly version: string }
   /** A setting that has been removed from this version was provided. `instead` describes its replacement. */
   | { readonly kind: "settingIgnored"; readonly setting: string; readonly instead: string }
@@ -37,15 +34,10 @@ export type ElectionEvent =
   /** This pod exits without knowing that the Lease has its release (G7). */
   | { readonly kind: "releaseAbandoned"; readonly groupId: string }
   | { readonly kind: "rejoined"; readonly groupId: string; readonly term: Term; readonly lastIndex: number }
-  | { readonly kind: "roleChanged"; readonly role: Role; readonly term: Term }
   /** `leader` is the Raft leader of the term as seen by this node, or null if unknown. */
   | { readonly kind: "leaderChanged"; readonly leader: string | null; readonly term: Term }
-  | { readonly kind: "electionEnded"; readonly outcome: ElectionOutcome; readonly term: Term }
-  /** This node won the election, and waits `waitMs` for the promises made to previous leaders to expire. */
-  | { readonly kind: "waiting"; readonly term: Term; readonly waitMs: number }
   /** This node holds the lock. With `isForNextPoll`, it has only replaced the expired token of a slow poller. */
   | { readonly kind: "holding"; readonly term: Term; readonly token: FencingToken; readonly isForNextPoll?: true }
-  | { readonly kind: "renewed" }
   | { readonly kind: "leaseStretched"; readonly leaseMs: number }
   | { readonly kind: "lapsed"; readonly term: Term; readonly token: FencingToken }
   | { readonly kind: "released"; readonly term: Term; readonly token: FencingToken }
@@ -65,7 +57,6 @@ export type ElectionEvent =
       readonly cause: ChangeCause | null;
       readonly why: string;
     }
-  | { readonly kind: "transferFailed"; readonly term: Term }
   | {
       readonly kind: "draining";
       readonly cause:

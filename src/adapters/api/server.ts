@@ -25,22 +25,14 @@ import { createClientTracker, pathOf } from "./request.ts";
 import { createRoutes, type CreateRoutes } from "./routes.ts";
 import { createWaiters } from "./waiters.ts";
 
-/** The limits of the API. Only tests override the defaults from src/base/limits.ts. */
-export interface LockApiLimits {
-  readonly maxConnections: number;
-  readonly maxWaiters: number;
-  readonly maxWatchQueueBytes: number;
-  readonly watchCommentIntervalMs: number;
-  readonly settings: ServerOptions;
-}
-
-const DEFAULT_LIMITS: LockApiLimits = {
+/** Only tests override these. */
+const DEFAULT_LIMITS = {
   maxConnections: MAX_HTTP_CONNECTIONS,
   maxWaiters: MAX_WAITERS,
   maxWatchQueueBytes: MAX_WATCH_QUEUE_BYTES,
   watchCommentIntervalMs: WATCH_COMMENT_INTERVAL_MS,
-  settings: {},
 };
+export type LockApiLimits = typeof DEFAULT_LIMITS & { readonly settings?: ServerOptions };
 
 export interface LockApiOptions {
   readonly application: Application;

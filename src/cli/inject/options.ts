@@ -65,25 +65,7 @@ const CHECK_FLAGS = new Set(["check", "workload", "values", "ignore"]);
 
 type Flags = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>["values"];
 
-export interface Options {
-  readonly group: string | undefined;
-  readonly image: string | undefined;
-  readonly workloads: readonly string[];
-  readonly namespace: string | undefined;
-  readonly valuesFile: string | undefined;
-  readonly leaseDuration: string | undefined;
-  readonly opensPorts: boolean;
-  readonly replacesRecreate: boolean;
-  readonly ignored: readonly string[];
-  readonly isCheck: boolean;
-  readonly isSingleton: boolean;
-  readonly replicas: number | undefined;
-  readonly container: string | undefined;
-  readonly command: readonly string[] | undefined;
-  readonly stopSignal: string | undefined;
-  readonly runOptions: readonly string[];
-  readonly verifiesRollouts: boolean;
-}
+export type Options = Readonly<ReturnType<typeof optionsOf>>;
 
 export type Invocation =
   | { readonly kind: "run"; readonly options: Options }
@@ -176,8 +158,11 @@ export function parseOptions(args: readonly string[]): Invocation {
   if (flags.help) return { kind: "help" };
   const ignored = (flags.ignore ?? []).flatMap((names) => names.split(","));
   const problem = problemWith(flags, ignored) ?? problemWithRunOptions(flags);
-  if (problem !== undefined) return { kind: "invalid", problem };
-  const options: Options = {
+  return problem === undefined ? { kind: "run", options: optionsOf(flags, ignored) } : { kind: "invalid", problem };
+}
+
+function optionsOf(flags: Flags, ignored: readonly string[]) {
+  return {
     group: flags.group,
     image: flags.image,
     workloads: flags.workload ?? [],
@@ -196,5 +181,4 @@ export function parseOptions(args: readonly string[]): Invocation {
     runOptions: flags["run-option"] ?? [],
     verifiesRollouts: flags["no-verify-rollouts"] !== true,
   };
-  return { kind: "run", options };
 }

@@ -169,11 +169,14 @@ export interface Outgoing {
 export const ROLES = ["follower", "preCandidate", "candidate", "leader"] as const;
 export type Role = (typeof ROLES)[number];
 
+/** `refused` means that the PreVote did not reach a quorum, so the term was not incremented. */
+export const ELECTION_OUTCOMES = ["won", "lost", "refused"] as const;
+
 export type CoreEvent =
   | { readonly kind: "roleChanged"; readonly role: Role; readonly term: Term }
   | { readonly kind: "leaderChanged"; readonly leader: MemberId | null; readonly term: Term }
-  /** `refused` means that the PreVote did not reach a quorum, so the term was not incremented. */
-  | { readonly kind: "electionEnded"; readonly outcome: "won" | "lost" | "refused"; readonly term: Term }
+  | { readonly kind: "electionEnded"; readonly outcome: (typeof ELECTION_OUTCOMES)[number]; readonly term: Term }
+  /** This node has become the leader, and waits `waitMs` for the promises made to previous leaders to expire. */
   | { readonly kind: "waiting"; readonly term: Term; readonly waitMs: number }
   | { readonly kind: "holding"; readonly tenure: Tenure }
   | { readonly kind: "renewed" }

@@ -9,7 +9,6 @@ import {
   type Member,
   type MemberId,
   type MonotonicMs,
-  type Term,
 } from "../../base/types.ts";
 import { leaseEnd } from "./leadership.ts";
 import type { OriginTimestamp } from "./message.ts";
@@ -17,39 +16,26 @@ import { grantStretch } from "./stalls.ts";
 import type { CoreState, Leadership } from "./state.ts";
 import { defaultLockCover, namedLockCover } from "./tickets.ts";
 
-export interface LeadershipView {
-  readonly term: Term;
-  /** The newest round of this term that this node has sent or received. */
-  readonly round: number;
+type StateFields = "term" | "round" | "bootId" | "earlierPromiseEnd" | "handedOverTo";
+
+export interface LeadershipView extends Readonly<Pick<CoreState, StateFields>> {
   /** The leader's entry in the latest configuration, or null if the leader is unknown. */
   readonly leader: Member | null;
-  /** The boot ID of this process, as it appears in its origin timestamps. */
-  readonly bootId: number;
-  /** The expiry of the promises that this node made in previous terms, or may have made before it started. */
-  readonly earlierPromiseEnd: MonotonicMs;
   /** The longest lease duration that this node has promised and that a lease or lock may still depend on. */
   readonly largestPromiseMs: number;
   /** By this time, every named lock that was granted under a longer lease than the current one has expired (N10). */
   readonly longGrantsEnd: MonotonicMs;
-  /** The successor that this node handed the term over to. Cleared by the next message from a leader. */
-  readonly handedOverTo: Member | null;
   /** Null unless this node is the leader. */
   readonly leading: LeadingView | null;
 }
 
-export interface LeadingView {
+export interface LeadingView extends Pick<Leadership, "firstIndex" | "tookOver" | "previousLeaseMs"> {
   /** Identifies this leadership within its term. A term can have several leaders in turn, or the same one twice. */
   readonly firstRound: number;
-  /** The index of the first entry of this leadership. */
-  readonly firstIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly lastIndex: LogIndex;
   /** The highest index that may become a fencing token (G8). */
   readonly lastTokenIndex: number;
-  /** Whether this leadership began with a handover rather than an election. */
-  readonly tookOver: boolean;
-  /** The lease duration that the previous leader last requested, including any stretch (L9). */
-  readonly previousLeaseMs: number;
   /** When the promises to previous leaders expire (L5). */
   readonly waitUntil: MonotonicMs;
   /** The send time of the newest round of this leadership that a quorum acknowledged, or null if none (L1). */

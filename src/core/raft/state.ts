@@ -68,20 +68,11 @@ export interface CoreOptions {
   readonly limits?: CoreLimits;
 }
 
-/** The leader's view of another member: its replication progress, and the status from its latest `AppendReply`. */
-export interface Progress {
+/** What the leader knows about another member, mostly from its latest `AppendReply`. */
+export interface PeerStatus {
   readonly member: Member;
-  /** The last index known to be durable on the member and to match the leader's log. */
-  match: LogIndex;
-  next: LogIndex;
-  /** The last index sent. An acknowledgement of a lower index does not trigger a retransmission. */
-  sent: LogIndex;
-  /** Null if the member had the whole log at its last reply; see responsiveness.ts. */
-  lag: Lag | null;
   /** When the member last stored entries, if that took too long for a voter on which the quorum depends. */
   slowSyncAt: MonotonicMs | null;
-  /** When this leader made the member a voter. Null if it did not. */
-  promotedAt: MonotonicMs | null;
   lastContactAt: MonotonicMs | null;
   eligible: boolean;
   locksOnly: boolean;
@@ -89,15 +80,29 @@ export interface Progress {
   hasClientId: boolean;
   hasApiAccess: boolean | null;
   priority: number;
-  failedAt: MonotonicMs | null;
+  /** An opaque name for the member's version, or null if it is unknown. */
   revision: string | null;
-  readonly joinOrder: number;
   leaving: boolean;
-  drainMs: number | undefined;
   /** The member runs a version before 0.3.0, which does not support two voters. */
   isLegacy: boolean;
-  /** The member runs 0.7.0 or later, which does not pass a stretched TTL on to its clients. */
+  /** False before 0.7.0, which passes a stretched TTL on to its clients, and whose replies wait for disk syncs. */
   supportsStretch: boolean;
+}
+
+/** The member's replication progress, and the part of its status that stays in the core. */
+export interface Progress extends PeerStatus {
+  /** The last index known to be durable on the member and to match the leader's log. */
+  match: LogIndex;
+  next: LogIndex;
+  /** The last index sent. An acknowledgement of a lower index does not trigger a retransmission. */
+  sent: LogIndex;
+  /** Null if the member had the whole log at its last reply; see responsiveness.ts. */
+  lag: Lag | null;
+  /** When this leader made the member a voter. Null if it did not. */
+  promotedAt: MonotonicMs | null;
+  failedAt: MonotonicMs | null;
+  readonly joinOrder: number;
+  drainMs: number | undefined;
   /** The member can take over before the deadline of its predecessor (L11). */
   supportsEarlyHandover: boolean;
   /** The member's latest recovery ticket, or null if it has reported none. */

@@ -4,31 +4,20 @@
  * A view is computed from the time passed to each call, so it goes stale and must not be retained. The node adds
  * draining and eligibility to the status that applications see.
  */
-import {
-  type HolderMs,
-  type LogIndex,
-  type Member,
-  type MemberId,
-  type MonotonicMs,
-  type Now,
-  type Term,
-} from "../../base/types.ts";
+import type { HolderMs, LogIndex, MemberId, MonotonicMs, Now, Term } from "../../base/types.ts";
 import type { Tenure } from "../lease/register.ts";
 import type { Role } from "./effect.ts";
 import type { Configuration } from "./entry.ts";
 import { hasBacklog, heldClaim, isLeaseValid, lockEnd, tenureOf } from "./leadership.ts";
 import { isSilent, lagMsOf } from "./responsiveness.ts";
-import type { CoreState, Leadership } from "./state.ts";
+import type { CoreState, Leadership, PeerStatus } from "./state.ts";
 import { defaultLockCover } from "./tickets.ts";
 
-export interface PeerView {
-  readonly member: Member;
+export interface PeerView extends Readonly<PeerStatus> {
   readonly matchIndex: LogIndex;
   /** See responsiveness.ts. */
   readonly lagMs: number;
   readonly isSilent: boolean;
-  readonly slowSyncAt: MonotonicMs | null;
-  readonly lastContactAt: MonotonicMs | null;
   /**
    * The send time of the newest round that the member acknowledged. Unlike the time of receipt, this is not advanced by
    * a delayed reply.
@@ -36,25 +25,12 @@ export interface PeerView {
   readonly ackedRoundSentAt: HolderMs | null;
   /** The factor by which that acknowledgement stretches the lease (L9), or 1 if there is none. */
   readonly durableStretch: number;
-  /** False before version 0.7.0, whose replies also wait for disk syncs. */
-  readonly supportsStretch: boolean;
-  readonly eligible: boolean;
-  readonly locksOnly: boolean;
-  readonly wantsLock: boolean;
-  readonly hasClientId: boolean;
-  readonly hasApiAccess: boolean | null;
-  readonly priority: number;
   /** Whether the member's application has recently failed as the leader. */
   readonly hasFailed: boolean;
-  /** An opaque name for the member's version, or null if it is unknown. */
-  readonly revision: string | null;
   /** Identifies the member's process. Null before its first reply. */
   readonly bootId: number | null;
-  readonly leaving: boolean;
   /** The drain timeout of a leaving member that still uses named locks. */
   readonly drainMs?: number | undefined;
-  /** The member runs a version before 0.3.0, which does not support two voters. */
-  readonly isLegacy: boolean;
 }
 
 /** The state of the default lock as seen by this node. Cheap enough to compute for every poll. */

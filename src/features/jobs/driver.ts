@@ -1,10 +1,10 @@
 /** Connects the job records of one replica to its Raft core, to its peers and to this pod's operations. */
 import type { Member, Now } from "../../base/types.ts";
 import type { JobRecord } from "../../core/job-records/table.ts";
-import type { Core } from "../../core/raft/core.ts";
-import type { Effects, Input } from "../../core/raft/effect.ts";
+import type { Effects } from "../../core/raft/effect.ts";
 import type { LeadershipView } from "../../core/raft/leadership-view.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Group } from "../../ports/hooks.ts";
 import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import { AbandonedRuns } from "./abandoned-runs.ts";
 import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
@@ -12,9 +12,7 @@ import { ClockOffsets } from "./clock-offsets.ts";
 import { JobLeader } from "./leader.ts";
 import type { JobOperations, JobReplica } from "./operations.ts";
 
-export interface JobDriverOptions {
-  readonly core: Core;
-  readonly self: Member;
+export interface JobDriverOptions extends Pick<Group, "core" | "self" | "offer"> {
   readonly clock: Clock;
   readonly maxJobs: number;
   readonly operations: JobOperations;
@@ -22,8 +20,6 @@ export interface JobDriverOptions {
   /** Whether the peer implements this revision of the protocol. A peer of unknown version is assumed to. */
   readonly supports: (protocolRevision: number, peer: Member) => boolean;
   readonly send: (to: Member, message: JobRequest | JobReply) => void;
-  /** Submits an input to the Raft core. */
-  readonly offer: (input: Input) => boolean;
 }
 
 export class JobDriver implements JobReplica {

@@ -4,7 +4,7 @@
  *
  * The response types are serialized directly, so their property names and reasons are frozen.
  */
-import type { FencingToken, Term } from "../../base/types.ts";
+import type { FencingToken } from "../../base/types.ts";
 import { type ExtensionResponse, type LeaderResponse, COMMON_REASONS } from "../../ports/application.ts";
 import type { LockEvent } from "./protocol/effect.ts";
 import type { LockMessage } from "./protocol/message.ts";
@@ -23,12 +23,9 @@ export const SHARE_REASONS = [...COMMON_REASONS, "old-version", "other-size"] as
 export type ShareReason = (typeof SHARE_REASONS)[number];
 
 /** The response of `/shares/SET`: the partitions that one client holds. */
-export interface ShareResponse {
+export interface ShareResponse extends Pick<LeaderResponse, "self" | "group" | "term"> {
   /** `wanted` means that the client should release the lock when it is ready, to rebalance the set. */
   readonly locks: readonly { readonly name: string; readonly token: FencingToken; readonly wanted: boolean }[];
-  readonly self: string;
-  readonly group: string;
-  readonly term: Term;
   /** Applies to all the locks, and has the same meaning as in the response of `/leader`. */
   readonly remainingMs: number;
   readonly deadlineMonotonicNs: string | null;

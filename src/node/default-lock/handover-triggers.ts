@@ -24,6 +24,7 @@ type Settings =
   | "handoverOnApiLoss"
   | "priority"
   | "priorityTakeoverDelayMs";
+export type TriggerSettings = Pick<NodeOptions, "clock" | "timing" | Settings>;
 
 interface Demand {
   readonly wantsLock: boolean;
@@ -31,7 +32,7 @@ interface Demand {
 }
 
 export interface HandoverTriggersOptions {
-  readonly node: Pick<NodeOptions, "clock" | "timing" | Settings>;
+  readonly node: TriggerSettings;
   readonly pod: PodState;
   readonly core: Core;
   readonly lock: DefaultLock;

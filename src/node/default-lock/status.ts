@@ -8,21 +8,16 @@
  *   unless it confirms that it has stopped.
  */
 import { TenureError } from "../../base/errors.ts";
-import { type FencingToken, monotonicMs, type MonotonicMs, type Now, type Term } from "../../base/types.ts";
+import { type FencingToken, monotonicMs, type MonotonicMs, type Now } from "../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../core/lease/issued-deadline.ts";
-import type { CommonReason } from "../../ports/application.ts";
+import type { CommonReason, LeaderResponse } from "../../ports/application.ts";
 import type { LockView } from "../../core/raft/view.ts";
 import type { ClientSessions } from "../client-liveness.ts";
 
 /** The variable part of a `/leader` response, without the change index. */
-export interface LeaderStatus {
-  readonly isLeader: boolean;
-  readonly name: string | null;
+export interface LeaderStatus extends Pick<LeaderResponse, "isLeader" | "name" | "token" | "term" | "remainingMs"> {
   /** The token of the pod in `name`. Unlike `token`, it does not imply leadership. */
   readonly holderToken: FencingToken | null;
-  readonly token: FencingToken | null;
-  readonly term: Term;
-  readonly remainingMs: number;
   /** The expiry of the lease on CLOCK_MONOTONIC. Null unless `isLeader` is true. */
   readonly deadline: MonotonicMs | null;
   readonly reason: CommonReason;

@@ -90,11 +90,8 @@ export interface GroupLeaseManagerOptions {
 }
 
 /** A bootstrap write that has been sent. It may still take effect for as long as the Lease has `expectedVersion`. */
-interface BootstrapAttempt {
-  readonly record: GroupRecord;
-  readonly predecessor: GroupRecord | null;
+interface BootstrapAttempt extends Pick<Bootstrap, "record" | "predecessor" | "ticket"> {
   readonly expectedVersion: string | null;
-  readonly ticket: string | null;
 }
 
 export class GroupLeaseManager {

@@ -5,10 +5,9 @@
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../../base/limits.ts";
 import type { Member, Now } from "../../../base/types.ts";
 import type { LeaseTiming } from "../../../core/lease/timing.ts";
-import type { Core } from "../../../core/raft/core.ts";
-import type { Input } from "../../../core/raft/effect.ts";
 import { DeadlineTimer } from "../../../node/timers.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import type { Group } from "../../../ports/hooks.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
 import type { LockInput, LockListing, LockTime } from "../protocol/effect.ts";
@@ -22,12 +21,8 @@ import type { TopicEvent } from "./notifications.ts";
 const MAX_LOGGED_NAMES = 8;
 
 /** What named locks need from the pod's replica. */
-export interface LockGroup {
-  readonly core: Core;
-  readonly self: Member;
+export interface LockGroup extends Pick<Group, "core" | "self" | "offer"> {
   readonly send: (to: Member, message: LockMessage) => void;
-  /** Submits an input to the Raft core. */
-  readonly offer: (input: Input) => boolean;
 }
 
 interface NamedLockDriverOptions extends LockGroup {
