@@ -11,67 +11,34 @@ import express from "express";
 import * as v from "valibot";
 import { messageOf, TenureError } from "../../base/errors.ts";
 import { MAX_BODY_BYTES, MAX_NAME_LENGTH, MAX_PRIORITY } from "../../base/limits.ts";
-import { fencingToken, type FencingToken } from "../../base/types.ts";
+import { fencingToken } from "../../base/types.ts";
 
 const Target = v.optional(v.nullable(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_NAME_LENGTH))), null);
 export const Token = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.transform(fencingToken));
-const Resignation = v.strictObject({ to: Target, token: v.optional(v.nullable(Token), null) });
-const Extension = v.strictObject({ token: Token });
-const Transfer = v.strictObject({ to: Target });
-const Eligibility = v.strictObject({ eligible: v.boolean() });
-const Priority = v.strictObject({
-  priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))),
-});
 
-/** The schema of each field, by the kind of body. */
-export const BODY_FIELDS = {
-  resignation: Resignation.entries,
-  extension: Extension.entries,
-  transfer: Transfer.entries,
-  eligibility: Eligibility.entries,
-  priority: Priority.entries,
-} as const;
+/** A null `to` means any pod, and a null `token` means the current tenure. */
+export const Resignation = v.strictObject(
+  { to: Target, token: v.optional(v.nullable(Token), null) },
+  'an object with the optional fields "token" (positive integer) and "to" (pod name)',
+);
+export const Extension = v.strictObject({ token: Token }, 'an object with "token" (positive integer)');
+export const Transfer = v.strictObject({ to: Target }, 'an object with the optional field "to" (pod name)');
+export const Eligibility = v.strictObject({ eligible: v.boolean() }, '{"eligible":true} or {"eligible":false}');
+export const Priority = v.strictObject(
+  { priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))) },
+  `an object with "priority" (an integer from 0 to ${MAX_PRIORITY}, or null for TENURE_PRIORITY)`,
+);
 
 export function isJsonObject(value: unknown): value is object {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** A null `to` means any pod, and a null `token` means the current tenure. Throws `body_invalid`. */
-export function parseResignation(body: unknown): { readonly to: string | null; readonly token: FencingToken | null } {
-  return parse(Resignation, body, 'an object with the optional fields "token" (positive integer) and "to" (pod name)');
-}
-
-/** Returns the token whose deadline is to be extended. Throws `body_invalid`. */
-export function parseExtension(body: unknown): FencingToken {
-  return parse(Extension, body, 'an object with "token" (positive integer)').token;
-}
-
-/** Returns the target of a transfer, or null for any pod. Throws `body_invalid`. */
-export function parseTarget(body: unknown): string | null {
-  return parse(Transfer, body, 'an object with the optional field "to" (pod name)').to;
-}
-
-/** Throws `body_invalid`. */
-export function parseEligibility(body: unknown): boolean {
-  return parse(Eligibility, body, '{"eligible":true} or {"eligible":false}').eligible;
-}
-
-/** Null means the configured priority. Throws `body_invalid`. */
-export function parsePriority(body: unknown): number | null {
-  const expected = `an object with "priority" (an integer from 0 to ${MAX_PRIORITY}, or null for TENURE_PRIORITY)`;
-  return parse(Priority, body, expected).priority;
-}
-
-/** `expected` describes the schema for the error message. Throws `body_invalid`. */
-export function parse<Schema extends v.GenericSchema>(
-  schema: Schema,
-  body: unknown,
-  expected: string,
-): v.InferOutput<Schema> {
+/** The schema's message describes what it expects. Throws `body_invalid`. */
+export function parse<Output>(schema: v.GenericSchema<unknown, Output> & { message: string }, body: unknown): Output {
   const parsed = v.safeParse(schema, body === undefined ? {} : body);
   // valibot accepts an array as an object.
   if (parsed.success && !Array.isArray(body)) return parsed.output;
-  throw new TenureError("body_invalid", `invalid request body: expected ${expected}`);
+  throw new TenureError("body_invalid", `invalid request body: expected ${schema.message}`);
 }
 
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;

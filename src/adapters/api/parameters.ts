@@ -8,7 +8,7 @@ import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
 import { parseDuration } from "../../base/duration.ts";
 import { TenureError } from "../../base/errors.ts";
-import { BODY_FIELDS, isJsonObject, readJson } from "./body.ts";
+import { Eligibility, Extension, isJsonObject, Priority, readJson, Resignation, Transfer } from "./body.ts";
 import { flagOf, invalidParameter, queryOf, singleValue } from "./request.ts";
 import { hasBody, readUnexpectedBody } from "./unexpected-body.ts";
 
@@ -32,11 +32,11 @@ export const PARAMETERS = {
   },
   holder: { query: ["index", "wait"] },
   watch: { query: ["client"] },
-  resign: { query: ["expiring", "failed"], body: BODY_FIELDS.resignation, types: { expiring: "flag", failed: "flag" } },
-  extend: { query: ["stretch"], body: BODY_FIELDS.extension, types: { stretch: "flag" } },
-  transfer: { query: [], body: BODY_FIELDS.transfer },
-  eligibility: { query: [], body: BODY_FIELDS.eligibility, types: { eligible: "flag" } },
-  priority: { query: [], body: BODY_FIELDS.priority, types: { priority: "integer" } },
+  resign: { query: ["expiring", "failed"], body: Resignation.entries, types: { expiring: "flag", failed: "flag" } },
+  extend: { query: ["stretch"], body: Extension.entries, types: { stretch: "flag" } },
+  transfer: { query: [], body: Transfer.entries },
+  eligibility: { query: [], body: Eligibility.entries, types: { eligible: "flag" } },
+  priority: { query: [], body: Priority.entries, types: { priority: "integer" } },
 } as const satisfies Readonly<Record<string, RouteParameters>>;
 
 /** The inputs for the parsers in request.ts and body.ts. */

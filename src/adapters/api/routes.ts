@@ -7,7 +7,7 @@ import express, { type Express, type IRoute } from "express";
 import { TenureError } from "../../base/errors.ts";
 import type { Application, Overview } from "../../ports/application.ts";
 import type { OnFault, Upgrader } from "../net/http-port.ts";
-import { parseEligibility, parseExtension, parsePriority, parseResignation, parseTarget } from "./body.ts";
+import { Eligibility, Extension, parse, Priority, Resignation, Transfer } from "./body.ts";
 import { rejectCrossOrigin } from "./host.ts";
 import { handleHolderRequest } from "./long-poll.ts";
 import { PARAMETERS, readParameters } from "./parameters.ts";
@@ -55,7 +55,7 @@ export function createRoutes(context: RouteContext): Express {
   // Matched first, because the next leader is waiting for this request.
   route(app, "/resign", "POST").post(async (req, res) => {
     const { query, body } = await readParameters(req, PARAMETERS.resign);
-    const { to, token } = parseResignation(body);
+    const { to, token } = parse(Resignation, body);
     const [isExpiring, hasFailed] = [parseFlag(query, "expiring"), parseFlag(query, "failed")];
     if (await hasDisconnected(req)) return;
     await application.resign(to, token, isExpiring, hasFailed);
@@ -63,7 +63,7 @@ export function createRoutes(context: RouteContext): Express {
   });
   route(app, "/extend", "POST").post(async (req, res) => {
     const { query, body } = await readParameters(req, PARAMETERS.extend);
-    const token = parseExtension(body);
+    const { token } = parse(Extension, body);
     sendJson(res, 200, application.extend(token, parseFlag(query, "stretch")));
   });
   route(app, "/", "GET, HEAD").get((req, res) =>
@@ -84,7 +84,7 @@ export function createRoutes(context: RouteContext): Express {
   route(app, "/history", "GET, HEAD").get((_req, res) => sendJson(res, 200, overview.history()));
   route(app, "/transfer", "POST").post(async (req, res) => {
     const { body } = await readParameters(req, PARAMETERS.transfer);
-    await application.transfer(parseTarget(body));
+    await application.transfer(parse(Transfer, body).to);
     sendJson(res, 200, { released: true });
   });
   addCandidacyRoutes(app, application);
@@ -127,7 +127,7 @@ function addCandidacyRoutes(app: Express, application: Application): void {
     .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
     .put(async (req, res) => {
       const { body } = await readParameters(req, PARAMETERS.eligibility);
-      const eligible = parseEligibility(body);
+      const { eligible } = parse(Eligibility, body);
       await application.setEligible(eligible);
       sendJson(res, 200, { eligible });
     });
@@ -135,7 +135,7 @@ function addCandidacyRoutes(app: Express, application: Application): void {
     .get((_req, res) => sendJson(res, 200, { priority: application.priority() }))
     .put(async (req, res) => {
       const { body } = await readParameters(req, PARAMETERS.priority);
-      application.setPriority(parsePriority(body));
+      application.setPriority(parse(Priority, body).priority);
       sendJson(res, 200, { priority: application.priority() });
     });
 }

@@ -1,44 +1,31 @@
 /** The parameters of the routes of named locks and shares. */
 import * as v from "valibot";
-import { BODY_FIELDS, parse, Token } from "../../adapters/api/body.ts";
+import { Extension, Token } from "../../adapters/api/body.ts";
 import type { RouteParameters } from "../../adapters/api/parameters.ts";
 import { type LongPollQuery, parseLongPoll, parseWait, singleValue } from "../../adapters/api/request.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_KEEP_MS, MAX_SHARED_LOCKS } from "../../base/limits.ts";
-import type { FencingToken } from "../../base/types.ts";
 
 const KeepMs = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_LOCK_KEEP_MS)), 0);
-const LockResignation = v.strictObject({ token: v.optional(v.nullable(Token), null), keepMs: KeepMs });
-const ShareRequest = v.strictObject({
-  of: v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_SHARED_LOCKS)),
-  more: v.optional(v.boolean(), true),
-});
+/** `keepMs` is the lock-delay: how long the lock stays unavailable after its release. */
+export const LockResignation = v.strictObject(
+  { token: v.optional(v.nullable(Token), null), keepMs: KeepMs },
+  `an object with the optional fields "token" (1 or more) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`,
+);
+const PartitionCount = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_SHARED_LOCKS));
+/** `more` is whether the client accepts additional partitions. */
+export const Share = v.strictObject(
+  { of: PartitionCount, more: v.optional(v.boolean(), true) },
+  `an object with "of" (1 to ${MAX_SHARED_LOCKS}, the same in all pods) and optionally "more" (boolean)`,
+);
 
 /** By the last segment of the path. `/session` is missing because it rejects every body. */
 export const LOCK_PARAMETERS = {
   leader: { query: ["client", "index", "wait", "try", "fifo"], types: { try: "duration", fifo: "flag" } },
   resign: { query: ["client"], body: LockResignation.entries, types: { keepMs: "integer" } },
-  extend: { query: ["client"], body: BODY_FIELDS.extension },
-  shares: { query: ["client", "index", "wait"], body: ShareRequest.entries, types: { of: "integer", more: "flag" } },
+  extend: { query: ["client"], body: Extension.entries },
+  shares: { query: ["client", "index", "wait"], body: Share.entries, types: { of: "integer", more: "flag" } },
 } as const satisfies Readonly<Record<string, RouteParameters>>;
-
-/** `keepMs` is the lock-delay: how long the lock stays unavailable after its release. Throws `body_invalid`. */
-export function parseLockResignation(body: unknown): { readonly token: FencingToken | null; readonly keepMs: number } {
-  const expected = `an object with the optional fields "token" (1 or more) and "keepMs" (0 to ${MAX_LOCK_KEEP_MS})`;
-  return parse(LockResignation, body, expected);
-}
-
-/**
- * `of` is the number of partitions in the set, and `more` is whether the client accepts additional partitions. Throws
- * `body_invalid`.
- */
-export function parseShare(body: unknown): { readonly of: number; readonly more: boolean } {
-  return parse(
-    ShareRequest,
-    body,
-    `an object with "of" (1 to ${MAX_SHARED_LOCKS}, the same in all pods) and optionally "more" (boolean)`,
-  );
-}
 
 /** How a named-lock request waits. If both fields are null, it waits only briefly for the Raft leader's decision. */
 export interface LockQuery {

@@ -3,7 +3,7 @@
  * these routes bypass Express, as `/leader` does.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { parseExtension } from "../../adapters/api/body.ts";
+import { Extension, parse } from "../../adapters/api/body.ts";
 import { rejectCrossOrigin } from "../../adapters/api/host.ts";
 import { readParameters } from "../../adapters/api/parameters.ts";
 import { sendFailure, sendJson, sendMethodNotAllowed } from "../../adapters/api/reply.ts";
@@ -16,7 +16,7 @@ import { MAX_LOCK_NAME_BYTES, MAX_LOCK_WAITERS, MAX_SESSIONS } from "../../base/
 import { isLockName } from "../../base/lock-name.ts";
 import type { NamedLocks } from "./api.ts";
 import { handleLockRequest, handleShareRequest } from "./long-poll.ts";
-import { LOCK_PARAMETERS, parseLockQuery, parseLockResignation, parseShare } from "./parameters.ts";
+import { LOCK_PARAMETERS, LockResignation, parseLockQuery, Share } from "./parameters.ts";
 import { isSetName } from "./protocol/name.ts";
 import type { Sessions } from "./session/api.ts";
 import { SESSION_PATH, SessionServer } from "./session/server.ts";
@@ -56,7 +56,7 @@ export function lockRoutes(locks: NamedLocks & Sessions, limits: Partial<LockRou
     if (action === "shares") {
       const { query, body } = await readParameters(req, LOCK_PARAMETERS.shares);
       const [client, poll] = [callers.clientIdOf(req, query), parseLongPoll(query)];
-      const { of: size, more } = parseShare(body);
+      const { of: size, more } = parse(Share, body);
       // The client may have disconnected while its body was read, and the response would never emit "close" again.
       if (req.socket.destroyed) return;
       const set = parseName(encodedName, (name) => isSetName(name, size));
@@ -73,8 +73,8 @@ export function lockRoutes(locks: NamedLocks & Sessions, limits: Partial<LockRou
       const isFifo = parseFlag(query, "fifo");
       return handleLockRequest(res, { name, client, wants, isTry, isFifo }, lockQuery, locks, waiters);
     }
-    if (action === "extend") return sendJson(res, 200, locks.extend(name, parseExtension(body)));
-    const { token, keepMs } = parseLockResignation(body);
+    if (action === "extend") return sendJson(res, 200, locks.extend(name, parse(Extension, body).token));
+    const { token, keepMs } = parse(LockResignation, body);
     if (await hasDisconnected(req)) return;
     locks.resign(name, client, token, keepMs);
     sendJson(res, 200, { released: true });

@@ -1,6 +1,6 @@
 /** The routes of the commands that an operator can run from any pod. */
 import * as v from "valibot";
-import { parse, parseTarget, Token } from "../../adapters/api/body.ts";
+import { parse, Token, Transfer } from "../../adapters/api/body.ts";
 import { PARAMETERS, readParameters } from "../../adapters/api/parameters.ts";
 import { sendJson } from "../../adapters/api/reply.ts";
 import { type CreateRoutes, route } from "../../adapters/api/routes.ts";
@@ -9,11 +9,12 @@ import { MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import { isLockName } from "../../base/lock-name.ts";
 import type { Operator } from "./api.ts";
 
-const Revocation = v.strictObject({
-  name: v.pipe(v.string(), v.check(isLockName)),
-  token: v.optional(v.nullable(Token), null),
-});
-const JobName = v.strictObject({ name: v.pipe(v.string(), v.check(isLockName)) });
+const Name = v.pipe(v.string(), v.check(isLockName));
+const Revocation = v.strictObject(
+  { name: Name, token: v.optional(v.nullable(Token), null) },
+  'an object with "name" (a lock name) and optionally "token" (positive integer)',
+);
+const JobName = v.strictObject({ name: Name }, 'an object with "name" (a job name)');
 
 export function operatorRoutes(operator: Operator): CreateRoutes {
   return () => ({
@@ -28,19 +29,18 @@ export function operatorRoutes(operator: Operator): CreateRoutes {
       });
       route(app, "/cluster/revoke", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, { query: [], body: Revocation.entries });
-        const expected = 'an object with "name" (a lock name) and optionally "token" (positive integer)';
-        const { name, token } = parse(Revocation, body, expected);
+        const { name, token } = parse(Revocation, body);
         sendJson(res, 200, await operator.revoke(name, token));
       });
       route(app, "/jobs/forget", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, { query: [], body: JobName.entries });
-        const { name } = parse(JobName, body, 'an object with "name" (a job name)');
+        const { name } = parse(JobName, body);
         await operator.forgetJob(name);
         sendJson(res, 200, { forgotten: true, name });
       });
       route(app, "/cluster/transfer", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, PARAMETERS.transfer);
-        sendJson(res, 200, await operator.transfer(parseTarget(body)));
+        sendJson(res, 200, await operator.transfer(parse(Transfer, body).to));
       });
     },
   });

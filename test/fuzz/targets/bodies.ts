@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
-import { parseEligibility, parseTarget, readJson } from "../../../src/adapters/api/body.ts";
+import { Eligibility, parse, readJson, Transfer } from "../../../src/adapters/api/body.ts";
 import { MAX_BODY_BYTES } from "../../../src/base/limits.ts";
 import { bytesMutator, either } from "../engine/bytes.ts";
 import { mutateJson } from "../engine/json.ts";
@@ -45,20 +45,20 @@ function textOf(body: Buffer): string {
 function parseCommands(value: unknown): string {
   const parsers = [
     (): string => {
-      const to = parseTarget(value);
+      const { to } = parse(Transfer, value);
       require(to === null || same(value, { to }), "the parsed target must match the body");
       return `to ${to === null ? "anyone" : "one"}`;
     },
     (): string => {
-      const eligible = parseEligibility(value);
+      const { eligible } = parse(Eligibility, value);
       require(same(value, { eligible }), "the parsed eligibility must match the body");
       return `eligible ${eligible}`;
     },
   ];
   return parsers
-    .map((parse) => {
+    .map((parser) => {
       try {
-        return parse();
+        return parser();
       } catch (error) {
         return expectedError(error, CODES);
       }
