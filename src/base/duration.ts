@@ -33,3 +33,12 @@ export function parseDuration(input: string): number {
   const lacksUnit = /^\d{1,12}(?:\.\d{1,12})?$/.test(text.slice(parsedLength));
   throw new Error(lacksUnit ? `missing unit; use, for example, ${text}ms or ${text}s` : "not a duration");
 }
+
+/** Returns null unless the text is a duration. */
+export function durationMsOf(text: string): number | null {
+  try {
+    return parseDuration(text);
+  } catch {
+    return null;
+  }
+}

@@ -10,6 +10,7 @@ import { type IncomingMessage, ServerResponse } from "node:http";
 import express from "express";
 import * as v from "valibot";
 import { messageOf, TenureError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { MAX_BODY_BYTES, MAX_NAME_LENGTH, MAX_PRIORITY } from "../../base/limits.ts";
 import { fencingToken } from "../../base/types.ts";
 
@@ -28,10 +29,6 @@ export const Priority = v.strictObject(
   { priority: v.nullable(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_PRIORITY))) },
   `an object with "priority" (an integer from 0 to ${MAX_PRIORITY}, or null for TENURE_PRIORITY)`,
 );
-
-export function isJsonObject(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
 
 /** The schema's message describes what it expects. Throws `body_invalid`. */
 export function parse<Output>(schema: v.GenericSchema<unknown, Output> & { message: string }, body: unknown): Output {
@@ -64,11 +61,8 @@ export async function readJson(req: IncomingMessage): Promise<unknown> {
       `unsupported Content-Type ${JSON.stringify(type)}: expected application/json`,
     );
   }
-  try {
-    if (isUtf8(bytes)) return JSON.parse(bytes.toString("utf8")) as unknown;
-  } catch {
-    // A syntax error gets the same response as invalid UTF-8.
-  }
+  const value = isUtf8(bytes) ? parseJson(bytes.toString("utf8")) : undefined;
+  if (value !== undefined) return value;
   throw new TenureError("body_not_json", "the request body is not valid JSON in UTF-8");
 }
 

@@ -6,9 +6,10 @@
  */
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
-import { parseDuration } from "../../base/duration.ts";
+import { durationMsOf } from "../../base/duration.ts";
 import { TenureError } from "../../base/errors.ts";
-import { Eligibility, Extension, isJsonObject, Priority, readJson, Resignation, Transfer } from "./body.ts";
+import { isRecord } from "../../base/json.ts";
+import { Eligibility, Extension, Priority, readJson, Resignation, Transfer } from "./body.ts";
 import { flagOf, invalidParameter, queryOf, singleValue } from "./request.ts";
 import { hasBody, readUnexpectedBody } from "./unexpected-body.ts";
 
@@ -51,7 +52,7 @@ export async function readParameters(req: IncomingMessage, route: RouteParameter
   if (route.body === undefined && !hasBody(req)) return { query, body: undefined };
   const sent = route.body === undefined ? await readUnexpectedBody(req, route.query) : await readJson(req);
   // The route's parser rejects any other JSON value, and states what it expects.
-  if (sent !== undefined && !isJsonObject(sent)) return { query, body: sent };
+  if (sent !== undefined && !isRecord(sent)) return { query, body: sent };
   const fields = new Map(Object.entries(sent ?? {}));
   const parameter = (name: string): Parameter => ({ name, type: route.types?.[name] ?? COMMON_TYPES[name] });
   for (const name of route.query) moveToQuery(parameter(name), fields, query);
@@ -110,11 +111,7 @@ function decode({ name, type }: Parameter, text: string): unknown {
   if (name === "priority" && text === "null") return null;
   if (type === "integer") return /^-?\d+$/u.test(text) ? Number(text) : text;
   if (type === "flag") return flagOf(text) ?? text;
-  try {
-    return type === "duration" ? parseDuration(text) : text;
-  } catch {
-    return text;
-  }
+  return type === "duration" ? (durationMsOf(text) ?? text) : text;
 }
 
 function conflict(name: string, inQuery: string, inBody: unknown): TenureError {

@@ -9,7 +9,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import { parseDuration } from "../../base/duration.ts";
+import { durationMsOf } from "../../base/duration.ts";
 import { TenureError } from "../../base/errors.ts";
 import { DEFAULT_WAIT_MS, MAX_CLIENT_LENGTH, MAX_CLIENTS_PER_CONNECTION, MAX_WAIT_MS } from "../../base/limits.ts";
 import type { Application, PollTerms } from "../../ports/application.ts";
@@ -119,14 +119,9 @@ function parseIndex(text: string): number {
 
 /** Throws `query_invalid`. */
 export function parseWait(name: string, text: string): number {
-  let waitMs: number;
-  try {
-    waitMs = parseDuration(text);
-  } catch {
-    throw invalidParameter(name, text, EXPECTED_DURATION + (DIGITS.test(text) ? " (the unit is missing)" : ""));
-  }
-  if (waitMs > MAX_WAIT_MS) throw invalidParameter(name, text, EXPECTED_DURATION);
-  return waitMs;
+  const waitMs = durationMsOf(text);
+  if (waitMs !== null && waitMs <= MAX_WAIT_MS) return waitMs;
+  throw invalidParameter(name, text, EXPECTED_DURATION + (DIGITS.test(text) ? " (the unit is missing)" : ""));
 }
 
 /** Throws `query_invalid` if the parameter is repeated. */

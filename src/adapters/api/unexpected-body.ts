@@ -8,8 +8,8 @@ import type { IncomingMessage } from "node:http";
 import { parse as parseForm } from "node:querystring";
 import { finished } from "node:stream/promises";
 import { TenureError } from "../../base/errors.ts";
+import { isRecord, parseJson } from "../../base/json.ts";
 import { MAX_BODY_BYTES } from "../../base/limits.ts";
-import { isJsonObject } from "./body.ts";
 
 /** Longer than a parameter's name with its punctuation, so that a name is found even if it spans two chunks. */
 const OVERLAP_LENGTH = 64;
@@ -48,10 +48,6 @@ export async function readUnexpectedBody(req: IncomingMessage, names: readonly s
 
 function parseFields(text: string): object | null {
   if (/^[\w.%-]+[=&]/u.test(text)) return parseForm(text, "&", "=", { maxKeys: 0 });
-  try {
-    const value: unknown = JSON.parse(text);
-    return isJsonObject(value) ? value : null;
-  } catch {
-    return null;
-  }
+  const value = parseJson(text);
+  return isRecord(value) ? value : null;
 }

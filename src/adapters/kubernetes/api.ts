@@ -8,6 +8,7 @@ import type { KubernetesObject, V1Status } from "@kubernetes/client-node";
 import * as v from "valibot";
 import { assert } from "../../base/assert.ts";
 import { messageOf, TenureError, type ErrorCode } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { KUBERNETES_TIMEOUT_MS, MAX_KUBERNETES_RESPONSE_BYTES, MAX_LOG_TEXT_LENGTH } from "../../base/limits.ts";
 import { VERSION } from "../../base/version.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
@@ -123,14 +124,6 @@ const ObjectSchema = v.object({ metadata: v.object({ name: v.string() }) } satis
 /** The server's own message is only "Unauthorized". */
 const CAUSES_OF_401 =
   " (the API server is shutting down, the token has expired, or the pod or its service account was deleted)";
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
-}
 
 function isSuccess(status: number, value: unknown): boolean {
   return status >= 200 && status < 300 && v.is(ObjectSchema, value);

@@ -9,6 +9,7 @@
  * at `info` until they have persisted.
  */
 import pino from "pino";
+import { setNewest } from "../../base/bounded-map.ts";
 import {
   MAX_LOG_TEXT_LENGTH,
   MAX_SUPPRESSED_ERRORS,
@@ -19,34 +20,24 @@ import type { NodeEvent, Observer } from "../../ports/observer.ts";
 import { isElectionEvent, type Level, type LogLine, logLineFor } from "./log-lines.ts";
 import { StandardOutput } from "./standard-output.ts";
 
-interface ErrorRateLimiter {
-  /** Returns null if this error is to be suppressed, or else how many like it were suppressed since the last one. */
-  admit(code: string, where: string, nowMs: number): number | null;
-}
+class ErrorRateLimiter {
+  readonly #logged = new Map<string, { readonly sinceMs: number; suppressed: number }>();
 
-function createErrorRateLimiter(): ErrorRateLimiter {
-  // Ordered by the time they were last logged, so the first entry is the one to evict.
-  const logged = new Map<string, { readonly sinceMs: number; suppressed: number }>();
-  return {
-    admit(code, where, nowMs) {
-      const key = `${code} ${where}`;
-      const last = logged.get(key);
-      if (last !== undefined && nowMs - last.sinceMs < ERROR_SUPPRESSION_MS) {
-        last.suppressed += 1;
-        return null;
-      }
-      logged.delete(key);
-      logged.set(key, { sinceMs: nowMs, suppressed: 0 });
-      const [oldest = key] = logged.keys();
-      if (logged.size > MAX_SUPPRESSED_ERRORS) logged.delete(oldest);
-      return last?.suppressed ?? 0;
-    },
-  };
+  /** Returns null if this error is to be suppressed, or else how many like it were suppressed since the last one. */
+  admit(code: string, where: string, nowMs: number): number | null {
+    const key = `${code} ${where}`;
+    const last = this.#logged.get(key);
+    if (last !== undefined && nowMs - last.sinceMs < ERROR_SUPPRESSION_MS) {
+      last.suppressed += 1;
+      return null;
+    }
+    setNewest(this.#logged, key, { sinceMs: nowMs, suppressed: 0 }, MAX_SUPPRESSED_ERRORS);
+    return last?.suppressed ?? 0;
+  }
 }
 
 /** Distinguishes the network errors of a pod that is starting or has just stopped from those that persist. */
 class PeerErrorAges {
-  /** Ordered by their latest error, so the first entry is the one to evict. */
   readonly #failing = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>();
 
   /** Records the event, and returns whether it is a network error that has not yet persisted. */
@@ -55,10 +46,7 @@ class PeerErrorAges {
     if (event.kind !== "fault" || (event.code !== "peer_unreachable" && event.code !== "peer_timeout")) return false;
     const [last, lastMs] = [this.#failing.get(event.where), nowMs()];
     const sinceMs = last !== undefined && lastMs - last.lastMs < PERSISTENT_PEER_ERROR_MS ? last.sinceMs : lastMs;
-    this.#failing.delete(event.where);
-    this.#failing.set(event.where, { sinceMs, lastMs });
-    const [oldest = event.where] = this.#failing.keys();
-    if (this.#failing.size > MAX_SUPPRESSED_ERRORS) this.#failing.delete(oldest);
+    setNewest(this.#failing, event.where, { sinceMs, lastMs }, MAX_SUPPRESSED_ERRORS);
     return lastMs - sinceMs < PERSISTENT_PEER_ERROR_MS;
   }
 }
@@ -104,7 +92,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       },
     },
   );
-  const rateLimiter = createErrorRateLimiter();
+  const rateLimiter = new ErrorRateLimiter();
   const peerErrors = new PeerErrorAges();
   const last = new Map<NodeEvent["kind"], NodeEvent>();
   const features: ((event: NodeEvent) => LogLine | null)[] = [];

@@ -1,4 +1,5 @@
 /** Records recent persistent peer errors, such as a rejected certificate, so that `status` can show the cause. */
+import { setNewest } from "../../base/bounded-map.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 import type { PeerError } from "../../ports/application.ts";
 import type { Observer } from "../../ports/observer.ts";
@@ -27,10 +28,7 @@ export function createPeerFaults(monotonicMs: () => number): PeerFaults {
       if (event.kind === "peerConnected") faults.delete(event.peer);
       if (event.kind !== "fault" || !PERSISTENT_CODES.has(event.code)) return;
       const { where: peer, code, message } = event;
-      faults.delete(peer);
-      faults.set(peer, { peer, code, message, atMs: monotonicMs() });
-      const [oldest] = faults.keys();
-      if (faults.size > MAX_PEERS && oldest !== undefined) faults.delete(oldest);
+      setNewest(faults, peer, { peer, code, message, atMs: monotonicMs() }, MAX_PEERS);
     },
     recent() {
       const nowMs = monotonicMs();

@@ -10,6 +10,7 @@
  * Anything else is corruption of data that may have been acknowledged. Any single flipped bit makes the scan throw.
  */
 import { crc32 } from "node:zlib";
+import { parseJson } from "../../base/json.ts";
 import { MAX_WAL_RECORD_BYTES } from "../../base/limits.ts";
 import { corrupt } from "./failures.ts";
 import { StoredLog } from "./log.ts";
@@ -97,11 +98,9 @@ function readRecord(bytes: Buffer, position: number): ReadResult {
   const text = bytes.subarray(from, end);
   if (crc32(text) !== header.payloadCrc)
     return classifyMismatch(bytes, position, "a record does not match its checksum");
-  try {
-    return { kind: "record", payload: JSON.parse(text.toString()), end };
-  } catch {
-    return { kind: "damaged", problem: "a record is not JSON" };
-  }
+  const payload = parseJson(text.toString());
+  if (payload === undefined) return { kind: "damaged", problem: "a record is not JSON" };
+  return { kind: "record", payload, end };
 }
 
 function classifyMismatch(bytes: Buffer, position: number, problem: string): ReadResult {

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as yaml from "yaml";
 import { messageOf, TenureError } from "../../base/errors.ts";
+import { isRecord } from "../../base/json.ts";
 import { isSafePlain, resolvePlain } from "./scalars.ts";
 
 /**
@@ -41,10 +42,6 @@ export interface Source {
 
 export function invalidInput({ number, line }: Omit<Source, "text">, problem: string): TenureError {
   return new TenureError("manifest_invalid", `document ${number}, line ${line}: ${problem}`);
-}
-
-export function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Reads a field that no schema covers, because a value of an unexpected type must not make the input invalid. */

@@ -1,5 +1,5 @@
 /** Applies `--lease-duration` without Helm, and reports a lease that is too short for a singleton. */
-import { parseDuration } from "../../base/duration.ts";
+import { durationMsOf } from "../../base/duration.ts";
 import type { Group } from "./group.ts";
 import type { Report } from "./report.ts";
 import { gracePeriodSecondsOf } from "./sidecar.ts";
@@ -7,14 +7,7 @@ import { gracePeriodSecondsOf } from "./sidecar.ts";
 /** The recommendation of docs/reference/tenure-run.md. It is not the default, which would change existing workloads. */
 const SINGLETON_LEASE = "5s";
 
-/** Returns NaN unless the text is a duration. */
-export function durationMsOf(text: unknown): number {
-  try {
-    return parseDuration(String(text));
-  } catch {
-    return Number.NaN;
-  }
-}
+const msOf = (text: unknown): number => durationMsOf(String(text)) ?? Number.NaN;
 
 function variableOf({ sidecar }: Group): { value?: unknown } {
   return sidecar.env?.findLast(({ name }) => name === "TENURE_LEASE_DURATION") ?? {};
@@ -23,17 +16,17 @@ function variableOf({ sidecar }: Group): { value?: unknown } {
 /** Changes the fields that the chart derives from `lease.duration`. test/chart/inject-values.test.ts compares them. */
 export function setLease(group: Group, duration: string): void {
   const { template, sidecar } = group;
-  const handoverSeconds = (text: unknown): number => Math.ceil(durationMsOf(text) / 500);
+  const handoverSeconds = (text: unknown): number => Math.ceil(msOf(text) / 500);
   const otherSeconds = gracePeriodSecondsOf(template) - handoverSeconds(variableOf(group).value);
   template.spec.terminationGracePeriodSeconds = otherSeconds + handoverSeconds(duration);
-  const failureThreshold = Math.max(3, Math.ceil(durationMsOf(duration) / 10_000) + 1);
+  const failureThreshold = Math.max(3, Math.ceil(msOf(duration) / 10_000) + 1);
   Object.assign(sidecar.livenessProbe ?? {}, { failureThreshold });
   variableOf(group).value = duration;
 }
 
 export function checkLease(group: Group, report: Report): void {
   const { value } = variableOf(group);
-  if (!(durationMsOf(value) < durationMsOf(SINGLETON_LEASE))) return;
+  if (!(msOf(value) < msOf(SINGLETON_LEASE))) return;
   const problem = `With a lease of ${String(value)}, a short stall of a busy node restarts the program.`;
   report.found("short-lease", `group ${group.name}`, `${problem} Pass --lease-duration=${SINGLETON_LEASE}.`);
 }

@@ -1,7 +1,8 @@
 /** A stream of manifests, in YAML or as consecutive JSON objects. It is split into documents as kubectl splits it. */
 import { isUtf8 } from "node:buffer";
 import * as v from "valibot";
-import { invalidInput, isRecord, ManifestDocument, type Source, toJson, toYaml } from "./document.ts";
+import { isRecord } from "../../base/json.ts";
+import { invalidInput, ManifestDocument, type Source, toJson, toYaml } from "./document.ts";
 
 /** Bounds the parser's memory, which is about 100 times the size of its input. Large charts render about 6 MiB. */
 export const MAX_INPUT_BYTES = 16 * 2 ** 20;

@@ -1,9 +1,9 @@
 /** The command line of `tenure inject`. */
 import { parseArgs } from "node:util";
 import * as v from "valibot";
+import { durationMsOf } from "../../base/duration.ts";
 import { messageOf } from "../../base/errors.ts";
 import { MAX_LEASE_DURATION_MS, MIN_LEASE_DURATION_MS } from "../../base/limits.ts";
-import { durationMsOf } from "./lease.ts";
 import { FINDINGS } from "./report.ts";
 
 export const USAGE = `usage: tenure inject --group NAME [--singleton] [options] < manifests.yaml
@@ -136,7 +136,7 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
     if (value !== undefined && !pattern.test(value)) return `--${flag} is "${value}": expected ${expected}`;
   }
   const leaseMs = durationMsOf(flags["lease-duration"] ?? "2s");
-  if (!(leaseMs >= MIN_LEASE_DURATION_MS && leaseMs <= MAX_LEASE_DURATION_MS)) {
+  if (leaseMs === null || leaseMs < MIN_LEASE_DURATION_MS || leaseMs > MAX_LEASE_DURATION_MS) {
     return `--lease-duration is "${flags["lease-duration"]}": expected 300ms to 1h with a unit, such as 5s`;
   }
   if (flags.command !== undefined && parseCommand(flags.command) === undefined) {

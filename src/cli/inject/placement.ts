@@ -1,6 +1,7 @@
 /** Decides where the pods run: spreads a workload as the chart does, and lets the group's Jobs follow it. */
 import { isDeepStrictEqual } from "node:util";
-import { fieldOf, isEmpty, isRecord, itemsOf } from "./document.ts";
+import { isRecord } from "../../base/json.ts";
+import { fieldOf, isEmpty, itemsOf } from "./document.ts";
 import type { Report } from "./report.ts";
 import type { Pod } from "./schemas.ts";
 import { isScalable, type Workload } from "./workload.ts";

@@ -1,5 +1,5 @@
 /** Reports how long a singleton's probes hold clients in a handover, even if the program starts at once. */
-import * as v from "valibot";
+import { parseJson } from "../../base/json.ts";
 import { fieldOf } from "./document.ts";
 import type { Report } from "./report.ts";
 import type { Workload } from "./workload.ts";
@@ -8,8 +8,6 @@ import type { Workload } from "./workload.ts";
 const MAX_HOLD_SECONDS = 10;
 /** The default of Kubernetes. */
 const DEFAULT_PERIOD_SECONDS = 10;
-
-const Json = v.pipe(v.string(), v.parseJson());
 
 /** Returns the last value of an option of tenure-run. */
 function valueOf(options: readonly string[], name: string): string | undefined {
@@ -20,7 +18,7 @@ function valueOf(options: readonly string[], name: string): string | undefined {
 
 /** Returns the timing of a probe, in which 0 stands for a missing field. */
 function timingOf(options: readonly string[], kind: string): (field: string) => number {
-  const probe = v.safeParse(Json, valueOf(options, `${kind}-probe`)).output;
+  const probe = parseJson(valueOf(options, `${kind}-probe`) ?? "");
   return (field) => Number(fieldOf(probe, field)) || 0;
 }
 

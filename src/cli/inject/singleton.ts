@@ -1,5 +1,5 @@
 /** Turns a workload into a singleton, whose program runs under tenure-run in one pod at a time. */
-import { isRecord } from "./document.ts";
+import { isRecord } from "../../base/json.ts";
 import type { Group } from "./group.ts";
 import type { Options } from "./options.ts";
 import { checkProbes } from "./probes.ts";

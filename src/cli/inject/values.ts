@@ -1,7 +1,8 @@
 /** Reports the keys in `--values` that do not reach the output. The chart itself rejects unknown keys. */
 import { readFileSync, statSync } from "node:fs";
 import { messageOf } from "../../base/errors.ts";
-import { fieldOf, isEmpty, isRecord, ManifestDocument } from "./document.ts";
+import { isRecord } from "../../base/json.ts";
+import { fieldOf, isEmpty, ManifestDocument } from "./document.ts";
 import type { Manifest } from "./manifests.ts";
 import type { Options } from "./options.ts";
 import type { Report } from "./report.ts";

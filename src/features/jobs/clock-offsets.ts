@@ -1,4 +1,5 @@
 /** What this member has learned about other wall clocks, as offsets from its own monotonic clock. It is not stored. */
+import { setNewest } from "../../base/bounded-map.ts";
 import type { Member, MemberId } from "../../base/types.ts";
 import type { JobClaim } from "../../core/job-records/operation.ts";
 import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
@@ -33,10 +34,7 @@ export class ClockOffsets {
    */
   recordRun({ name, run, startedAt, dueAt, state }: JobRecord, monotonicMs: number): void {
     if (run === null || dueAt !== null || !isRunning(state) || this.#schedulers.get(name)?.run === run) return;
-    this.#schedulers.delete(name);
-    this.#schedulers.set(name, { run, offsetMs: startedAt - monotonicMs });
-    const [oldest = ""] = this.#schedulers.keys();
-    if (this.#schedulers.size > this.#maxJobs) this.#schedulers.delete(oldest);
+    setNewest(this.#schedulers, name, { run, offsetMs: startedAt - monotonicMs }, this.#maxJobs);
   }
 
   /** Adds the time of the call on the clock of the last run's scheduler, if that clock is known (J3). */

@@ -5,6 +5,7 @@
  * Invariant: within one leadership, a batch is decided once, and never after a later batch of the same process. A
  * delayed copy could otherwise withdraw a claim that has since been made again (J4).
  */
+import { setNewest } from "../../base/bounded-map.ts";
 import { MAX_MEMBER_SESSIONS } from "../../base/limits.ts";
 import type { LogIndex, Member, Term } from "../../base/types.ts";
 import type { JobResult } from "../../core/job-records/operation.ts";
@@ -68,10 +69,7 @@ export class JobLeader {
     const context = { term, firstRound: leading.firstRound, pod: from.name, wallMs, groupMs, maxJobs };
     // The core may decide the batch before `offer` returns.
     this.#unanswered.set(id, batch);
-    this.#latest.delete(key);
-    this.#latest.set(key, batch);
-    const [oldest = ""] = this.#latest.keys();
-    if (this.#latest.size > MAX_MEMBER_SESSIONS) this.#latest.delete(oldest);
+    setNewest(this.#latest, key, batch, MAX_MEMBER_SESSIONS);
     if (offer({ kind: "recordJobs", id, operations, ...context })) return;
     // The input queue is full, so the retransmission must be offered again.
     this.#unanswered.delete(id);

@@ -3,6 +3,7 @@
  *
  * Invariant: a pod receives `joinAccepted` only once a committed configuration includes it.
  */
+import { setNewest } from "../../base/bounded-map.ts";
 import { MAX_MEMBERS } from "../../base/limits.ts";
 import { type Member, type MemberId, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../../core/lease/timing.ts";
@@ -139,7 +140,7 @@ export class JoinRequests {
       this.#postponeNextCheck(view, now);
       return null;
     }
-    if (change.kind === "addLearner") this.#recordAdded(change.member.id, now.monotonicMs);
+    if (change.kind === "addLearner") setNewest(this.#addedAt, change.member.id, now.monotonicMs, MAX_MEMBERS);
     return change;
   }
 
@@ -178,13 +179,6 @@ export class JoinRequests {
     if (isRepeated && nowMs < last.atMs + this.#options.timing.heartbeatIntervalMs) return true;
     this.#lastProposal = { change, lastIndex, atMs: nowMs };
     return false;
-  }
-
-  #recordAdded(id: MemberId, at: MonotonicMs): void {
-    this.#addedAt.delete(id);
-    const [oldest] = this.#addedAt.keys();
-    if (this.#addedAt.size >= MAX_MEMBERS && oldest !== undefined) this.#addedAt.delete(oldest);
-    this.#addedAt.set(id, at);
   }
 
   #redirect(from: Member, leader: MemberId | null): void {

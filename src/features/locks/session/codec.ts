@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import { token } from "../../../adapters/schemas/state.ts";
 import { TenureError } from "../../../base/errors.ts";
+import { isRecord, parseJson } from "../../../base/json.ts";
 import { MAX_JOB_KEEP_MS, MAX_PERMITS, MAX_SHARED_LOCKS } from "../../../base/limits.ts";
 import { REPORTED_OUTCOMES } from "../../jobs/api.ts";
 import type { ClientMessage } from "./api.ts";
@@ -72,13 +73,11 @@ const SCHEMAS = new Map<unknown, MessageSchema>(OPERATIONS.map((schema) => [sche
 
 /** Returns the message, or an error with the code `message_invalid`. */
 export function parseClientMessage(line: string): ClientMessage | TenureError {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
+  const value = parseJson(line);
+  if (value === undefined) {
     return new TenureError("message_invalid", "the message is not valid JSON; send one object per line");
   }
-  const op = typeof value === "object" && value !== null && "op" in value ? value.op : null;
+  const op = isRecord(value) ? value["op"] : null;
   const parsed = v.safeParse(SCHEMAS.get(op) ?? ANY_OPERATION, value, { abortEarly: true });
   if (parsed.success) return parsed.output;
   const [issue] = parsed.issues;
