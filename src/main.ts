@@ -7,7 +7,6 @@ import { hostname } from "node:os";
 import { createLogObserver } from "./adapters/ops/log-observer.ts";
 import { messageOf, systemCodeOf, TenureError } from "./base/errors.ts";
 import { VERSION } from "./base/version.ts";
-import { platformProblem } from "./config/platform.ts";
 import { readSettings } from "./config/read-settings.ts";
 import { createFeatures } from "./features/index.ts";
 import { EXIT_FAILURE, runSidecar, startSidecar } from "./sidecar.ts";
@@ -53,10 +52,13 @@ function requireSupportedNode(): void {
   process.exit(EXIT_FAILURE);
 }
 
+/** The sidecar relies on Linux for its clocks and for the lock on its data directory. */
 function requireSupportedPlatform(): void {
-  const problem = platformProblem(process.platform);
-  if (problem === null) return;
-  process.stderr.write(`tenure: ${problem}\n`);
+  if (process.platform === "linux") return;
+  process.stderr.write(
+    `tenure: the sidecar requires Linux, but this is ${process.platform}. Use Docker Compose (examples/compose), ` +
+      "WSL 2 or a Linux virtual machine; see docs/getting-started/local-development.md\n",
+  );
   process.exit(EXIT_FAILURE);
 }
 

@@ -9,6 +9,9 @@ import type { ServerResponse } from "node:http";
 import type { Application } from "../../ports/application.ts";
 import type { Waiter, Waiters } from "./waiters.ts";
 
+/** The stream does not end normally, so the connection cannot be reused. */
+const STREAM_HEADERS = { "Content-Type": "text/event-stream", "Cache-Control": "no-store", Connection: "close" };
+
 export interface WatchLimits {
   readonly maxWatchQueueBytes: number;
   readonly watchCommentIntervalMs: number;
@@ -48,7 +51,7 @@ export function watch(
   const writeState = (): void => {
     const status = application.leader(client);
     if (status.index === sentIndex) return;
-    if (sentIndex === null) writeStreamHeaders(res);
+    if (sentIndex === null) res.writeHead(200, STREAM_HEADERS);
     sentIndex = status.index;
     write(`event: leadership\nid: ${status.index}\ndata: ${JSON.stringify(status)}\n\n`);
   };
@@ -64,16 +67,4 @@ export function watch(
   const keepAliveTimer = setInterval(() => write(":\n\n"), limits.watchCommentIntervalMs);
   res.once("close", finish);
   writeState();
-}
-
-function writeStreamHeaders(res: ServerResponse): void {
-  res.writeHead(200, [
-    "Content-Type",
-    "text/event-stream",
-    "Cache-Control",
-    "no-store",
-    // The stream does not end normally, so the connection cannot be reused.
-    "Connection",
-    "close",
-  ]);
 }

@@ -5,7 +5,7 @@
 import { ERRORS } from "../../base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../base/limits.ts";
 import { ELECTION_OUTCOMES, type NodeEvent, type Observer } from "../../ports/observer.ts";
-import type { Counter, Histogram } from "prom-client";
+import type { Counter } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
 /** Failover takes about one lease duration, 2 s by default. Only tests with tiny leases fall below 10 ms. */
@@ -26,7 +26,27 @@ export interface EventMetrics extends Observer {
 
 export function createEventMetrics(factory: MetricFactory): EventMetrics {
   const { countersByEvent, outcomes, faults } = createCounters(factory);
-  const { failover, handover, roundTrip, sync } = createHistograms(factory);
+  const failover = factory.histogram(
+    "tenure_failover_duration_seconds",
+    "Time without a leader after a crash or lease expiry, as observed by this pod.",
+    FAILOVER_BUCKETS,
+  );
+  const handover = factory.histogram(
+    "tenure_handover_duration_seconds",
+    "Time without a leader during a handover, as observed by this pod.",
+    HANDOVER_BUCKETS,
+  );
+  const roundTrip = factory.histogram(
+    "tenure_peer_round_trip_seconds",
+    "Round-trip time to each current member of the group.",
+    ROUND_TRIP_BUCKETS,
+    ["peer"],
+  );
+  const sync = factory.histogram(
+    "tenure_storage_sync_duration_seconds",
+    "Duration of disk syncs. Votes and log commits wait for these syncs.",
+    SYNC_BUCKETS,
+  );
   const peers = new Set<string>();
   const observeRoundTrip = (peer: string, durationMs: number): void => {
     if (!peers.has(peer) && peers.size >= MAX_METRIC_PEERS) return;
@@ -89,37 +109,4 @@ function createCounters(factory: MetricFactory): Counters {
   // Initialize every series, so that the first error of a kind shows up as an increase and not as a new series.
   for (const code of Object.keys(ERRORS)) faults.inc({ code }, 0);
   return { countersByEvent, outcomes, faults };
-}
-
-interface Histograms {
-  readonly failover: Histogram;
-  readonly handover: Histogram;
-  readonly roundTrip: Histogram<"peer">;
-  readonly sync: Histogram;
-}
-
-function createHistograms(factory: MetricFactory): Histograms {
-  return {
-    failover: factory.histogram(
-      "tenure_failover_duration_seconds",
-      "Time without a leader after a crash or lease expiry, as observed by this pod.",
-      FAILOVER_BUCKETS,
-    ),
-    handover: factory.histogram(
-      "tenure_handover_duration_seconds",
-      "Time without a leader during a handover, as observed by this pod.",
-      HANDOVER_BUCKETS,
-    ),
-    roundTrip: factory.histogram(
-      "tenure_peer_round_trip_seconds",
-      "Round-trip time to each current member of the group.",
-      ROUND_TRIP_BUCKETS,
-      ["peer"],
-    ),
-    sync: factory.histogram(
-      "tenure_storage_sync_duration_seconds",
-      "Duration of disk syncs. Votes and log commits wait for these syncs.",
-      SYNC_BUCKETS,
-    ),
-  };
 }

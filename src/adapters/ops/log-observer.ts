@@ -76,8 +76,8 @@ export interface LogObserver extends Observer {
 
 export function createLogObserver(options: LogObserverOptions): LogObserver {
   const { level, nowMs = () => performance.now(), aliases = {} } = options;
-  const output = options.destination === undefined ? new StandardOutput() : null;
-  const destination = options.destination ?? output;
+  const destination = options.destination ?? new StandardOutput();
+  const output = destination instanceof StandardOutput ? destination : null;
   const logger = pino(
     {
       level,
@@ -86,11 +86,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    {
-      write: (line: string): void => {
-        destination?.write(line);
-      },
-    },
+    destination,
   );
   const rateLimiter = new ErrorRateLimiter();
   const peerErrors = new PeerErrorAges();

@@ -29,7 +29,12 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
   const connected = factory.gauge("tenure_peer_connected", "1 if this pod is connected to the peer, 0 otherwise.", [
     "peer",
   ]);
-  const updateCandidacy = createCandidacyMetrics(factory);
+  const eligible = gauge("eligible", "1 if this pod is eligible to hold locks, 0 if it was made ineligible.");
+  const locksOnly = gauge("locks_only", "1 if this pod uses only named locks and never becomes the leader.");
+  const wantsLeadership = gauge(
+    "wants_leadership",
+    "1 if the application in this pod requests leadership and the pod may become the leader, 0 otherwise.",
+  );
   const draining = gauge("draining", "1 while the sidecar is draining before a handover or shutdown, 0 otherwise.");
   const applicationIdle = gauge(
     "application_silent_seconds",
@@ -52,30 +57,12 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     members.set({ kind: "learner" }, sample.members.learner);
     connected.reset();
     for (const peer of sample.peers) connected.set({ peer: peer.name }, Number(peer.connected));
-    updateCandidacy(sample);
-    draining.set(Number(sample.draining));
-    applicationIdle.set(sample.applicationIdleMs / 1_000);
-    readiness.set(Number(ready));
-  };
-}
-
-function createCandidacyMetrics(factory: MetricFactory): (sample: NodeSample) => void {
-  const eligible = factory.gauge(
-    "tenure_eligible",
-    "1 if this pod is eligible to hold locks, 0 if it was made ineligible.",
-  );
-  const locksOnly = factory.gauge(
-    "tenure_locks_only",
-    "1 if this pod uses only named locks and never becomes the leader.",
-  );
-  const wantsLeadership = factory.gauge(
-    "tenure_wants_leadership",
-    "1 if the application in this pod requests leadership and the pod may become the leader, 0 otherwise.",
-  );
-  return (sample) => {
     eligible.set(Number(sample.eligible));
     locksOnly.set(Number(sample.locksOnly));
     wantsLeadership.set(Number(sample.wantsLeadership));
+    draining.set(Number(sample.draining));
+    applicationIdle.set(sample.applicationIdleMs / 1_000);
+    readiness.set(Number(ready));
   };
 }
 

@@ -25,11 +25,7 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
     throw new TenureError("storage_in_use", `${directory}: ${advice}`, { cause: error });
   }
   server.unref();
-  return async () => {
-    const closed = once(server, "close");
-    server.close();
-    await closed;
-  };
+  return () => server[Symbol.asyncDispose]();
 }
 
 function identityOf(directory: string): { readonly dev: bigint; readonly ino: bigint } {

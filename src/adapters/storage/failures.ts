@@ -32,17 +32,8 @@ export function syncFailed(path: string, cause: unknown): TenureError {
 
 function adviceFor(cause: unknown): string {
   const problem = messageOf(cause);
-  switch (systemCodeOf(cause)) {
-    case "ENOSPC":
-    case "EDQUOT":
-      return `the disk is full (${problem})`;
-    case "EACCES":
-    case "EPERM":
-      return `check its owner and permissions (${problem})`;
-    case "EROFS":
-      return `the mount is read-only (${problem})`;
-    case null:
-    default:
-      return problem;
-  }
+  const code = systemCodeOf(cause);
+  if (code === "ENOSPC" || code === "EDQUOT") return `the disk is full (${problem})`;
+  if (code === "EACCES" || code === "EPERM") return `check its owner and permissions (${problem})`;
+  return code === "EROFS" ? `the mount is read-only (${problem})` : problem;
 }

@@ -17,12 +17,8 @@ const FILE_MODE = 0o600;
 
 /** Creates the directory and any missing parents with mode 0700, and syncs their directory entries. */
 export async function createDirectory(directory: string): Promise<void> {
-  let firstCreated: string | undefined;
-  try {
-    firstCreated = await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
-  } catch (error) {
-    throw unreadable("create", directory, error);
-  }
+  const create = () => mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
+  const firstCreated = await wrapErrors("create", directory, create);
   if (firstCreated === undefined) return;
   const top = dirname(resolve(firstCreated));
   for (let parent = dirname(resolve(directory)); ; parent = dirname(parent)) {
@@ -37,10 +33,8 @@ export function createNodeFiles(directory: string, onSync: (durationMs: number) 
   return {
     pathOf,
     async list() {
-      return wrapErrors("list", directory, async () => {
-        const entries = await readdir(directory, { withFileTypes: true });
-        return entries.filter((file) => file.isFile()).map((file) => file.name);
-      });
+      const entries = await wrapErrors("list", directory, async () => readdir(directory, { withFileTypes: true }));
+      return entries.filter((file) => file.isFile()).map((file) => file.name);
     },
     async read(name) {
       try {
