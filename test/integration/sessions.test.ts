@@ -205,7 +205,7 @@ describe.each([
   it("moves at its last deadline, although the client keeps renewing", async () => {
     const { a, b, world, first, connect, now } = await contended();
     if (reason === "abandoned") a.send({ op: "abandon", id: 1 });
-    else if (reason === "revoked") featuresOf(world.node(first)).locks.local.revoke(NAME);
+    else if (reason === "revoked") featuresOf(world.node(first)).locks.local.requests.revoke(NAME);
     else {
       a.close();
       connect("a").send(acquire(2, "another"));

@@ -8,6 +8,7 @@ import type { LocalLocks } from "./pod/local-locks.ts";
 import { isLockMessage, MIN_PROTOCOL_REVISION_LARGE_TABLES } from "./protocol/message.ts";
 
 export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: JobOperations): Hooks {
+  const { requests } = locks;
   const isOlder = (member: Member): boolean => !peers.supports(MIN_PROTOCOL_REVISION_LARGE_TABLES, member);
   let core: Group["core"] | null = null;
   /** When this member reported the release of its locks, during its shutdown. */
@@ -17,24 +18,24 @@ export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: J
       ({ core } = group);
       releaseReportedAt = null;
       locks.enterGroup({ ...group, send: (to, message) => group.send(to, message, message.kind === "lockReport") });
-      if (group.isFirstGroup) locks.skipGracePeriod();
+      if (group.isFirstGroup) locks.step({ kind: "skipGracePeriod" });
     },
     afterBatch() {
       // After a handover, this sends the lock table directly behind the handover message.
-      locks.tick();
+      locks.step({ kind: "tick" });
       locks.setMixed(core?.members.some(isOlder) ?? false);
     },
     onMessage(from, message) {
       if (isLockMessage(message)) locks.onMessage(from, message);
     },
-    onDrain: (cause, timeoutMs) => (cause === null ? locks.endDrain() : locks.drain(cause, timeoutMs)),
+    onDrain: (cause, timeoutMs) => (cause === null ? requests.endDrain() : requests.drain(cause, timeoutMs)),
     // No lock may be held, and the Raft leader gets some time to acknowledge that and the outcomes of the pod's jobs.
     mayLeave({ monotonicMs }) {
       if (locks.isIdle && jobs.isIdle) return true;
       if (locks.holds.length > 0) return false;
       if (releaseReportedAt === null) {
         releaseReportedAt = monotonicMs;
-        locks.reportStop();
+        locks.step({ kind: "stop" });
       }
       return monotonicMs - releaseReportedAt >= SHUTDOWN_REPLY_TIMEOUT_MS;
     },

@@ -102,7 +102,7 @@ export class NodeLocks implements NamedLocks, Sessions {
   }
 
   trackConnection(client: string): () => void {
-    return this.local.trackConnection(client);
+    return this.local.requests.trackConnection(client);
   }
 
   trackWait(request: LockRequest | ShareRequest, notify: (notification: LockNotification) => void): () => void {
@@ -115,7 +115,7 @@ export class NodeLocks implements NamedLocks, Sessions {
   }
 
   suspend(request: LockRequest | ShareRequest): void {
-    this.local.suspend(interestOf(request));
+    this.local.requests.suspend(interestOf(request));
   }
 
   cancel(request: LockRequest | ShareRequest): void {

@@ -31,10 +31,10 @@ function revoke(node: TenureNode, locks: LocalLocks, name: string, token: Fencin
   if (hold?.token !== token) return ENDED;
   if (hold.isDraining) {
     // The client has been notified. Unless it extends its deadline, it no longer gets the rest of a drain's timeout.
-    locks.expire(hold);
+    locks.requests.expire(hold);
   } else {
     node.observe({ kind: "lockRevoked", name, token, requestedBy: from.name });
-    locks.revoke(name, node.options.drainTimeoutMs);
+    locks.requests.revoke(name, node.options.drainTimeoutMs);
   }
   return PENDING;
 }

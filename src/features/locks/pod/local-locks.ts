@@ -10,7 +10,6 @@ import type { Extension } from "../../../core/lease/issued-deadline.ts";
 import type { LeaseTiming } from "../../../core/lease/timing.ts";
 import { ClientSessions } from "../../../node/client-liveness.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import type { JobRun } from "../../jobs/api.ts";
 import { JobClaims, type PendingJob } from "../../jobs/job-claim.ts";
@@ -19,6 +18,7 @@ import type { LockNotification, LockReason } from "../api.ts";
 import type {
   LocalHold,
   LockFootprint,
+  LockInput,
   LockListing,
   LockStatus,
   PermitStatus,
@@ -44,6 +44,8 @@ const LASTING_REASONS: ReadonlySet<string> = new Set(["ineligible", "draining", 
 
 const UNKNOWN_LOCK = { holder: null, client: null, reason: "unknown", isAnswered: false } as const;
 const UNKNOWN_SHARE: ShareStatus = { locks: [], remainingMs: 0, deadline: null, reason: "unknown", isAnswered: false };
+
+type Operation = "batchEach" | "cancel" | "drain" | "endDrain" | "expire" | "revoke" | "suspend" | "trackConnection";
 
 export interface LocalLocksOptions {
   readonly clock: Clock;
@@ -86,6 +88,11 @@ export class LocalLocks {
     this.#jobClaims = new JobClaims(options, this.#requests);
   }
 
+  /** The operations that concern nothing but the requests. */
+  get requests(): Pick<PendingRequests, Operation> {
+    return this.#requests;
+  }
+
   // The group
 
   /** Submits the requests to a new group. If the pod has not left the previous one, its holds continue (N11). */
@@ -102,9 +109,9 @@ export class LocalLocks {
     if (this.#requests.driver !== null) this.#replaceDriver(null);
   }
 
-  /** The state of the Raft core may have changed. */
-  tick(): void {
-    this.#requests.driver?.step({ kind: "tick" });
+  /** Has no effect while the pod is in no group. */
+  step(input: Extract<LockInput, { readonly kind: "tick" | "skipGracePeriod" | "stop" }>): void {
+    this.#requests.driver?.step(input);
   }
 
   /** See `overhangMs` in src/features/locks/protocol. It remains available after the pod has left the group. */
@@ -116,19 +123,8 @@ export class LocalLocks {
     this.#requests.driver?.step({ kind: "message", from, message });
   }
 
-  /** See `NamedLockDriver.setMixed`. */
   setMixed(isMixed: boolean): void {
     this.#requests.driver?.setMixed(isMixed);
-  }
-
-  /** Only for a group that is known to have no predecessor (N5). */
-  skipGracePeriod(): void {
-    this.#requests.driver?.step({ kind: "skipGracePeriod" });
-  }
-
-  /** Reports to the leader that this pod holds and wants no lock, because it is shutting down. */
-  reportStop(): void {
-    this.#requests.driver?.step({ kind: "stop" });
   }
 
   /** Whether the pod uses no lock, and the leader has acknowledged that. */
@@ -146,25 +142,11 @@ export class LocalLocks {
     this.#notify(this.#notifications.topics, "change");
   }
 
-  /** See `PendingRequests.drain`. */
-  drain(cause: DrainCause, timeoutMs: number): void {
-    this.#requests.drain(cause, timeoutMs);
-  }
-
-  endDrain(): void {
-    this.#requests.endDrain();
-  }
-
   get isDraining(): boolean {
     return this.#requests.drainCause !== null;
   }
 
   // Clients
-
-  /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
-  trackConnection(client: string): () => void {
-    return this.#requests.trackConnection(client);
-  }
 
   /** Records a sign of life. The clients without an ID are not tracked. */
   touch(client: string): void {
@@ -177,11 +159,6 @@ export class LocalLocks {
   }
 
   // Requests
-
-  /** Runs the action for each item, and reports all changes in one batch. Use it for every loop that changes locks. */
-  batchEach<Item>(items: Iterable<Item>, action: (item: Item) => void): void {
-    this.#requests.batchEach(items, action);
-  }
 
   /**
    * Creates or repeats a request, unless the pod has reached its limit.
@@ -219,20 +196,10 @@ export class LocalLocks {
     this.#changeListeners.push(listener);
   }
 
-  /** The client keeps its place but is passed over. Has no effect while the request has a subscriber. */
-  suspend(interest: Interest): void {
-    this.#requests.suspend(interest);
-  }
-
-  /** Like `suspend`, but the client also loses its place. */
+  /** Like `requests.suspend`, but the client also loses its place. */
   withdraw(interest: Interest): void {
     if (this.#notifications.has(interest)) return;
     this.#requests.suspend(interest);
-    this.#requests.cancel(interest);
-  }
-
-  /** The client leaves the queue, even if the request has a subscriber. It keeps the locks that it holds. */
-  cancel(interest: Interest): void {
     this.#requests.cancel(interest);
   }
 
@@ -254,11 +221,8 @@ export class LocalLocks {
   waiterStatus(interest: LockInterest, now: Now): Waiting | Refused {
     const { name, client } = interest;
     if (this.holdOf(name)?.client !== client) {
-      return this.#explain(
-        interest,
-        this.#requests.driver?.state.member.issueStatus(interest, now) ?? UNKNOWN_LOCK,
-        now,
-      );
+      const known = this.#requests.driver?.state.member.issueStatus(interest, now) ?? UNKNOWN_LOCK;
+      return this.#explain(interest, known, now);
     }
     const holder = this.#options.podName;
     return { kind: "waiting", holder, client, reason: "other-process", isAnswered: true, isTaken: true };
@@ -282,7 +246,7 @@ export class LocalLocks {
     const statusNow = (): PermitStatus | undefined => this.#requests.driver?.state.member.permitStatus(interest);
     if (statusNow()?.isGranted === true) {
       for (const hold of this.holdsOf(interest)) this.release(hold);
-      this.cancel(interest);
+      this.#requests.cancel(interest);
     }
     const refusal = this.#requests.isActive(interest) ? null : this.request(interest);
     if (refusal !== null) return refusal;
@@ -334,16 +298,6 @@ export class LocalLocks {
   /** Releases a lock whose client has stopped working. The lock stays unavailable for `keepMs`. */
   release(hold: LocalHold, keepMs = 0): void {
     this.#keepTimes.release(hold, keepMs);
-  }
-
-  /** Releases the hold once its issued deadline has passed, unless `joinRenewal` is called for it before. */
-  expire(hold: LocalHold): void {
-    this.#requests.expire(hold);
-  }
-
-  /** See `PendingRequests.revoke`. */
-  revoke(name: string, drainTimeoutMs = 0): void {
-    this.#requests.revoke(name, drainTimeoutMs);
   }
 
   /** Records and returns a new deadline for a draining hold, or null if it gets no more time. */

@@ -136,7 +136,7 @@ export class PendingRequests {
     return [...topics];
   }
 
-  /** Runs the action for each item, and reports all changes in one batch. */
+  /** Runs the action for each item, and reports all changes in one batch. Use it for every loop that changes locks. */
   batchEach<Item>(items: Iterable<Item>, action: (item: Item) => void): void {
     const work = (): void => {
       for (const item of items) action(item);
@@ -239,7 +239,7 @@ export class PendingRequests {
    * Takes a lock from its client without an overlap: the hold is no longer renewed, and is released when the client
    * resigns or the last issued deadline has passed. The client may extend that deadline for up to `drainTimeoutMs`.
    */
-  revoke(name: string, drainTimeoutMs: number): void {
+  revoke(name: string, drainTimeoutMs = 0): void {
     this.#driver?.step({ kind: "revoke", name, drainUntil: this.#clock.monotonic() + drainTimeoutMs });
     const hold = this.holdOf(name);
     if (hold !== null) this.expire(hold);

@@ -97,7 +97,7 @@ export class SessionContext {
 
   /** Stops renewing the grant. Its lock is released at the last deadline. */
   abandon(grant: Grant): void {
-    if (this.holdOf(grant) !== null) this.locks.revoke(grant.name);
+    if (this.holdOf(grant) !== null) this.locks.requests.revoke(grant.name);
     this.lose(grant, "abandoned");
   }
 
@@ -109,7 +109,7 @@ export class SessionContext {
   /** The connection has closed, and the client may be working. It keeps the lock if it resumes it in time. */
   detach(grant: Grant): void {
     const hold = this.stopRenewing(grant);
-    if (hold !== null) this.locks.expire(hold);
+    if (hold !== null) this.locks.requests.expire(hold);
   }
 
   /** Sends `waiting` unless the client already knows the obstacle. */

@@ -219,7 +219,7 @@ export class LockQueue extends Target {
   #withdrawIfLost(): void {
     if (this.#current !== null || this.#grants.size === 0) return;
     const { locks } = this.context;
-    locks.cancel(this.interest);
+    locks.requests.cancel(this.interest);
     for (const hold of locks.holdsOf(this.interest)) if (hold.issuedDeadline === null) locks.release(hold);
   }
 }

@@ -51,7 +51,7 @@ export class LockSession implements Session {
   constructor(host: SessionHost, client: string, send: (event: SessionEvent) => void) {
     this.#host = host;
     this.#context = new SessionContext(host, client, send);
-    this.#disconnect = host.locks.trackConnection(client);
+    this.#disconnect = host.locks.requests.trackConnection(client);
     this.#lastMessageAt = host.clock.monotonic();
     this.#timer = new DeadlineTimer(
       host.clock,
@@ -70,7 +70,7 @@ export class LockSession implements Session {
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
     if (wasPaused) this.#forEachTarget((target) => target.activate());
-    locks.batchEach(messages, (message) => this.#handle(message, now));
+    locks.requests.batchEach(messages, (message) => this.#handle(message, now));
     // After the messages, which may cancel requests that would otherwise be queued again.
     if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
     if (messages.some(({ op }) => op === "renew")) this.#renew(now);
@@ -217,7 +217,7 @@ export class LockSession implements Session {
     const intervalMs = Math.max(MIN_OBSTACLE_INTERVAL_MS, this.#waiting.size * OBSTACLE_INTERVAL_PER_WAITER_MS);
     if (now.monotonicMs - this.#lastObstaclesAt < intervalMs) return;
     this.#lastObstaclesAt = now.monotonicMs;
-    this.#context.locks.batchEach(this.#waiting, (target) => {
+    this.#context.locks.requests.batchEach(this.#waiting, (target) => {
       if (target.isWaiting) target.reportObstacles(now);
       else this.#waiting.delete(target);
     });
@@ -235,6 +235,6 @@ export class LockSession implements Session {
   }
 
   #forEachTarget(action: (target: Target) => void): void {
-    this.#host.locks.batchEach([...this.#queues.values(), ...this.#shares.values(), ...this.#permits], action);
+    this.#host.locks.requests.batchEach([...this.#queues.values(), ...this.#shares.values(), ...this.#permits], action);
   }
 }

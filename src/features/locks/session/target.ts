@@ -28,13 +28,13 @@ export abstract class Target {
   pause(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = null;
-    this.context.locks.suspend(this.interest);
+    this.context.locks.requests.suspend(this.interest);
   }
 
   /** Leaves the queue. Locks that have not been released stay held until their issued deadlines. */
   close(): void {
     this.pause();
-    this.context.locks.cancel(this.interest);
+    this.context.locks.requests.cancel(this.interest);
     for (const grant of this.grants) this.context.detach(grant);
   }
 

@@ -89,7 +89,7 @@ export class LocksFixture {
     this.locks.leaveGroup();
     this.#isInGroup = true;
     this.locks.enterGroup({ core: core as unknown as Core, self: SELF, send: () => undefined, offer: () => true });
-    this.locks.skipGracePeriod();
+    this.locks.step({ kind: "skipGracePeriod" });
     this.run(TIMING.heartbeatIntervalMs);
     return this;
   }
@@ -103,7 +103,7 @@ export class LocksFixture {
   run(durationMs: number): void {
     for (let left = durationMs; left > 0; left -= 10) {
       this.clock.advance(Math.min(left, 10));
-      this.locks.tick();
+      this.locks.step({ kind: "tick" });
     }
   }
 

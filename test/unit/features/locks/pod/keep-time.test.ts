@@ -73,7 +73,7 @@ describe("a job's claim", () => {
 
   it("is refused while the pod drains", () => {
     const { pod, job } = claim();
-    pod.locks.drain("draining", 0);
+    pod.locks.requests.drain("draining", 0);
     expect(job.refusal()).toEqual({ holder: null, reason: "draining" });
   });
 

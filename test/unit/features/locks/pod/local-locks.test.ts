@@ -51,7 +51,7 @@ describe("a request", () => {
     const pod = new LocksFixture().join();
     const first = pod.hold("x");
     for (const client of ["b", "c", "d"]) pod.poll(lockOf("x", client));
-    pod.locks.suspend(lockOf("x", "b"));
+    pod.locks.requests.suspend(lockOf("x", "b"));
     pod.locks.release(first);
     pod.poll(lockOf("x", "b"));
     pod.locks.release(pod.hold("x", "c"));
@@ -89,8 +89,8 @@ describe("subscribers", () => {
 describe("a hold", () => {
   it.each([
     ["its client is gone", () => undefined],
-    ["it is revoked", (pod: LocksFixture) => pod.locks.revoke("x")],
-    ["a drain times out", (pod: LocksFixture) => pod.locks.drain("ineligible", 0)],
+    ["it is revoked", (pod: LocksFixture) => pod.locks.requests.revoke("x")],
+    ["a drain times out", (pod: LocksFixture) => pod.locks.requests.drain("ineligible", 0)],
   ])("is released at its issued deadline, and not before, when %s", (_, event) => {
     const pod = new LocksFixture().join();
     const { deadline } = pod.hold("x");
@@ -103,7 +103,7 @@ describe("a hold", () => {
 
   it("stays with a connected client until the application timeout", () => {
     const pod = new LocksFixture().join();
-    pod.locks.trackConnection("a");
+    pod.locks.requests.trackConnection("a");
     pod.hold("x");
     pod.run(APPLICATION_TIMEOUT_MS - 1);
     expect(pod.locks.holds).toHaveLength(1);
@@ -114,9 +114,9 @@ describe("a hold", () => {
   it.each(["ineligible", "draining"] as const)("gets no deadline in a drain, in which new requests are %s", (cause) => {
     const pod = new LocksFixture().join();
     pod.hold("x");
-    pod.locks.drain(cause, 10_000);
+    pod.locks.requests.drain(cause, 10_000);
     expect(pod.poll(lockOf("y"))).toMatchObject({ kind: "waiting", reason: cause, isAnswered: true });
-    pod.locks.endDrain();
+    pod.locks.requests.endDrain();
     expect(pod.poll(lockOf("x"))).toMatchObject({ kind: "waiting", reason: "draining" });
     expect(pod.poll(lockOf("y")).kind).toBe("held");
   });
@@ -125,7 +125,7 @@ describe("a hold", () => {
 describe("a renewal group", () => {
   function twoHolds() {
     const pod = new LocksFixture().join();
-    pod.locks.trackConnection("a");
+    pod.locks.requests.trackConnection("a");
     const group = new RenewalGroup<RenewedGrant>();
     const [x, y] = [pod.hold("x"), pod.hold("y")];
     for (const grant of [x, y]) pod.locks.joinRenewal(group, grant, "a", pod.clock.now());
@@ -145,7 +145,7 @@ describe("a renewal group", () => {
 
   it("drops a revoked hold, and issues no deadline until its owner has removed it", () => {
     const { pod, group, x, deadline } = twoHolds();
-    pod.locks.revoke("x");
+    pod.locks.requests.revoke("x");
     expect([[...group.dropped], pod.locks.holdOf("x")?.issuedDeadline]).toEqual([[x], deadline]);
     expect(() => pod.locks.renew(group, pod.clock.now())).toThrow(/lost locks/u);
     expect(pod.locks.joinRenewal(new RenewalGroup(), x, "a", pod.clock.now())).toBeNull();
