@@ -5,9 +5,9 @@ import type { Effects } from "../../core/raft/effect.ts";
 import type { LeadershipView } from "../../core/raft/leadership-view.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Group } from "../../ports/hooks.ts";
-import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
+import { MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import { AbandonedRuns } from "./abandoned-runs.ts";
-import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
+import type { JobReply, JobRequest } from "./api.ts";
 import { ClockOffsets } from "./clock-offsets.ts";
 import { JobLeader } from "./leader.ts";
 import type { JobOperations, JobReplica } from "./operations.ts";
@@ -46,19 +46,11 @@ export class JobDriver implements JobReplica {
   }
 
   get isMixed(): boolean {
-    return !this.#options.core.members.every((member) => this.supportsJobs(member));
+    return !this.#options.core.members.every((member) => this.supports(MIN_PROTOCOL_REVISION_JOBS, member));
   }
 
-  supportsJobs(member: Member): boolean {
-    return member.id === this.#options.self.id || this.#options.supports(MIN_PROTOCOL_REVISION_JOBS, member);
-  }
-
-  supportsOutcomes(member: Member): boolean {
-    return member.id === this.#options.self.id || this.#options.supports(MIN_PROTOCOL_REVISION_JOB_OUTCOMES, member);
-  }
-
-  supportsNamedForget(member: Member): boolean {
-    return member.id === this.#options.self.id || this.#options.supports(MIN_PROTOCOL_REVISION_NAMED_FORGET, member);
+  supports(protocolRevision: number, member: Member): boolean {
+    return member.id === this.#options.self.id || this.#options.supports(protocolRevision, member);
   }
 
   leadership(): LeadershipView {

@@ -53,7 +53,7 @@ export interface JobClaimsOptions {
   readonly observe: (event: NodeEvent) => void;
 }
 
-/** Creates the pod's jobs, and keeps those that are running while their clients reconnect. */
+/** What the pod's jobs share. It also keeps those that are running while their clients reconnect. */
 export class JobClaims {
   readonly podName: string;
   readonly clock: Clock;
@@ -80,10 +80,6 @@ export class JobClaims {
     const leaseMs = Math.max(this.#timing.leaseDurationMs, this.jobs.driver?.leadership().largestPromiseMs ?? 0);
     // The extra lease duration covers clock drift, and the renewals that the leader sent after the crash.
     return namedLockTtlMs(leaseMs) + leaseMs;
-  }
-
-  open(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
-    return new PendingJob(this, lock, run, now, onChange);
   }
 
   park(lock: string, token: FencingToken, job: PendingJob): void {

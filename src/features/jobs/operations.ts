@@ -10,8 +10,9 @@ import { hasRunSince, mergeRecords, unexpired } from "../../core/job-records/rul
 import type { JobRecord, RunOutcome } from "../../core/job-records/table.ts";
 import type { LeadershipView } from "../../core/raft/leadership-view.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
-import type { JobReply, JobRequest } from "./api.ts";
+import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
 
 /** `unsupported` means that the Raft leader runs a version without job records. */
 export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & {
@@ -24,9 +25,7 @@ export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & {
 export interface JobReplica {
   /** Whether this pod knows of a member that ignores job records (J9). */
   readonly isMixed: boolean;
-  supportsJobs(member: Member): boolean;
-  supportsOutcomes(member: Member): boolean;
-  supportsNamedForget(member: Member): boolean;
+  supports(protocolRevision: number, member: Member): boolean;
   leadership(): LeadershipView;
   committed(name: string): JobRecord | undefined;
   /** Includes uncommitted entries, because a follower learns of a commit only with the next heartbeat. */
@@ -145,12 +144,13 @@ export class JobOperations {
     if (driver === null || this.#batch.length + this.#queue.length + this.#postponed.length === 0) return;
     const { leader, term, round, bootId } = driver.leadership();
     if (leader === null) return;
-    if (!driver.supportsJobs(leader)) return this.#failAll();
-    this.#prepareBatch(driver.supportsOutcomes(leader));
+    if (!driver.supports(MIN_PROTOCOL_REVISION_JOBS, leader)) return this.#failAll();
+    this.#prepareBatch(driver.supports(MIN_PROTOCOL_REVISION_JOB_OUTCOMES, leader));
     if (this.#batch.length === 0) return;
     const [sent, now] = [this.#sent, this.#clock.monotonic()];
     if (sent?.leader.id === leader.id && sent.term === term && now - sent.at < this.#retransmitMs) return;
-    if (!driver.supportsNamedForget(leader) && this.#dropStaleForgets(driver)) return this.flush();
+    if (!driver.supports(MIN_PROTOCOL_REVISION_NAMED_FORGET, leader) && this.#dropStaleForgets(driver))
+      return this.flush();
     for (const each of this.#batch) each.wasSent = true;
     this.#sent = { leader, term, at: now };
     const [operations, wallMs] = [this.#batch.map(({ operation }) => operation()), unixMs(this.#clock)];
@@ -212,7 +212,7 @@ export class JobOperations {
     if (bootId !== this.#driver?.leadership().bootId || seq !== this.#seq || results.length !== batch.length) return;
     // Once the batch has been sent to another leader, only that leader's reply shows that it is no longer pending.
     if (from.id !== this.#sent?.leader.id) return;
-    const hasOutcomes = this.#driver.supportsOutcomes(from);
+    const hasOutcomes = this.#driver.supports(MIN_PROTOCOL_REVISION_JOB_OUTCOMES, from);
     this.#batch = [];
     for (const [position, result] of results.entries()) batch[position]?.done?.({ ...result, isMixed, hasOutcomes });
     this.flush();

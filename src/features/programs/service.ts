@@ -1,6 +1,6 @@
 /** Attaches the state of the leader's program to a node: it records the reports of `tenure-run`, and spreads them. */
 import { TenureError } from "../../base/errors.ts";
-import type { FencingToken, Member, Now } from "../../base/types.ts";
+import type { FencingToken, Member, MemberId, Now } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
 import type { ClusterResponse, PastTenure } from "../../ports/application.ts";
 import type { Hooks } from "../../ports/hooks.ts";
@@ -15,7 +15,6 @@ import {
   type RelayReport,
 } from "./api.ts";
 import { ProgramRuns } from "./runs.ts";
-import { Workloads } from "./workloads.ts";
 
 /** `tenure-run` reports every two seconds. A relay that has stopped reporting has exited, and holds nothing. */
 const RELAY_REPORT_TTL_MS = 10_000;
@@ -23,7 +22,8 @@ const RELAY_REPORT_TTL_MS = 10_000;
 export class NodePrograms implements Hooks, ProgramReports {
   readonly runs: ProgramRuns;
   readonly #node: TenureNode;
-  readonly #workloads = new Workloads();
+  /** The workload of each member's program, which reveals two different programs that compete for the default lock. */
+  readonly #workloads = new Map<MemberId, string>();
   /** The latest report of the relay in this pod. */
   #relay: (RelayReport & { readonly atMs: number }) | null = null;
 
@@ -53,9 +53,8 @@ export class NodePrograms implements Hooks, ProgramReports {
     const { replica, peers, options, self } = this.#node;
     // `tenure-run` repeats its report, which also reaches the members that join later.
     if (replica === null || self === null) return;
-    const { members } = replica.core;
-    this.#workloads.record(self.id, workload, members);
-    for (const member of members) {
+    this.#recordWorkload(self, workload);
+    for (const member of replica.core.members) {
       if (peers.isConnected(member)) options.transport.send(member, { kind: "programRuns", runs: [], workload });
     }
   }
@@ -74,13 +73,16 @@ export class NodePrograms implements Hooks, ProgramReports {
 
   onMessage(from: Member, message: FeatureMessage): void {
     if (message.kind !== "programRuns") return;
-    const members = this.#node.replica?.core.members ?? [];
-    if (message.workload !== undefined) this.#workloads.record(from.id, message.workload, members);
+    if (message.workload !== undefined) this.#recordWorkload(from, message.workload);
     this.runs.merge(message.runs);
   }
 
   extendCluster(cluster: ClusterResponse, now: Now): ClusterResponse {
-    return { ...cluster, members: this.#workloads.addTo(cluster.members), program: this.#leaderProgram(cluster, now) };
+    const members = cluster.members.map((member) => {
+      const workload = this.#workloads.get(member.id);
+      return workload === undefined ? member : { ...member, workload };
+    });
+    return { ...cluster, members, program: this.#leaderProgram(cluster, now) };
   }
 
   extendTenure(tenure: PastTenure): PastTenure {
@@ -99,6 +101,13 @@ export class NodePrograms implements Hooks, ProgramReports {
     if (this.#relay === null) return { program, relay: null };
     const { held, rejected, atMs } = this.#relay;
     return { program, relay: { held: nowMs - atMs < RELAY_REPORT_TTL_MS ? held : 0, rejected } };
+  }
+
+  /** Also forgets the pods that are no longer members. */
+  #recordWorkload({ id }: Member, workload: string): void {
+    this.#workloads.set(id, workload);
+    const current = new Set(this.#node.replica?.core.members.map((member) => member.id));
+    for (const known of this.#workloads.keys()) if (!current.has(known)) this.#workloads.delete(known);
   }
 
   #leaderProgram({ members, leaseDurationMs }: ClusterResponse, now: Now): LeaderProgram | null {

@@ -1,23 +1,16 @@
 /** Derives from the state of the node why the Raft leader has not reported the status of a named lock. */
 import type { Member, Now } from "../../../base/types.ts";
 import { majoritySize } from "../../../core/lease/majority.ts";
-import type { Peers } from "../../../node/peers.ts";
+import type { TenureNode } from "../../../node/node.ts";
 import type { Replica } from "../../../node/replica.ts";
 import type { CommonReason } from "../../../ports/application.ts";
 import { MIN_PROTOCOL_REVISION_LOCKS } from "../protocol/message.ts";
 import type { GroupHealth } from "./status.ts";
 
-interface NodeState {
-  readonly replica: Replica | null;
-  readonly self: Member | null;
-  readonly peers: Peers;
-  readonly isOutsideGroup: boolean;
-}
-
 export class NodeGroupHealth implements GroupHealth {
-  readonly #node: NodeState;
+  readonly #node: TenureNode;
 
-  constructor(node: NodeState) {
+  constructor(node: TenureNode) {
     this.#node = node;
   }
 

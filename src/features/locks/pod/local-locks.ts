@@ -12,7 +12,7 @@ import { ClientSessions } from "../../../node/client-liveness.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import type { JobRun } from "../../jobs/api.ts";
-import { JobClaims, type PendingJob } from "../../jobs/job-claim.ts";
+import { JobClaims, PendingJob } from "../../jobs/job-claim.ts";
 import type { JobOperations } from "../../jobs/operations.ts";
 import type { LockNotification, LockReason } from "../api.ts";
 import type {
@@ -258,9 +258,8 @@ export class LocalLocks {
     return { kind: "waiting", holder, client: null, reason, isAnswered: holder !== null, isTaken: holder !== null };
   }
 
-  /** See `PendingJob`. */
   claimJob(lock: string, run: JobRun, now: Now, onChange: () => void): PendingJob {
-    return this.#jobClaims.open(lock, run, now, onChange);
+    return new PendingJob(this.#jobClaims, lock, run, now, onChange);
   }
 
   /** Returns the job that was running under this token when its client's connection closed, if any. */
