@@ -104,7 +104,6 @@ export class ClientSessions {
     };
   }
 
-  /** Records a request. */
   touch(client: string): void {
     const session = this.#getOrCreate(client);
     const now = this.#clock.monotonic();
@@ -258,7 +257,6 @@ export class ApplicationActivity {
     return this.#activeSince !== null;
   }
 
-  /** Records a request. */
   touch(client: string | null = null): void {
     const now = this.#clock.monotonic();
     if (this.hasSeenRequest && 2 * this.idleMs(now) >= this.#timeoutMs) this.#intervalMs = this.idleMs(now);

@@ -6,22 +6,10 @@
 import type { FencingToken, LogIndex, MonotonicMs, Now } from "../base/types.ts";
 import type { Tenure } from "../core/lease/register.ts";
 import type { Core } from "../core/raft/core.ts";
-import type { ChangeCause } from "../ports/application.ts";
+import type { ChangeCause, PastTenure } from "../ports/application.ts";
+import type { NodeEvent } from "../ports/observer.ts";
 
-export interface TenureSeen {
-  readonly holder: string;
-  readonly token: FencingToken;
-  /** How long this node knew of no holder before this tenure. Null for the first tenure since the node started. */
-  readonly leaderlessMs: number | null;
-  readonly handover: boolean;
-  readonly cause: ChangeCause | null;
-}
-
-/** How long ago this node first and last observed a tenure as current. Both are null if it never did. */
-export interface SeenAgo {
-  readonly firstSeenMs: number | null;
-  readonly lastSeenMs: number | null;
-}
+export type TenureSeen = Omit<Extract<NodeEvent, { readonly kind: "tenureSeen" }>, "kind">;
 
 /** Why the current tenure began. Null if this node has just joined, or an older version took part in the handover. */
 export function causeOfChange(core: Core, current: Tenure, now: Now): ChangeCause | null {
@@ -88,7 +76,7 @@ export class HolderWatch {
     return this.#last;
   }
 
-  seenAgo(claim: LogIndex, now: MonotonicMs): SeenAgo {
+  seenAgo(claim: LogIndex, now: MonotonicMs): Pick<PastTenure, "firstSeenMs" | "lastSeenMs"> {
     const seen = this.#seen.get(claim);
     if (seen === undefined) return { firstSeenMs: null, lastSeenMs: null };
     return { firstSeenMs: Math.round(now - seen.first), lastSeenMs: Math.round(now - seen.last) };

@@ -107,6 +107,7 @@ export interface DrainerOptions {
   readonly pod: PodState;
   readonly issued: DeadlineIssuer;
   readonly observe: (event: NodeEvent) => void;
+  /** Called when the lock status may have changed. */
   readonly changed: () => void;
 }
 

@@ -8,7 +8,7 @@
  *   unless it confirms that it has stopped.
  */
 import { TenureError } from "../../base/errors.ts";
-import { type FencingToken, monotonicMs, type MonotonicMs, type Now } from "../../base/types.ts";
+import { type FencingToken, monotonicMs, type MonotonicMs, type Now, term as termOf } from "../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../core/lease/issued-deadline.ts";
 import type { CommonReason, LeaderResponse } from "../../ports/application.ts";
 import type { LockView } from "../../core/raft/view.ts";
@@ -24,6 +24,19 @@ export interface LeaderStatus extends Pick<LeaderResponse, "isLeader" | "name" |
   /** The client ID of the process that owns the token, if any. */
   readonly client: string | null;
 }
+
+/** The status of a pod that knows nothing yet. */
+export const STARTING: LeaderStatus = {
+  isLeader: false,
+  name: null,
+  holderToken: null,
+  token: null,
+  term: termOf(0),
+  remainingMs: 0,
+  deadline: null,
+  reason: "starting",
+  client: null,
+};
 
 /** The first client with an ID that requested the lock during the tenure with this token. */
 export interface Owner {
@@ -46,18 +59,7 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
   const name = view.current?.holder.name ?? null;
   const holderToken = view.current?.token ?? null;
   if (held === null || context.draining || !context.eligible) {
-    const reason = reasonOf(view, context, now);
-    return {
-      isLeader: false,
-      name,
-      holderToken,
-      token: null,
-      term,
-      remainingMs: 0,
-      deadline: null,
-      reason,
-      client: null,
-    };
+    return { ...STARTING, name, holderToken, term, reason: reasonOf(view, context, now) };
   }
   const { owner } = context;
   const { deadline, remainingMs } = deadlineOf(held.end, now, context.maxLeftMs);

@@ -284,11 +284,8 @@ export class GroupLeaseManager {
   async #run(unfinished: Release | null): Promise<void> {
     if (unfinished !== null) {
       const released = (record: GroupRecord): GroupRecord | null => releaseOver(record, unfinished);
-      await this.#endGroup(
-        released,
-        () => this.#isStopped,
-        this.#options.clock.monotonic() + restartWaitMs(unfinished),
-      );
+      const writeAtMs = this.#options.clock.monotonic() + restartWaitMs(unfinished);
+      await this.#endGroup(released, () => this.#isStopped, writeAtMs);
     }
     while (!this.#isStopped) {
       const now = this.#options.clock.now();
@@ -450,8 +447,10 @@ export class GroupLeaseManager {
 class RequestMonitor {
   readonly #clock: Clock;
   #cancel: (() => void) | null = null;
-  #sentAt: MonotonicMs | null = null;
-  #lastLatencyMs = 0;
+  /** When the request in flight was sent, if there is one. */
+  sentAt: MonotonicMs | null = null;
+  /** The duration of the last completed request. */
+  lastLatencyMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -462,24 +461,14 @@ class RequestMonitor {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const sentAt = this.#clock.monotonic();
     const onSettled = (): void => {
-      this.#lastLatencyMs = this.#clock.monotonic() - sentAt;
-      this.#sentAt = null;
+      this.lastLatencyMs = this.#clock.monotonic() - sentAt;
+      this.sentAt = null;
     };
-    this.#sentAt = sentAt;
+    this.sentAt = sentAt;
     request.then(onSettled, onSettled);
     request.then(resolve, reject);
     this.#cancel = () => reject(new TenureError("group_lease_unavailable", CANCELLED_MESSAGE));
     return promise;
-  }
-
-  /** When the request in flight was sent, if there is one. */
-  get sentAt(): MonotonicMs | null {
-    return this.#sentAt;
-  }
-
-  /** The duration of the last completed request. */
-  get lastLatencyMs(): number {
-    return this.#lastLatencyMs;
   }
 
   /** Waits for `work`, and cancels the request that is in flight once the process has run for `durationMs`. */

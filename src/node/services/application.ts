@@ -7,7 +7,7 @@
  * - The index starts at the milliseconds since 2025-01-01, so it keeps rising across restarts unless the wall clock is
  *   set back.
  */
-import { type FencingToken, type Now, term } from "../../base/types.ts";
+import type { FencingToken, Now } from "../../base/types.ts";
 import { leastElapsedMs, usableLeaseMs } from "../../core/lease/timing.ts";
 import type {
   Application,
@@ -16,7 +16,7 @@ import type {
   LeaderResponse,
   PollTerms,
 } from "../../ports/application.ts";
-import { notHolderError, type LeaderStatus, statusForClient } from "../default-lock/status.ts";
+import { type LeaderStatus, notHolderError, STARTING, statusForClient } from "../default-lock/status.ts";
 import type { TenureNode } from "../node.ts";
 import { Debouncer } from "../timers.ts";
 import { toExtensionResponse } from "./extension.ts";
@@ -167,16 +167,12 @@ export class NodeApplication implements Application {
 
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
-    return () => {
-      this.#listeners.delete(listener);
-    };
+    return () => this.#listeners.delete(listener);
   }
 
   onRenewal(listener: () => void): () => void {
     this.#renewalListeners.add(listener);
-    return () => {
-      this.#renewalListeners.delete(listener);
-    };
+    return () => this.#renewalListeners.delete(listener);
   }
 
   startStopwatch(): () => number {
@@ -279,16 +275,5 @@ export class NodeApplication implements Application {
 }
 
 function statusWithoutGroup({ isOutsideGroup }: TenureNode): LeaderStatus {
-  const reason = isOutsideGroup ? "joining" : "starting";
-  return {
-    isLeader: false,
-    name: null,
-    holderToken: null,
-    token: null,
-    term: term(0),
-    remainingMs: 0,
-    deadline: null,
-    reason,
-    client: null,
-  };
+  return isOutsideGroup ? { ...STARTING, reason: "joining" } : STARTING;
 }
