@@ -264,17 +264,14 @@ function checkWitnesses(cluster: ClusterResponse): Diagnosis | null {
 }
 
 function checkThisPod(cluster: ClusterResponse): Diagnosis | null {
-  const {
-    self,
-    standing: { reason },
-  } = cluster;
+  const { reason } = cluster.standing;
   if (reason === "draining") {
     const text =
       "this pod is draining, and its application has not confirmed that it has stopped. The lease is kept until " +
       "the confirmation or the drain timeout. If the application has stopped, run:";
-    return { kind: "note", text, hints: [`kubectl exec ${self} -c tenure -- tenure resign`] };
+    return { kind: "note", text, hints: [`kubectl exec ${cluster.self} -c tenure -- tenure resign`] };
   }
-  if (reason !== "ineligible" || isWitness(self, cluster)) return null;
+  if (reason !== "ineligible" || isWitness(cluster.self, cluster)) return null;
   const text = 'this pod cannot become the leader until its application sends {"eligible":true} with PUT /eligibility';
   return { kind: "note", text, hints: [] };
 }

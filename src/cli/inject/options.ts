@@ -4,7 +4,8 @@ import * as v from "valibot";
 import { durationMsOf } from "../../base/duration.ts";
 import { messageOf } from "../../base/errors.ts";
 import { MAX_LEASE_DURATION_MS, MIN_LEASE_DURATION_MS } from "../../base/limits.ts";
-import { FINDINGS } from "./report.ts";
+import type { Environment } from "../../config/environment.ts";
+import { FINDINGS, type Report } from "./report.ts";
 
 export const USAGE = `usage: tenure inject --group NAME [--singleton] [options] < manifests.yaml
        tenure inject --check [options] < manifests.yaml
@@ -66,6 +67,14 @@ const CHECK_FLAGS = new Set(["check", "workload", "values", "ignore"]);
 type Flags = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>["values"];
 
 export type Options = Readonly<ReturnType<typeof optionsOf>>;
+
+export interface Context {
+  readonly options: Options;
+  /** The result of `renderGroup`. */
+  readonly rendered: readonly unknown[];
+  readonly env: Environment;
+  readonly report: Report;
+}
 
 export type Invocation =
   | { readonly kind: "run"; readonly options: Options }

@@ -1,8 +1,7 @@
 /** Identifies a singleton's program: its container, its command and its stop signal. */
 import { basename } from "node:path/posix";
-import type { Environment } from "../../config/environment.ts";
 import { inspectImage } from "./image.ts";
-import type { Options } from "./options.ts";
+import type { Context } from "./options.ts";
 import type { Report } from "./report.ts";
 import { Autoscaler, type Container } from "./schemas.ts";
 import { neighborsOfKind, runningContainers, titleOf, type Workload } from "./workload.ts";
@@ -45,13 +44,8 @@ export function findContainer(
 }
 
 /** Takes from the image what the container and the options leave open. */
-function completeFromImage(
-  { title }: Workload,
-  container: Container,
-  known: Program,
-  env: Environment,
-  report: Report,
-): Program {
+function completeFromImage({ title }: Workload, container: Container, known: Program, context: Context): Program {
+  const { env, report } = context;
   const hasCommand = known.command.length > 0;
   if (hasCommand && known.stopSignal !== undefined) return known;
   const hasArgs = (container.args ?? []).length > 0;
@@ -71,18 +65,13 @@ function completeFromImage(
   return { command, stopSignal: known.stopSignal ?? (image.StopSignal || undefined) };
 }
 
-export function findProgram(
-  workload: Workload,
-  container: Container,
-  options: Options,
-  env: Environment,
-  report: Report,
-): Program {
+export function findProgram(workload: Workload, container: Container, context: Context): Program {
+  const { options, report } = context;
   const known = {
     command: options.command ?? container.command ?? [],
     stopSignal: options.stopSignal ?? container.lifecycle?.stopSignal ?? undefined,
   };
-  const program = completeFromImage(workload, container, known, env, report);
+  const program = completeFromImage(workload, container, known, context);
   const { stopSignal = "SIGTERM" } = program;
   if (!STOP_SIGNALS.has(stopSignal.toUpperCase().replace(/^SIG/u, ""))) {
     report.needs(workload.title, `tenure-run cannot use the stop signal ${stopSignal}. Pass another as --stop-signal.`);

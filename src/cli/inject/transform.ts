@@ -1,17 +1,15 @@
 /** Selects the workloads, and applies the checks and changes to them in order. */
-import type { Environment } from "../../config/environment.ts";
 import { protectAccount } from "./account.ts";
 import { createGroup, type Group, supportingObjects } from "./group.ts";
 import { checkLease, setLease } from "./lease.ts";
 import type { Manifest } from "./manifests.ts";
 import { checkMetrics } from "./metrics.ts";
 import { checkNetwork, openPorts, portNamesOf } from "./network.ts";
-import type { Options } from "./options.ts";
+import type { Context } from "./options.ts";
 import { spreadPods } from "./placement.ts";
 import { checkPolicyWorkload, policyGroupOf } from "./policy.ts";
 import { checkProgram, findContainer, findProgram } from "./program.ts";
 import { checkHostPorts, checkServices, findTargets } from "./relay.ts";
-import type { Report } from "./report.ts";
 import { allowUnreadyPods, checkRollouts, replaceRecreate, usesNamedLock, verifySingleton } from "./rollouts.ts";
 import { AnyObject } from "./schemas.ts";
 import { addSidecar, checkSidecar } from "./sidecar.ts";
@@ -34,14 +32,6 @@ const INPUT = "input";
 
 /** The labels and annotations with which a pod configures the admission policy. */
 const POLICY_KEY = /^tenure\/(?:inject|singleton|command|container|relay|run-options|probes|hooks|stop-signal)$/u;
-
-export interface Context {
-  readonly options: Options;
-  /** The result of `renderGroup`. */
-  readonly rendered: readonly unknown[];
-  readonly env: Environment;
-  readonly report: Report;
-}
 
 function selectWorkloads(all: readonly Workload[], { options, report }: Context): Workload[] {
   const choices = (workloads: readonly Workload[]): string => workloads.map(({ title }) => title).join(", ") || "none";
@@ -92,11 +82,12 @@ function isPending(workload: Workload, { options, report }: Context): boolean {
   return false;
 }
 
-function examineSingleton(workload: Workload, { options, env, report }: Context): Singleton | undefined {
+function examineSingleton(workload: Workload, context: Context): Singleton | undefined {
+  const { options, report } = context;
   const name = options.container ?? annotationOf(workload, "kubectl.kubernetes.io/default-container");
   const container = findContainer(workload, name, "Pass --container with", report);
   if (container === undefined) return undefined;
-  const program = findProgram(workload, container, options, env, report);
+  const program = findProgram(workload, container, context);
   checkProgram(workload, container, program.command, report);
   checkStorage(workload, container, report);
   checkHostPorts(workload, container, report);
