@@ -5,7 +5,7 @@
  */
 import { crc32 } from "node:zlib";
 import * as v from "valibot";
-import type { LegacyGroup } from "../../ports/storage.ts";
+import type { StoredState } from "../../ports/storage.ts";
 import { memberId, nameSchema } from "../schemas/state.ts";
 import { corrupt, unknownVersion } from "./failures.ts";
 import { type Files, replaceFile } from "./files.ts";
@@ -27,7 +27,7 @@ const legacyGroupSchema = v.object({ tokenBase: count, promiseMs: v.pipe(v.numbe
 const recordSchema = v.object({ hardState: v.optional(v.object({ largestPromiseMs: v.number() })) });
 
 /** Call this before reading the WAL. Resolves to the state of the legacy group that a new group must respect. */
-export async function migrateFromV1(files: Files, walFile: string): Promise<{ readonly earlier?: LegacyGroup }> {
+export async function migrateFromV1(files: Files, walFile: string): Promise<Pick<StoredState, "legacyGroup">> {
   const wal = await files.read(walFile);
   const version = wal === null ? null : versionOf(wal);
   const names = await files.list();
@@ -36,8 +36,8 @@ export async function migrateFromV1(files: Files, walFile: string): Promise<{ re
   else if (wal !== null && version !== FORMAT_VERSION) return {};
   for (const name of leftovers) if (await hasEnvelope(files, name)) await files.remove(name);
   if (leftovers.length > 0) await files.syncDirectory();
-  const earlier = await read(files, LEGACY_GROUP_FILE, legacyGroupSchema);
-  return earlier === null ? {} : { earlier };
+  const legacyGroup = await read(files, LEGACY_GROUP_FILE, legacyGroupSchema);
+  return legacyGroup === null ? {} : { legacyGroup };
 }
 
 /** The token base is made durable before the old WAL is replaced, so that a crash cannot lose it. */

@@ -36,8 +36,8 @@ async function open(version: Released): Promise<StoredState> {
 }
 
 it("loads a dfe0d0e directory as a member with its group and log", async () => {
-  const { identity, snapshot, entries, hardState, legacyGroup: earlier } = await open("0.1.0-dfe0d0e");
-  expect([identity?.name, snapshot?.tokenBase, earlier]).toEqual(["app-0", 261_648_559_902_818, undefined]);
+  const { identity, snapshot, entries, hardState, legacyGroup } = await open("0.1.0-dfe0d0e");
+  expect([identity?.name, snapshot?.tokenBase, legacyGroup]).toEqual(["app-0", 261_648_559_902_818, undefined]);
   expect(entries.flatMap(({ kind, index }) => (kind === "claim" ? [index] : []))).toEqual([7, 9]);
   expect(hardState.largestPromiseMs).toBe(2_000);
 });
@@ -65,7 +65,7 @@ describe("a cf04f66 directory", () => {
   const disk = async (): Promise<CrashDisk> => CrashDisk.of(await readAll());
 
   it("loads as a pod without a group that remembers the last tokens", async () => {
-    expect(await open("0.1.0-cf04f66")).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: LEGACY_GROUP });
+    expect(await open("0.1.0-cf04f66")).toEqual({ ...EMPTY_STATE, identity: IDENTITY, legacyGroup: LEGACY_GROUP });
     expect((await readdir(join(temporary.path, "data"))).sort()).toEqual([".earlier-group.json", "wal"]);
   });
 
@@ -74,7 +74,11 @@ describe("a cf04f66 directory", () => {
     const storage = new DiskStorage(crashDisk.open(), NO_OBSERVER, () => Promise.resolve());
     await storage.load();
     await storage.saveIdentity(NEXT_IDENTITY);
-    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY, earlier: LEGACY_GROUP });
+    expect(await load(crashDisk.open())).toEqual({
+      ...EMPTY_STATE,
+      identity: NEXT_IDENTITY,
+      legacyGroup: LEGACY_GROUP,
+    });
   });
 
   it("loses nothing if power fails at any step of the migration", async () => {
@@ -88,7 +92,11 @@ describe("a cf04f66 directory", () => {
       for (const luck of [NOTHING_SURVIVES, EVERYTHING_SURVIVES, pickerOf([1, 0, 2]), pickerOf([3, 1])]) {
         for (const order of ["journal", "none"] as const) {
           const after = await load(crashDisk.afterPowerLoss(luck, order).open());
-          expect(after, `cut at step ${step}`).toEqual({ ...EMPTY_STATE, identity: IDENTITY, earlier: LEGACY_GROUP });
+          expect(after, `cut at step ${step}`).toEqual({
+            ...EMPTY_STATE,
+            identity: IDENTITY,
+            legacyGroup: LEGACY_GROUP,
+          });
         }
       }
       expect(step).toBeLessThan(100);
@@ -110,7 +118,7 @@ describe("a cf04f66 directory", () => {
     contents.set("wipe.json", contents.get("identity.json") ?? Buffer.alloc(0));
     contents.delete("identity.json");
     const crashDisk = CrashDisk.of(contents);
-    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, earlier: LEGACY_GROUP });
+    expect(await load(crashDisk.open())).toEqual({ ...EMPTY_STATE, legacyGroup: LEGACY_GROUP });
     expect([...crashDisk.contents().keys()]).toEqual([".earlier-group.json"]);
   });
 });
