@@ -58,7 +58,6 @@ export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
     .map(({ kind, text, hints }) => ({ kind, text, hints: hints.map((hint) => inNamespace(hint, cluster)) }));
 }
 
-/** The command that shows the pod's latest log lines. */
 function logsCommand(pod: string): string {
   return `kubectl logs ${pod} -c tenure --tail=20`;
 }

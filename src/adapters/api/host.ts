@@ -28,7 +28,6 @@ export function isLoopbackRequest({ url = "", headers: { host = "" } }: Incoming
   return isLoopbackAuthority(host) && (authority === host || isLoopbackAuthority(authority));
 }
 
-/** Whether the Origin header `origin` matches the Host header `host` of the same request. */
 export function isSameOrigin(origin: string, host: string | undefined): boolean {
   return host !== undefined && origin.toLowerCase() === `http://${host.toLowerCase()}`;
 }

@@ -135,7 +135,6 @@ export function invalidParameter(name: string, text: string, expected: string): 
   return new TenureError("query_invalid", `invalid ${name} ${JSON.stringify(text.slice(0, 64))}: expected ${expected}`);
 }
 
-/** Returns the query parameters of the request target. */
 export function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
   const queryStart = url.indexOf("?");
   return new URLSearchParams(queryStart < 0 ? "" : url.slice(queryStart + 1));

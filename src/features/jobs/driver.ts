@@ -76,7 +76,6 @@ export class JobDriver implements JobReplica {
     else this.#options.operations.onReply(from, message);
   }
 
-  /** Called after each batch of the Raft core. */
   afterBatch(batch: readonly Effects[], now: Now): void {
     const { operations } = this.#options;
     for (const { persist, events, apply } of batch) {

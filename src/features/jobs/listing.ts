@@ -3,7 +3,6 @@ import { isForgotten } from "../../core/job-records/rules.ts";
 import type { JobRecord } from "../../core/job-records/table.ts";
 import type { JobListing, ListedOutcome } from "./api.ts";
 
-/** The most recently started job comes first. */
 export function listJobs(records: readonly JobRecord[]): readonly JobListing[] {
   return records
     .filter((record) => !isForgotten(record))

@@ -68,7 +68,6 @@ function sendLock(res: ServerResponse, response: LockResponse): void {
   sendJson(res, isLeader ? 200 : 503, response, headers);
 }
 
-/** Sends the response of `/shares/SET`. */
 function sendShare(res: ServerResponse, response: ShareResponse): void {
   const { locks, remainingMs } = response;
   const headers = locks.length > 0 ? ["Remaining-Ms", `${remainingMs}`] : [];

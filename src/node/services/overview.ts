@@ -120,7 +120,6 @@ export class NodeOverview implements Overview {
     return this.#node.replica?.cause ?? null;
   }
 
-  /** The current values for a metrics scrape. */
   sample(): NodeSample {
     const { replica, self, pod } = this.#node;
     const now = this.#node.options.clock.now();

@@ -277,7 +277,6 @@ export class LocalLocks {
     return this.#requests.holdsOf(interest);
   }
 
-  /** Adds a hold to the group, and issues its first deadline. Null if the hold has ended or is draining. */
   joinRenewal<Grant extends RenewedGrant>(
     group: RenewalGroup<Grant>,
     grant: Grant,
@@ -289,7 +288,6 @@ export class LocalLocks {
     return deadline;
   }
 
-  /** Records and returns a new deadline for all holds of the group, or null if it has none. */
   renew(group: RenewalGroup<RenewedGrant>, now: Now): MonotonicMs | null {
     return this.#requests.driver?.state.renew(group, now) ?? null;
   }
@@ -310,12 +308,11 @@ export class LocalLocks {
     return this.#requests.driver?.state.member.holds ?? [];
   }
 
-  /** The requests that want a lock and have none. */
   get waiting(): readonly WaitingRequest[] {
     return this.#requests.waiting;
   }
 
-  /** Those of them that are not suspended and request a lock or a permit. A semaphore is named by its set. */
+  /** The waiting requests that are not suspended and request a lock or a permit. A semaphore is named by its set. */
   get waiters(): readonly { readonly name: string; readonly since: MonotonicMs }[] {
     return this.waiting.flatMap(({ interest, since, isSuspended }) =>
       interest.kind === "share" || isSuspended ? [] : { name: "set" in interest ? interest.set : interest.name, since },
