@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Builds the project's Dockerfile with buildah, and writes the image to a tar file that containerd can load:
-# `dockerfile.sh NAME FILE`. Needs root, buildah, busybox-static, Go and npm, but no container engine or image registry.
+# `dockerfile.sh NAME [FILE]`. Needs root, buildah, busybox-static, Go and npm, but no container engine or image registry.
 #
 # The three base images are stand-ins that are assembled from this machine's Node.js, npm and Go. Like the real one, the
 # runtime image has no shell and does not have Node.js on its PATH.
 #
 # The last few images are cached by their inputs, so that the cluster tests and the release rehearsal share one build.
+# Without FILE, the script only fills that cache.
 set -euo pipefail
-name=$1 file=$2
+name=$1 file=${2:-}
 project=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -21,7 +22,15 @@ inputs=$(
     tar --sort=name --mtime=@0 -C "$project" -c Dockerfile test/cluster/machine/dockerfile.sh -T - | sha256sum
 )
 cached=$images/$(sha256sum <<<"$inputs" | head -c 32).tar
-! cp "$cached" "$file" 2>/dev/null || exit 0
+mkdir -p "$images"
+# A second caller waits for the build that is in progress instead of repeating it.
+exec 3>"$images/lock"
+flock 3
+deliver() { [[ -z $file ]] || cp "$cached" "$file"; }
+if [[ -e $cached ]]; then
+  deliver
+  exit
+fi
 
 # The vfs driver and chroot isolation also work inside a container.
 buildah() { BUILDAH_ISOLATION=chroot command buildah --root "$work/images" --runroot "$work/run" --storage-driver vfs "$@"; }
@@ -42,8 +51,6 @@ add_shell() { # root
 fill_build() { # root
   add_node "$1" /usr/local/bin
   add_shell "$1"
-  mkdir -p "$1/usr/local/lib"
-  cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." "$1/usr/local/lib/npm"
   ln -s ../lib/npm/bin/npm-cli.js "$1/usr/local/bin/npm"
   install -D -m 644 "$certificates" "$1$certificates"
   printf 'registry=%s\ncache=/cache/npm\nprefer-offline=true\n' "$(npm config get registry)" >"$1/cache/.npmrc"
@@ -51,9 +58,6 @@ fill_build() { # root
 
 fill_go() { # root
   add_shell "$1"
-  mkdir -p "$1/usr/local/go"
-  cp -rL "$(go env GOROOT)"/{bin,pkg,src,go.env,VERSION} "$1/usr/local/go/"
-  find "$(go env GOROOT)/" -maxdepth 1 -name LICENSE -exec cp {} "$1/usr/local/go/" ';'
 }
 
 fill_runtime() { # root
@@ -76,17 +80,23 @@ base_image build --env HOME=/cache --env "NODE_EXTRA_CA_CERTS=$certificates"
 base_image go --env GOCACHE=/cache/go --env GOTOOLCHAIN=local
 base_image runtime --user 65532 --entrypoint '["/nodejs/bin/node"]'
 
+# Go and npm have thousands of files. They are mounted, because buildah would copy an image's files several times.
+mkdir "$work/go"
+cp -rL "$(go env GOROOT)"/{bin,pkg,src,go.env,VERSION} "$work/go/"
+find "$(go env GOROOT)/" -maxdepth 1 -name LICENSE -exec cp {} "$work/go/" ';'
+cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." "$work/npm"
+
 # The build shares this machine's caches, so that it downloads and compiles only what has changed.
 npm_cache=$(npm config get cache) go_cache=$(go env GOCACHE)
 mkdir -p "$npm_cache" "$go_cache"
 buildah build --format docker --pull-never --tag "$name" \
+  --volume "$work/go:/usr/local/go" --volume "$work/npm:/usr/local/lib/npm" \
   --volume "$npm_cache:/cache/npm" --volume "$go_cache:/cache/go" \
   --build-arg "TARGETARCH=$(go env GOARCH)" \
   --build-arg BUILD_IMAGE=localhost/build --build-arg GO_IMAGE=localhost/go --build-arg RUNTIME_IMAGE=localhost/runtime \
   "$project" >&2
-rm -f "$file"
-buildah push --quiet "$name" "docker-archive:$file:$name"
-mkdir -p "$images"
+buildah push --quiet "$name" "docker-archive:$work/image.tar:$name"
 find "$images" -name '*.tar' -printf '%T@ %p\n' | sort -rn | tail -n +3 | cut -d ' ' -f 2- | xargs -r -d '\n' rm -f
-cp "$file" "$cached.$$"
-mv "$cached.$$" "$cached"
+mv "$work/image.tar" "$cached.new"
+mv "$cached.new" "$cached"
+deliver

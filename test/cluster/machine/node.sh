@@ -42,11 +42,15 @@ for ((i = 1; i <= nodes; i++)); do
   [[ $member == "node-$i" ]] || ip route replace "$pods.$i.0/24" via "${address%.*}.$((10 + i))"
 done
 
+# These daemons mostly wait. With Go's defaults, much of their CPU time goes to collecting garbage and to waking threads.
+export GOGC=400 GOMAXPROCS=1
+
 keep() { # name, command…: started again when it ends, unless it is switched off
   local name=$1
   shift
   while :; do
     [[ -e /run/parts/$name.off ]] || (echo "$BASHPID" >"/run/parts/$name.pid" && exec "$@") >>"/var/log/$name.log" 2>&1 || :
+    [[ ! -e /run/parts/$name.pid ]] || rm "/run/parts/$name.pid"
     sleep 1
   done &
 }
