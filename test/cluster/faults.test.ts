@@ -19,7 +19,7 @@ const TIMEOUT_MS = 20_000;
 const OUTAGE_MS = 15_000;
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** The first node hosts the journal and never fails. The group of two runs on the first and second nodes. */
+/** The first node never fails. The group of two runs on the first and second nodes. */
 const [STABLE, SECOND, THIRD] = ["node-1", "node-2", "node-3"] as const;
 const TWO_NODES = {
   nodeAffinity: {
@@ -36,7 +36,7 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
   let two: Group;
 
   beforeAll(async () => {
-    [three, two] = await Promise.all([Group.prepare("tenure-three", STABLE), Group.prepare("tenure-two", STABLE)]);
+    [three, two] = await Promise.all([Group.prepare("tenure-three"), Group.prepare("tenure-two")]);
     const apart = ["--wait", "--set=workload.whenUnsatisfiable=DoNotSchedule"];
     const affinity = `--set-json=workload.affinity=${JSON.stringify(TWO_NODES)}`;
     await Promise.all([

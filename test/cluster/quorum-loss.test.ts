@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { Claim } from "../support/oracle.ts";
 import { Group } from "./support/group.ts";
 import { faultSkipReason, machine } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
@@ -20,7 +21,7 @@ const PLUGIN = join(import.meta.dirname, "../../clients/kubectl/kubectl-tenure")
 
 /** Installs a group whose pod i runs on `nodes[i]`. Pod 0 starts first and so becomes the leader. */
 async function installOn(name: string, nodes: readonly string[], ...args: readonly string[]): Promise<Group> {
-  const group = await Group.prepare(name, STABLE);
+  const group = await Group.prepare(name);
   const { namespace } = group;
   await group.install("StatefulSet", "--set=replicas=0", ...args);
   const spec = { replicas: nodes.length, template: { spec: { schedulerName: "manual" } } };
@@ -42,6 +43,11 @@ async function installWithWitness(): Promise<Group> {
   return group;
 }
 
+async function replaceOnlyPod({ namespace }: Group): Promise<void> {
+  await namespace.kubectl("delete", "pod", "app-0", "--force", "--grace-period=0");
+  await namespace.bind("app-0", STABLE);
+}
+
 async function waitForTickets({ namespace }: Group, count: number): Promise<void> {
   const path = "jsonpath={.metadata.annotations.tenure/tickets}";
   const check = async (): Promise<void> => {
@@ -54,6 +60,8 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
   let groups: readonly Group[];
   let lost: Group;
   let witnessed: Group;
+  let holders: readonly Claim[];
+  let lostHolder: Claim;
 
   beforeAll(async () => {
     [lost, witnessed, ...groups] = await Promise.all([
@@ -62,6 +70,12 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
       installOn("tenure-followers", [STABLE, FAILING, FAILING]),
       installOn("tenure-leader", [FAILING, FAILING, STABLE]),
     ]);
+    await Promise.all(groups.map((group) => waitForTickets(group, 3)));
+    holders = await Promise.all(groups.map((group) => group.nextHolder(null)));
+    lostHolder = await lost.nextHolder(null);
+    await machine("halt", FAILING);
+    // The new pod takes half a minute to find that its group is lost. The first tests run in the meantime.
+    await replaceOnlyPod(lost);
   });
 
   afterAll(async () => {
@@ -70,10 +84,7 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
   });
 
   it("recovers long before the group lease expires, whether the survivor was the leader or a follower", async () => {
-    await Promise.all(groups.map((group) => waitForTickets(group, 3)));
-    const holders = await Promise.all(groups.map((group) => group.nextHolder(null)));
     expect(holders.map(({ name }) => name)).toEqual(["app-0", "app-0"]);
-    await machine("halt", FAILING);
     const successors = groups.map(async (group, index) => {
       const next = await group.nextHolder(holders[index] ?? null);
       const last = (await group.claims()).findLast(({ token }) => token < next.token);
@@ -87,9 +98,7 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
   it("lets the replacement of the only pod lead without a wait if the group has a witness", async () => {
     const { namespace } = witnessed;
     const holder = await witnessed.nextHolder(null);
-    await machine("halt", FAILING);
-    await namespace.kubectl("delete", "pod", "app-0", "--force", "--grace-period=0");
-    await namespace.bind("app-0", STABLE);
+    await replaceOnlyPod(witnessed);
     await witnessed.nextHolder(holder);
     const path = "jsonpath={.status.initContainerStatuses[0].state.running.startedAt}";
     const startedAt = Date.parse(await namespace.kubectl("get", "pod", "app-0", "-o", path));
@@ -100,16 +109,12 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
 
   it("starts the application after the loss of all pods, and recover ends the wait", async () => {
     const { namespace } = lost;
-    const holder = await lost.nextHolder(null);
-    await machine("halt", FAILING);
-    await namespace.kubectl("delete", "pod", "app-0", "--force", "--grace-period=0");
-    await namespace.bind("app-0", STABLE);
     await namespace.kubectl("wait", "--for=condition=Ready", "pod/app-0", "--timeout=80s");
     const groupId = "jsonpath={.metadata.annotations.tenure/group}";
     const confirmation = (await namespace.kubectl("get", "lease", "app-peers", "-o", groupId)).slice(0, 8);
     await expect(namespace.run(PLUGIN, "recover")).rejects.toThrow(`--confirm ${confirmation}`);
-    expect((await lost.nextHolder(null)).token).toBe(holder.token);
+    expect((await lost.nextHolder(null)).token).toBe(lostHolder.token);
     expect(await namespace.run(PLUGIN, "recover", "--confirm", confirmation)).toContain("released the lost group");
-    await lost.nextHolder(holder, RECOVERY_MS);
+    await lost.nextHolder(lostHolder, RECOVERY_MS);
   });
 });

@@ -54,7 +54,7 @@ async function firstClaimMs(group: Group, bootMs: number): Promise<number> {
 }
 
 async function install(size: number): Promise<Group> {
-  const group = await Group.prepareOnDisk(`tenure-reboot-${size}`);
+  const group = await Group.prepare(`tenure-reboot-${size}`);
   await group.install("StatefulSet", `--set=replicas=${size}`);
   return group;
 }

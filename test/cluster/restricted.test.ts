@@ -66,6 +66,11 @@ describe.skipIf(reason !== null)(`a restricted cluster${reason === null ? "" : `
     // Poll, because `kubectl wait --for=create` requires kubectl 1.31.
     await waitFor(() => kubectl("get", "secret", "app-peers-tls"), 120_000, 500);
     await kubectl("delete", "pod", "app-0");
+    const running = "-o=jsonpath={.status.initContainerStatuses[0].state.running}";
+    await waitFor(async () => expect(await kubectl("get", "pod", "app-0", running)).not.toBe(""), 120_000, 1_000);
+    // The new pod now has another CA than its peers. A change to a pod makes the kubelet deliver the Secret at once,
+    // instead of within 90 s.
+    await kubectl("annotate", "pods", "--selector=tenure/group=app", "refreshed=true");
     await awaitRollout();
   });
 });

@@ -3,7 +3,7 @@
  * in ms on CLOCK_MONOTONIC, which all nodes of the test cluster share.
  */
 import { createSocket } from "node:dgram";
-import { appendFile } from "node:fs/promises";
+import { appendFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
@@ -13,11 +13,12 @@ const POLL_MS = 100;
 const socket = createSocket("udp4");
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
-function sendReport(report) {
+async function sendReport(report) {
   const line = JSON.stringify({ name, ...report });
   console.log(line);
-  if (journal.startsWith("/")) return appendFile(journal, `${line}\n`);
-  return new Promise((resolve) => socket.send(line, 9999, journal, resolve));
+  // An asynchronous append could let a stop overtake the claim before it.
+  if (journal.startsWith("/")) appendFileSync(journal, `${line}\n`);
+  else await new Promise((resolve) => socket.send(line, 9999, journal, resolve));
 }
 
 /** `fetch` would take several times as much CPU time, in every pod. */

@@ -4,7 +4,7 @@ import { CHART } from "../../chart/support/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
 import { type Claim, violationsOf } from "../../support/oracle.ts";
 import type { Report } from "../../chaos/witness-protocol.ts";
-import { CODE, IMAGE, machine, Namespace } from "./kubernetes.ts";
+import { CODE, IMAGE, MACHINE, machine, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
 
@@ -21,13 +21,14 @@ export class Group {
   }
 
   /** Creates the namespace and starts the journal pod. `journalNode` must be a node that the test does not disrupt. */
-  static async prepare(name: string, journalNode?: string): Promise<Group> {
+  static async prepareWithPod(name: string, journalNode?: string): Promise<Group> {
     const namespace = await Namespace.create(name);
     return new Group(namespace, await namespace.start("journal", [], journalNode));
   }
 
-  /** Like `prepare`, for a test that stops every node. The journal is a file on the project's test cluster. */
-  static async prepareOnDisk(name: string): Promise<Group> {
+  /** On the project's test cluster, the journal is a file, which survives every fault and is cheaper to read. */
+  static async prepare(name: string): Promise<Group> {
+    if (MACHINE === "") return Group.prepareWithPod(name);
     const namespace = await Namespace.create(name);
     const journal = `/tmp/journal-${namespace.name}`;
     await machine("in", "control", "install", "--mode=666", "/dev/null", journal);
@@ -76,7 +77,8 @@ export class Group {
     const text = this.#isOnDisk
       ? machine("in", "control", "cat", this.journal)
       : this.namespace.kubectl("logs", "journal");
-    const lines = (await text).split("\n").filter((line) => line !== "");
+    // The last line is empty or incomplete.
+    const lines = (await text).split("\n").slice(0, -1);
     return lines.map((line) => JSON.parse(line) as T & object).filter((record) => field in record);
   }
 

@@ -27,6 +27,7 @@ export class HeartbeatJournal {
   readonly #directory = mkdtempSync(join(tmpdir(), "tenure-beats-"));
   readonly #journal = join(this.#directory, "beats");
   #last = 0;
+  #volumePath: string | null = null;
 
   private constructor(namespace: Namespace) {
     this.#namespace = namespace;
@@ -71,11 +72,13 @@ export class HeartbeatJournal {
   }
 
   async #download(): Promise<void> {
-    const volume = await this.#namespace.kubectl("get", "pvc", "journal", "-o", "jsonpath={.spec.volumeName}");
-    // No program has started if the claim is unbound or the file does not exist.
-    if (volume === "") return;
-    const path = await this.#namespace.kubectl("get", "pv", volume, "-o", "jsonpath={.spec.hostPath.path}");
+    if (this.#volumePath === null) {
+      const volume = await this.#namespace.kubectl("get", "pvc", "journal", "-o", "jsonpath={.spec.volumeName}");
+      // No program has started if the claim is unbound or the file does not exist.
+      if (volume === "") return;
+      this.#volumePath = await this.#namespace.kubectl("get", "pv", volume, "-o", "jsonpath={.spec.hostPath.path}");
+    }
     const read = 'test ! -e "$0" || cat "$0"';
-    writeFileSync(this.#journal, await machine("in", "control", "sh", "-c", read, `${path}/beats`));
+    writeFileSync(this.#journal, await machine("in", "control", "sh", "-c", read, `${this.#volumePath}/beats`));
   }
 }

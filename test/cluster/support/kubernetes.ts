@@ -40,7 +40,7 @@ const DEFAULT_REQUESTS = {
 
 export const IMAGE = process.env["TEST_CLUSTER_IMAGE"] ?? "";
 /** The path of the test/cluster/machine script, if that script started the cluster. */
-const MACHINE = process.env["TEST_CLUSTER_MACHINE"] ?? "";
+export const MACHINE = process.env["TEST_CLUSTER_MACHINE"] ?? "";
 
 /** Returns why cluster tests cannot run here, or null if they can. */
 export function clusterSkipReason(): string | null {

@@ -29,7 +29,7 @@ export class Shop {
 
   /** The journal runs on the first node, which must not be disrupted. */
   static async prepare(name: string, mutexTimeoutMs: number): Promise<Shop> {
-    const group = await Group.prepare(name, "node-1");
+    const group = await Group.prepareWithPod(name, "node-1");
     const directory = mkdtempSync(join(tmpdir(), "tenure-shop-"));
     cpSync(join(ROOT, "examples", "shop"), join(directory, "shop"), { recursive: true });
     cpSync(CHART, join(directory, "shop", "charts", "tenure"), { recursive: true });
