@@ -71,12 +71,13 @@ const SHARED_PROCESS = {
 };
 
 /** These tests run at the lowest priority, so they can take many times longer than on an idle machine. */
-const LOWEST_PRIORITY = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
+const BACKGROUND_TIMEOUT_MS = 3_600_000;
 
-const SIMULATED = {
+const BACKGROUND = {
   ...SHARED_PROCESS,
   setupFiles: [...SHARED_PROCESS.setupFiles, "test/support/lowest-priority.ts"],
-  ...LOWEST_PRIORITY,
+  testTimeout: BACKGROUND_TIMEOUT_MS,
+  hookTimeout: BACKGROUND_TIMEOUT_MS,
   // The simulator allocates many short-lived objects.
   execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"],
 };
@@ -118,16 +119,8 @@ export default defineConfig({
           hookTimeout: 180_000,
         },
       },
-      {
-        test: {
-          name: "building",
-          include: [...BUILDING],
-          ...SETTINGS,
-          ...LOWEST_PRIORITY,
-          setupFiles: ["test/support/property-seed.ts", "test/support/lowest-priority.ts"],
-        },
-      },
-      { test: { name: "computing", include: [...COMPUTING], exclude: [...QUICK_INTEGRATION], ...SIMULATED } },
+      { test: { name: "building", include: [...BUILDING], ...BACKGROUND } },
+      { test: { name: "computing", include: [...COMPUTING], exclude: [...QUICK_INTEGRATION], ...BACKGROUND } },
       { test: { name: "process", include: PROCESS_TESTS, ...REAL_PROCESSES } },
       { test: { name: "clients", include: CLIENT_TESTS, ...REAL_PROCESSES } },
       // Starting pods keeps two cores busy. A third file would add little throughput, and would starve the others.
