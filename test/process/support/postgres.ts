@@ -10,9 +10,9 @@ import { freePort } from "./free-port.ts";
 
 const run = promisify(execFile);
 const START_MS = 30_000;
-/** Debian installs the PostgreSQL binaries outside PATH. */
-const [PROGRAMS = ""] = globSync("/usr/lib/postgresql/*/bin").toSorted().toReversed();
-const ENV = { ...process.env, PATH: `${process.env["PATH"]}:${PROGRAMS}`, LC_ALL: "C" };
+/** Debian installs the PostgreSQL binaries outside PATH. Its `psql` on PATH is a wrapper that starts slowly. */
+const PROGRAMS = globSync("/usr/lib/postgresql/*/bin").toSorted().slice(-1);
+const ENV = { ...process.env, PATH: [...PROGRAMS, process.env["PATH"]].join(":"), LC_ALL: "C" };
 
 /** PostgreSQL and PgBouncer refuse to run as root. */
 export function serverUser(): { readonly uid?: number; readonly gid?: number } {
