@@ -1,6 +1,7 @@
 /** Runs python_fence.py, which tests the Python fence with every supported kind of connection, on real databases. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { devNull } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
@@ -32,7 +33,8 @@ beforeEach((context) => context.skip(missing !== null, missing ?? ""));
 
 async function runCases(env: Readonly<Record<string, string>>): Promise<string> {
   const args = ["-B", join(import.meta.dirname, "python_fence.py")];
-  const options = { ...OPTIONS, env: { ...process.env, PYTHONPATH, ...env } };
+  // The servers have no TLS, but PyMySQL would load all trusted certificates for each connection.
+  const options = { ...OPTIONS, env: { ...process.env, PYTHONPATH, SSL_CERT_FILE: devNull, ...env } };
   return (await promisify(execFile)(pythonWith(PACKAGES), args, options)).stderr;
 }
 
