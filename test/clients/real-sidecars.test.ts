@@ -1,7 +1,8 @@
 /** Tests every client library against real sidecars: handover, priority, crashes, jobs, shares and a mutex. */
-import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { deadlineMs } from "../support/holder-journal.ts";
+import { LocalGroup } from "../support/local-group.ts";
 import { violationsOf } from "../support/oracle.ts";
 import { monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
@@ -61,18 +62,24 @@ async function expectJobRunsOnce(members: readonly Sidecar[], program: readonly 
   expect(await winner?.next()).toEqual({ seen: "ran" });
 }
 
-describe("with real sidecars", () => {
+describe("with one group of real sidecars", () => {
+  let group: LocalGroup;
+  beforeAll(async () => {
+    group = await LocalGroup.start({ size: 3 });
+    return () => group.stop();
+  });
+
   it.for(LANGUAGES)(
     "the client for $name balances a share",
     { timeout: 240_000 },
-    async ({ needs, command }, context) => {
+    async ({ name, needs, command }, context) => {
       const missing = missingProgram(needs);
       context.skip(missing !== null, `needs ${missing}`);
       const program = programOf(command);
-      const group = await startGroup({ size: 3 });
+      onTestFailed(() => console.error(group.logs()));
       const drivers = group.members.map(({ ports }) => new Driver(program, `http://127.0.0.1:${ports.api}`));
       onTestFinished(() => drivers.forEach((driver) => driver.kill("SIGKILL")));
-      const shares = drivers.map((driver) => startShare(driver));
+      const shares = drivers.map((driver) => startShare(driver, name.replace(" ", "-")));
       let running = shares;
       checkSafetyAtEnd(() => findSharedPartitions(running));
       await group.until("the shares to be balanced", () => areBalanced(shares));
@@ -81,7 +88,9 @@ describe("with real sidecars", () => {
       await group.until("the survivors to hold all partitions", () => areBalanced(running));
     },
   );
+});
 
+describe("with real sidecars", () => {
   it.for(LANGUAGES)("the client for $name fails over", { timeout: 240_000 }, async ({ needs, command }, context) => {
     const missing = missingProgram(needs);
     context.skip(missing !== null, `needs ${missing}`);
