@@ -1,9 +1,10 @@
 /** Builds the worker of each language, with its database drivers, and the workers that call the SQL function. */
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
-import { compileJava } from "../clients/languages.ts";
+import { compileLibrary, compileProgram, downloadJars } from "../clients/java.ts";
+import { driverPath } from "../clients/languages.ts";
 import { installPython, PSYCOPG, pythonWith } from "../process/support/python-packages.ts";
 import { type Released, unpackClients } from "../support/released.ts";
 
@@ -25,12 +26,11 @@ export interface Programs {
 
 const PYTHON_PACKAGES = [...PSYCOPG, "pymysql==1.2.4", "django==5.2.20"];
 const JAVA_PACKAGES = [
-  ["org.postgresql", "postgresql", "42.7.7"],
-  ["org.mariadb.jdbc", "mariadb-java-client", "3.5.3"],
-  ["org.hibernate.orm", "hibernate-core", "7.1.8.Final"],
-] as const;
+  "org.postgresql:postgresql:42.7.7",
+  "org.mariadb.jdbc:mariadb-java-client:3.5.3",
+  "org.hibernate.orm:hibernate-core:7.1.8.Final",
+];
 const DRIZZLE = "drizzle-orm@0.45.4";
-const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
 const run = promisify(execFile);
 const pathOf = (file: string): string => join(import.meta.dirname, file);
@@ -39,7 +39,7 @@ export async function buildPrograms(directory: string): Promise<Programs> {
   const [[python, django], [go, pgx], [java, jpa], drizzle] = await Promise.all([
     buildPython(),
     buildGo(directory),
-    buildJava(directory),
+    buildJava(),
     buildDrizzle(join(directory, "drizzle")),
   ]);
   const typescript = { language: "TypeScript", command: [process.execPath, pathOf("worker.ts")] };
@@ -80,24 +80,11 @@ async function buildGo(directory: string): Promise<readonly [Program, Program]> 
   ];
 }
 
-async function buildJava(directory: string): Promise<readonly [Program, Program]> {
-  const dependencies = JAVA_PACKAGES.map(([group, artifact, version]) => {
-    const coordinates = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
-    return `<dependency>${coordinates}<version>${version}</version></dependency>`;
-  });
-  writeFileSync(
-    join(directory, "pom.xml"),
-    `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
-<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`,
-  );
-  await run("mvn", ["-B", "-q", COPY_DEPENDENCIES, `-DoutputDirectory=${directory}`], { cwd: directory });
-  const compiled = compileJava(directory, "BankWorker");
-  const classPath = [directory, join(directory, "*")].join(delimiter);
-  await run("javac", ["-proc:none", "-cp", classPath, "-d", directory, pathOf("stacks/JpaWorker.java")]);
-  const command = compiled.with(compiled.indexOf("-cp") + 1, classPath);
+async function buildJava(): Promise<readonly [Program, Program]> {
+  const classPath = [await downloadJars(JAVA_PACKAGES), ...compileLibrary()];
   return [
-    { language: "Java", command },
-    { language: "JPA", command: command.with(command.indexOf("BankWorker"), "JpaWorker") },
+    { language: "Java", command: compileProgram(driverPath("BankWorker.java"), classPath) },
+    { language: "JPA", command: compileProgram(pathOf("stacks/JpaWorker.java"), classPath) },
   ];
 }
 

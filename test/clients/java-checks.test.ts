@@ -1,26 +1,21 @@
 /** Compiles the Java sources with all lint warnings as errors, and runs their JUnit tests and a Spring Boot server. */
 import { execFile, spawn } from "node:child_process";
-import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { retryTimeouts } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
+import { compileTests, downloadJars, JAVAC_OPTIONS, JVM_OPTIONS, SPRING_AND_JUNIT } from "./java.ts";
 
 retryTimeouts();
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const TIMEOUT_MS = 240_000;
-const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
-const DEPENDENCIES = [
-  ["net.javacrumbs.shedlock", "shedlock-spring", "7.9.0"],
-  ["org.springframework.boot", "spring-boot-starter-webmvc", "4.0.7"],
-  ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
-] as const;
 const JUNIT_TESTS = [
   "BurstTest",
   "FakeSidecarTest",
@@ -31,8 +26,6 @@ const JUNIT_TESTS = [
   "SpringTest",
 ];
 const MODES = ["PROXY_METHOD", "PROXY_SCHEDULER"];
-/** These programs run for only a few seconds, so the options minimize the startup time. */
-const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 /** These files predate the lint check. */
 const exempt = readFileSync(join(import.meta.dirname, "java-exempt.txt"), "utf8")
@@ -100,29 +93,15 @@ async function expectBootAppsToWork(start: (mode: string) => BootApp): Promise<v
 }
 
 describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (needs javac and mvn)", () => {
-  let directory: TemporaryDirectory;
   let classPath = "";
   let hasDependencies = false;
-  const compile = (options: readonly string[], files: readonly string[]): ReturnType<typeof execute> =>
-    execute("javac", ["--release", "17", "-cp", classPath, "-d", directory.path, ...options, ...files]);
 
   beforeAll(async () => {
-    directory = await createTemporaryDirectory();
-    classPath = [directory.path, join(directory.path, "lib", "*")].join(delimiter);
-    const dependencies = DEPENDENCIES.map(([group, artifact, version]) => {
-      const coordinates = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
-      return `<dependency>${coordinates}<version>${version}</version></dependency>`;
-    });
-    const pom = join(directory.path, "pom.xml");
-    writeFileSync(
-      pom,
-      `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
-<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`,
-    );
-    hasDependencies = (await execute("mvn", ["-B", "-q", "-f", pom, COPY_DEPENDENCIES, "-DoutputDirectory=lib"])).ok;
-    if (hasDependencies) expect(await compile([], sources)).toMatchObject({ ok: true });
+    const jars = await downloadJars(SPRING_AND_JUNIT).catch(() => null);
+    if (jars === null) return;
+    hasDependencies = true;
+    classPath = compileTests(jars).join(delimiter);
   }, TIMEOUT_MS);
-  afterAll(() => directory.remove());
 
   it("exempts only files that exist", () => {
     expect(exempt.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
@@ -130,7 +109,10 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
 
   it("have no lint warnings", { timeout: TIMEOUT_MS }, async (context) => {
     context.skip(!hasDependencies, "Maven could not download the dependencies");
-    expect(await compile(["-Xlint:all", "-Werror"], checked)).toEqual({ ok: true, output: "" });
+    const directory = await createTemporaryDirectory();
+    onTestFinished(directory.remove);
+    const options = [...JAVAC_OPTIONS, "-Xlint:all", "-Werror", "-cp", classPath, "-d", directory.path];
+    expect(await execute("javac", [...options, ...checked])).toEqual({ ok: true, output: "" });
   });
 
   it.for(JUNIT_TESTS)("pass %s", { timeout: TIMEOUT_MS }, async (testClass, context) => {

@@ -1,34 +1,19 @@
 /** Behavior that is specific to the Java client and its ShedLock provider. */
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
-import { compileJava } from "./languages.ts";
+import { compileLibrary, compileProgram, downloadJars } from "./java.ts";
+import { driverPath } from "./languages.ts";
 import { retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
 
 const EXAMPLE = "expected an address such as http://127.0.0.1:4040";
-const COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
-const SHEDLOCK = `<project>
-  <modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId><version>1</version>
-  <dependencies><dependency>
-    <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>7.9.0</version>
-  </dependency></dependencies>
-</project>`;
+const SHEDLOCK = "net.javacrumbs.shedlock:shedlock-core:7.9.0";
 const TIMEOUT_MS = 240_000;
-
-async function createDirectory(): Promise<string> {
-  const directory = await createTemporaryDirectory();
-  onTestFinished(() => directory.remove());
-  return directory.path;
-}
 
 /** Starts a sidecar that grants the lock "job" with a new token after each release. */
 async function startSidecar(resigned: ReleaseRecord[], transport: Transport): Promise<FakeSidecar> {
@@ -60,7 +45,7 @@ describeWithJava.each(["session", "polling"] as const)("the client for Java, ove
   it("holds, extends and releases job locks", { timeout: TIMEOUT_MS }, async () => {
     const resigned: ReleaseRecord[] = [];
     const sidecar = await startSidecar(resigned, transport);
-    const program = compileJava(await createDirectory(), "Jobs");
+    const program = compileProgram(driverPath("Jobs.java"));
     const addresses = ["https://127.0.0.1:PORT", "127.0.0.1:PORTS", "127.0.0.1:9PORT"];
     const given = addresses.map((address) => address.replace("PORT", String(sidecar.port)));
     const { out, status } = await run([...program, ...given], sidecar.url);
@@ -88,14 +73,13 @@ still interrupted: true
     { timeout: TIMEOUT_MS },
     async (context) => {
       context.skip(missingProgram(["mvn"]) !== null, "needs mvn");
-      const directory = await createDirectory();
-      writeFileSync(join(directory, "pom.xml"), SHEDLOCK);
-      const copy = ["--batch-mode", "--quiet", COPY, "-DoutputDirectory=lib"];
-      const copied = await promisify(execFile)("mvn", copy, { cwd: directory }).catch(() => null);
-      context.skip(copied === null, "needs ShedLock, which Maven could not download");
+      const shedLock = await downloadJars([SHEDLOCK]).catch(() =>
+        context.skip("needs ShedLock, which Maven could not download"),
+      );
+      const program = compileProgram(driverPath("Sheds.java"), compileLibrary({ shedLock }));
       const resigned: ReleaseRecord[] = [];
       const sidecar = await startSidecar(resigned, transport);
-      const { out, status } = await run(compileJava(directory, "Sheds", join(directory, "lib", "*")), sidecar.url);
+      const { out, status } = await run(program, sidecar.url);
       expect(out).toBe(`token 7
 another job: false
 lost when it is extended: false

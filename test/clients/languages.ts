@@ -1,7 +1,7 @@
 /** How to build and start the driver of each client library. */
 import { execFileSync } from "node:child_process";
-import { globSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
+import { compileLibrary, compileProgram } from "./java.ts";
 
 export interface Language {
   readonly name: string;
@@ -21,7 +21,7 @@ export interface Language {
 
 const ROOT = join(import.meta.dirname, "..", "..");
 
-const driverPath = (file: string, root = ROOT): string => join(root, "test", "clients", "drivers", file);
+export const driverPath = (file: string, root = ROOT): string => join(root, "test", "clients", "drivers", file);
 
 export const LANGUAGES: readonly Language[] = [
   { name: "typescript", needs: [], command: (_, root) => [process.execPath, driverPath("driver.ts", root)] },
@@ -31,10 +31,18 @@ export const LANGUAGES: readonly Language[] = [
     name: "python",
     needs: ["python3"],
     lacksCancellation: true,
-    command: (_, root) => ["python3", driverPath("driver.py", root)],
+    command: (_, root) => pythonCommand(driverPath("driver.py", root)),
   },
-  { name: "java", needs: ["javac"], command: (directory, root) => compileJava(directory, "Driver", "", root) },
-  { name: "python asyncio", needs: ["python3"], command: (_, root) => ["python3", driverPath("aio_driver.py", root)] },
+  {
+    name: "java",
+    needs: ["javac"],
+    command: (_, root) => compileProgram(driverPath("Driver.java", root), compileLibrary({ root })),
+  },
+  {
+    name: "python asyncio",
+    needs: ["python3"],
+    command: (_, root) => pythonCommand(driverPath("aio_driver.py", root)),
+  },
 ];
 
 function compileGo(directory: string, root = ROOT): readonly string[] {
@@ -44,18 +52,10 @@ function compileGo(directory: string, root = ROOT): readonly string[] {
 }
 
 /**
- * Compiles a program in `drivers` together with the client, and returns its command line.
- *
- * @param shedLock the class path of ShedLock; if it is given, the ShedLock provider is compiled too
+ * The tests start hundreds of drivers. `python3` may be a slow wrapper script, so the command names the interpreter
+ * itself. -S omits the installed packages, and -E caches bytecode even if the environment disables that.
  */
-export function compileJava(directory: string, program = "Driver", shedLock = "", root = ROOT): readonly string[] {
-  const modules = join(root, "clients", "java", shedLock === "" ? "client" : "*");
-  const sources = globSync(join(modules, "src", "main", "java", "**", "*.java"));
-  const classes = [directory, shedLock].join(delimiter);
-  // The compiler and each driver run for only a few seconds, so these options minimize the startup time.
-  const jvm = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
-  const options = ["--release", "17", "-XDstringConcat=inline", "-d", directory, "-cp", classes];
-  const files = [driverPath(`${program}.java`, root), ...sources];
-  execFileSync("javac", [...jvm.map((option) => `-J${option}`), ...options, ...files]);
-  return ["java", ...jvm, "-cp", classes, program];
+function pythonCommand(script: string): readonly string[] {
+  const interpreter = execFileSync("python3", ["-c", "import sys; print(sys.executable)"], { encoding: "utf8" });
+  return [interpreter.trim(), "-E", "-S", script];
 }

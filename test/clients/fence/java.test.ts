@@ -1,6 +1,6 @@
 /** Runs the JUnit tests of the Java client's SQL fence on PostgreSQL, through PgBouncer, and on MariaDB. */
 import { execFile } from "node:child_process";
-import { globSync, writeFileSync } from "node:fs";
+import { globSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -9,23 +9,21 @@ import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbounce
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+import { downloadJars, JAVAC_OPTIONS, JUNIT, JVM_OPTIONS } from "../java.ts";
 import { prepareEndings } from "./endings.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const TIMEOUT_MS = 240_000;
-const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 const DEPENDENCIES = [
-  ["org.postgresql", "postgresql", "42.7.7"],
-  ["org.mariadb.jdbc", "mariadb-java-client", "3.5.3"],
-  ["com.zaxxer", "HikariCP", "6.3.0"],
-  ["org.springframework", "spring-context", "7.0.8"],
-  ["org.springframework", "spring-orm", "7.0.8"],
-  ["org.hibernate.orm", "hibernate-core", "7.1.8.Final"],
-  ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
-] as const;
+  "org.postgresql:postgresql:42.7.7",
+  "org.mariadb.jdbc:mariadb-java-client:3.5.3",
+  "com.zaxxer:HikariCP:6.3.0",
+  "org.springframework:spring-context:7.0.8",
+  "org.springframework:spring-orm:7.0.8",
+  "org.hibernate.orm:hibernate-core:7.1.8.Final",
+  JUNIT,
+];
 const SOURCES = ["clients/java/client/src/main/**/*.java", "test/clients/fence/java/*.java"];
-/** These programs run for only a few seconds, so the options minimize the startup time. */
-const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 const missing = missingProgram(["javac", "mvn"]) ?? missingPostgres() ?? missingPgBouncer() ?? missingMariaDb();
 
@@ -66,19 +64,8 @@ describe.skipIf(missing !== null)(
 
     beforeAll(async () => {
       directory = await createTemporaryDirectory();
-      classPath = [directory.path, join(directory.path, "lib", "*")].join(delimiter);
-      const dependencies = DEPENDENCIES.map(([group, artifact, version]) => {
-        const coordinates = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
-        return `<dependency>${coordinates}<version>${version}</version></dependency>`;
-      });
-      const pom = join(directory.path, "pom.xml");
-      writeFileSync(
-        pom,
-        `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
-<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`,
-      );
-      await expectSuccess("mvn", ["-B", "-q", "-f", pom, COPY_DEPENDENCIES, "-DoutputDirectory=lib"]);
-      const options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-Xlint:all,-path", "-Werror"];
+      classPath = [directory.path, await downloadJars(DEPENDENCIES)].join(delimiter);
+      const options = [...JAVAC_OPTIONS, "-Xlint:all,-path", "-Werror"];
       const sources = globSync(SOURCES, { cwd: ROOT });
       await expectSuccess("javac", [...options, "-cp", classPath, "-d", directory.path, ...sources]);
     }, TIMEOUT_MS);

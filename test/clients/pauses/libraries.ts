@@ -1,7 +1,8 @@
 /** The worker of each client library, with the checks that it offers and the pauses that it can suffer. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { compileJava, type Language } from "../languages.ts";
+import { compileProgram } from "../java.ts";
+import { driverPath, type Language } from "../languages.ts";
 
 export type Cause =
   | "a frozen process"
@@ -43,7 +44,7 @@ export const LIBRARIES: readonly Library[] = [
   {
     name: "java",
     needs: ["javac"],
-    command: (directory) => compileJava(directory, "PausedWorker"),
+    command: () => compileProgram(driverPath("PausedWorker.java")),
     checks: ["isLost", "remaining", "step"],
     reference: "stop time",
     isContinuous: true,

@@ -1,14 +1,13 @@
 /** Runs the tests in a source tree with each language's test framework, and collects the result of each test. */
 import { execFile } from "node:child_process";
-import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { compileTests, downloadJars, SPRING_AND_JUNIT } from "../java.ts";
 
 export interface Workspace {
   /** Has the layout of the repository. */
   readonly root: string;
-  /** A directory for what all releases share. */
-  readonly shared: string;
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
 }
@@ -65,12 +64,6 @@ export const RUNNERS: readonly Runner[] = [
 ];
 
 const PYTHON_PACKAGES = ["celery==5.7.0", "apscheduler==3.11.4", "freezegun==1.5.5", "time-machine==3.6.0"];
-const JAVA_PACKAGES = [
-  ["net.javacrumbs.shedlock", "shedlock-spring", "7.9.0"],
-  ["org.springframework.boot", "spring-boot-starter-webmvc", "4.0.7"],
-  ["org.junit.platform", "junit-platform-console-standalone", "1.12.2"],
-] as const;
-const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
 function execute({ root, env, signal }: Workspace, program: string, ...args: readonly string[]): Promise<Execution> {
   return new Promise((resolve) => {
@@ -78,11 +71,6 @@ function execute({ root, env, signal }: Workspace, program: string, ...args: rea
       resolve({ isSuccess: error === null, output: stdout + stderr }),
     );
   });
-}
-
-async function prepare(workspace: Workspace, program: string, ...args: readonly string[]): Promise<void> {
-  const { isSuccess, output } = await execute(workspace, program, ...args);
-  if (!isSuccess) throw new Error(`${program} failed:\n${output}`);
 }
 
 async function runGo(workspace: Workspace): Promise<Report> {
@@ -139,23 +127,10 @@ async function runPython(workspace: Workspace): Promise<Report> {
 }
 
 async function runJUnit(workspace: Workspace): Promise<Report> {
-  const { root, shared } = workspace;
-  if (!existsSync(join(shared, "lib"))) {
-    const dependencies = JAVA_PACKAGES.map(([group, artifact, version]) => {
-      const coordinates = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
-      return `<dependency>${coordinates}<version>${version}</version></dependency>`;
-    });
-    writeFileSync(
-      join(shared, "pom.xml"),
-      `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
-<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`,
-    );
-    await prepare(workspace, "mvn", "-B", "-q", "-f", shared, COPY_DEPENDENCIES, "-DoutputDirectory=lib");
-  }
-  const classPath = ["-cp", ["classes", join(shared, "lib", "*")].join(delimiter)];
-  const sources = globSync(["clients/java/**/src/main/**/*.java", "test/clients/drivers/*.java"], { cwd: root });
-  await prepare(workspace, "javac", "--release", "17", ...classPath, "-d", "classes", ...sources);
-  const options = ["execute", "--scan-classpath=classes", "--reports-dir=.", "--disable-ansi-colors"];
+  const { root } = workspace;
+  const classes = compileTests(await downloadJars(SPRING_AND_JUNIT), root);
+  const classPath = ["-cp", classes.join(delimiter)];
+  const options = ["execute", `--scan-classpath=${classes[0]}`, "--reports-dir=.", "--disable-ansi-colors"];
   const run = await execute(workspace, "java", ...classPath, "org.junit.platform.console.ConsoleLauncher", ...options);
   return withResults(run, join(root, "TEST-junit-jupiter.xml"));
 }

@@ -11,6 +11,7 @@ import { sampleOfReleases } from "../../support/full-size.ts";
 import { LocalGroup } from "../../support/local-group.ts";
 import { clientArchivePath } from "../../support/released.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
+import { JVM_OPTIONS } from "../java.ts";
 import { EXCLUDED_FILES, EXCLUDED_TESTS, type Exclusion } from "./exclusions.ts";
 import { RUNNERS } from "./runners.ts";
 
@@ -54,19 +55,25 @@ describe.each(sampleOfReleases(WITH_TESTS))("the current libraries pass the test
     for (const path of namesFor(version, EXCLUDED_FILES)) rmSync(join(shared, version, path));
     const group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
     const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
-    // Each JVM runs for only a few seconds, so these options minimize the startup time.
-    const jvmOptions = `${process.env["JAVA_TOOL_OPTIONS"] ?? ""} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`;
-    env = { ...process.env, TENURE_URL: url, TENURE_TEST_URL: url, JAVA_TOOL_OPTIONS: jvmOptions };
+    env = {
+      ...process.env,
+      TENURE_URL: url,
+      TENURE_TEST_URL: url,
+      JAVA_TOOL_OPTIONS: [process.env["JAVA_TOOL_OPTIONS"] ?? "", ...JVM_OPTIONS].join(" "),
+      // Otherwise, every Python program might compile the copy of the library again.
+      PYTHONDONTWRITEBYTECODE: "",
+    };
     return () => group.stop();
   });
 
   for (const runner of RUNNERS) {
-    // Vitest already runs several files at once.
-    it(`in ${runner.name}`, { timeout: TIMEOUT_MS, concurrent: runner.name !== "Vitest" }, async (context) => {
+    // Vitest already runs several files at once, and this process reads no output while the Java compiler runs.
+    const concurrent = !["Vitest", "JUnit"].includes(runner.name);
+    it(`in ${runner.name}`, { timeout: TIMEOUT_MS, concurrent }, async (context) => {
       const missing = missingProgram(runner.needs);
       context.skip(missing !== null, `needs ${missing}`);
       const root = join(shared, version);
-      const { isSuccess, output, results } = await runner.run({ root, shared, env, signal: context.signal });
+      const { isSuccess, output, results } = await runner.run({ root, env, signal: context.signal });
 
       const excluded = namesFor(version, EXCLUDED_TESTS[runner.name]);
       const failed = results.filter(({ hasPassed }) => !hasPassed).map(({ name }) => name);

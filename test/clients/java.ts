@@ -1,0 +1,125 @@
+/**
+ * Compiles Java programs and downloads their dependencies. Many test files need the same results, so each result is
+ * kept in .cache/java under a hash of its inputs.
+ */
+import { execFile, execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, delimiter, join } from "node:path";
+import { promisify } from "node:util";
+
+const ROOT = join(import.meta.dirname, "..", "..");
+const CACHE = join(ROOT, ".cache", "java");
+const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+
+/** The compiler and the test programs run for only a few seconds, so these options minimize the startup time. */
+export const JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];
+const COMPILER_OPTIONS = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-XDstringConcat=inline"];
+export const JAVAC_OPTIONS = [...JVM_OPTIONS.map((option) => `-J${option}`), ...COMPILER_OPTIONS];
+
+export const JUNIT = "org.junit.platform:junit-platform-console-standalone:1.12.2";
+/** The dependencies of the library's JUnit tests. */
+export const SPRING_AND_JUNIT = [
+  "net.javacrumbs.shedlock:shedlock-spring:7.9.0",
+  "org.springframework.boot:spring-boot-starter-webmvc:4.0.7",
+  JUNIT,
+];
+
+function entryFor(inputs: unknown): string {
+  return join(CACHE, createHash("sha256").update(JSON.stringify(inputs)).digest("hex").slice(0, 16));
+}
+
+/** An entry is built in a draft and then renamed, so that no process sees an incomplete entry. */
+function createDraft(entry: string): string {
+  mkdirSync(CACHE, { recursive: true });
+  return mkdtempSync(`${entry}-`);
+}
+
+function publish(draft: string, entry: string): void {
+  try {
+    renameSync(draft, entry);
+  } catch (error) {
+    // Another process may have built the same entry meanwhile.
+    if (!existsSync(entry)) throw error;
+    rmSync(draft, { recursive: true });
+  }
+}
+
+/**
+ * Downloads artifacts and their dependencies with Maven, and returns the class path entry for all of them.
+ *
+ * @param artifacts in the form `group:artifact:version`
+ */
+export async function downloadJars(artifacts: readonly string[]): Promise<string> {
+  const dependencies = artifacts.map((coordinates) => {
+    const [group, artifact, version] = coordinates.split(":");
+    const name = `<groupId>${group}</groupId><artifactId>${artifact}</artifactId>`;
+    return `<dependency>${name}<version>${version}</version></dependency>`;
+  });
+  const pom = `<project><modelVersion>4.0.0</modelVersion><groupId>app</groupId><artifactId>app</artifactId>
+<version>1</version><dependencies>${dependencies.join("")}</dependencies></project>`;
+  const entry = entryFor(pom);
+  if (!existsSync(entry)) {
+    const draft = createDraft(entry);
+    writeFileSync(join(draft, "pom.xml"), pom);
+    await promisify(execFile)("mvn", ["-B", "-q", COPY_DEPENDENCIES, "-DoutputDirectory=lib"], { cwd: draft }).catch(
+      (error: unknown) => {
+        // Maven prints its errors to standard output, which the message omits.
+        throw new Error(`Maven could not download the dependencies:\n${(error as { stdout: string }).stdout}`);
+      },
+    );
+    publish(draft, entry);
+  }
+  return join(entry, "lib", "*");
+}
+
+/**
+ * Compiles source files, and returns the directory of their classes.
+ *
+ * @param classPath only results of this module, whose paths identify their contents
+ */
+function compileSources(paths: readonly string[], classPath: readonly string[] = []): string {
+  const sources = paths.toSorted().map((path) => [basename(path), readFileSync(path, "utf8")]);
+  const entry = entryFor([JAVAC_OPTIONS, classPath, sources]);
+  if (!existsSync(entry)) {
+    const draft = createDraft(entry);
+    execFileSync("javac", [...JAVAC_OPTIONS, "-cp", [draft, ...classPath].join(delimiter), "-d", draft, ...paths]);
+    publish(draft, entry);
+  }
+  return entry;
+}
+
+interface LibraryOptions {
+  /** The source tree that contains the client; by default, this repository. */
+  readonly root?: string | undefined;
+  /** The class path entry of ShedLock. If it is given, the ShedLock provider is compiled too. */
+  readonly shedLock?: string;
+}
+
+/** Compiles the client, and returns its class path. */
+export function compileLibrary({ root = ROOT, shedLock }: LibraryOptions = {}): readonly string[] {
+  const sourcesOf = (module: string): readonly string[] =>
+    globSync(join(root, "clients", "java", module, "src", "main", "java", "**", "*.java"));
+  const client = compileSources(sourcesOf("client"));
+  if (shedLock === undefined) return [client];
+  return [compileSources(sourcesOf("shedlock"), [client, shedLock]), client, shedLock];
+}
+
+/**
+ * Compiles all modules of the library and all programs in `drivers`. Returns their class path, whose first entry
+ * contains the programs.
+ *
+ * @param jars the class path entry of `SPRING_AND_JUNIT`
+ */
+export function compileTests(jars: string, root = ROOT): readonly [string, ...string[]] {
+  const sourcesOf = (pattern: string): readonly string[] => globSync(join(root, pattern));
+  const base = compileLibrary({ root, shedLock: jars });
+  const library = [compileSources(sourcesOf("clients/java/integrations/*/src/main/**/*.java"), base), ...base];
+  return [compileSources(sourcesOf("test/clients/drivers/*.java"), library), ...library];
+}
+
+/** Compiles a program that consists of one file, and returns its command line. */
+export function compileProgram(path: string, classPath = compileLibrary()): readonly string[] {
+  const classes = [compileSources([path], classPath), ...classPath];
+  return ["java", ...JVM_OPTIONS, "-cp", classes.join(delimiter), basename(path, ".java")];
+}
