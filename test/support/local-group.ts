@@ -34,7 +34,9 @@ export interface GroupSettings {
 
 /** How long to wait for a condition. */
 const WAIT_TIMEOUT_MS = 20_000;
-const POLL_MS = 10;
+/** A wait polls after a twentieth of its duration so far, within these bounds, because polls cost CPU time. */
+const MIN_POLL_MS = 10;
+const MAX_POLL_MS = 50;
 /** How long a diagnosis waits for a member, which may be paused. */
 const DIAGNOSIS_MS = 3_000;
 
@@ -202,12 +204,13 @@ export class LocalGroup {
 
   /** Polls until `poll` returns a value other than null. */
   async until<T>(what: string, poll: () => Promise<T | null> | T | null, timeoutMs = WAIT_TIMEOUT_MS): Promise<T> {
-    const end = performance.now() + timeoutMs;
+    const startMs = performance.now();
     for (;;) {
       const found = await poll();
       if (found !== null) return found;
-      if (performance.now() > end) throw await this.diagnose(`timed out after ${timeoutMs} ms waiting for ${what}`);
-      await delay(POLL_MS);
+      const elapsedMs = performance.now() - startMs;
+      if (elapsedMs > timeoutMs) throw await this.diagnose(`timed out after ${timeoutMs} ms waiting for ${what}`);
+      await delay(Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, elapsedMs / 20)));
     }
   }
 
