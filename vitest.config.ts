@@ -91,6 +91,8 @@ const REAL_PROCESSES = {
   maxConcurrency: 12,
   testTimeout: 90_000,
   hookTimeout: 60_000,
+  // See test/support/cached-start.mjs.
+  env: { SIDECAR_CODE_CACHE: `${import.meta.dirname}/.cache/sidecar` },
   sequence: { groupOrder: 1 },
 };
 

@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { HTTP_REQUEST_TIMEOUT_MS, MAX_WAITERS } from "../../src/base/limits.ts";
 import { sendRequest, openRawConnection } from "../support/http.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import type { Leader, Sidecar } from "../support/sidecar.ts";
+import { type Leader, type Sidecar, UNCACHED } from "../support/sidecar.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
@@ -32,7 +32,7 @@ beforeAll(async () => {
     size: 3,
     leaseDuration: "2s",
     heartbeatInterval: "200ms",
-    env: (name) => ({ TENURE_HTTP_SOCKET: socketOf(name) }),
+    env: (name) => ({ ...UNCACHED, TENURE_HTTP_SOCKET: socketOf(name) }),
   });
   await group.untilAgreed();
   await Promise.all(group.members.map(warmUp));

@@ -8,6 +8,7 @@ import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
 import { costlyChain } from "../support/costly-chain.ts";
 import { LocalGroup, SERVICE } from "../support/local-group.ts";
 import { sendRequest } from "../support/http.ts";
+import { UNCACHED } from "../support/sidecar.ts";
 import { startFlood } from "./support/flood.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
@@ -32,7 +33,13 @@ const CHAINS = [70, 5] as const;
 let group: LocalGroup;
 
 beforeAll(async () => {
-  group = await LocalGroup.start({ size: 3, leaseDuration: "2s", heartbeatInterval: "200ms", secure: true });
+  group = await LocalGroup.start({
+    size: 3,
+    leaseDuration: "2s",
+    heartbeatInterval: "200ms",
+    secure: true,
+    env: UNCACHED,
+  });
 });
 
 afterAll(() => group.stop());

@@ -21,6 +21,12 @@ const IMAGE_ENV = Object.fromEntries<string>(
     .flatMap((line) => [...line.matchAll(/(\w+)=(\S+)/gu)])
     .flatMap(([, key = "", value = ""]) => (key === "PATH" ? [] : [[key, value] as const])),
 );
+/** Starts sidecars when SIDECAR_CODE_CACHE names a directory. It sets the late flags itself. */
+const CACHED_START = join(import.meta.dirname, "cached-start.mjs");
+const LATE_FLAGS = FLAGS.filter((flag) => flag === "--no-turbofan" || flag === "--optimize-for-size");
+const EARLY_FLAGS = FLAGS.filter((flag) => !LATE_FLAGS.includes(flag));
+/** The environment for a sidecar whose memory usage is measured, and which must start exactly as in the image. */
+export const UNCACHED = { SIDECAR_CODE_CACHE: "" };
 
 export interface Leader {
   readonly isLeader: boolean;
@@ -93,10 +99,18 @@ export class Sidecar {
     main: string = MAIN,
   ) {
     this.name = name;
-    const [program, ...rest] = [...command, process.execPath, ...FLAGS, main];
     const inherited = Object.entries(process.env).filter(([key]) => !/^(?:TENURE_|NODE_COMPILE_CACHE)/u.test(key));
-    const own = Object.fromEntries(inherited);
-    this.child = spawn(program, rest, { env: { ...own, ...IMAGE_ENV, ...env }, stdio: ["ignore", "pipe", "pipe"] });
+    const variables = { ...Object.fromEntries(inherited), ...IMAGE_ENV, ...env };
+    // A wrapper may trace or restrict the access to files, and released versions start too rarely to need a cache.
+    const cache = command.length === 0 && main === MAIN ? (variables["SIDECAR_CODE_CACHE"] ?? "") : "";
+    const args = cache === "" ? [...FLAGS, main] : [...EARLY_FLAGS, CACHED_START, cache, main, ...LATE_FLAGS];
+    const [program, ...rest] = [...command, process.execPath];
+    // Node's own cache holds the TypeScript modules that some tests preload.
+    const compiled = cache === "" ? {} : { NODE_COMPILE_CACHE: cache };
+    this.child = spawn(program, [...rest, ...args], {
+      env: { ...variables, ...compiled },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     children.add(this.child);
     this.exited = new Promise((resolve) => {
       this.child.once("close", (code, signal) => {
