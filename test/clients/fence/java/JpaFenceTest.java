@@ -17,6 +17,7 @@ import jakarta.persistence.Id;
 import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.OneToOne;
 import jakarta.persistence.OrderColumn;
 import jakarta.persistence.PostLoad;
 import jakarta.persistence.Table;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
@@ -134,6 +136,40 @@ final class JpaFenceTest extends DatabaseTest {
         @Version int version;
     }
 
+    @Entity(name = "Customer")
+    @Table(name = "versioned")
+    public static class Customer {
+        @Id int id;
+        @Version int version;
+        @OneToOne(mappedBy = "customer", cascade = CascadeType.ALL, orphanRemoval = true) Profile profile;
+    }
+
+    @Entity(name = "Profile")
+    @Table(name = "account")
+    public static class Profile {
+        @Id int id;
+        @OneToOne @JoinColumn(name = "balance") Customer customer;
+    }
+
+    /** Its hash code depends on a mutable field, as with Lombok's {@code @Data}. */
+    @Entity(name = "Hashed")
+    @Table(name = "account")
+    public static class Hashed {
+        @Id int id;
+        int balance;
+        @OneToMany @JoinColumn(name = "parent_id") Set<Hashed> children;
+
+        @Override
+        public boolean equals(Object other) {
+            return other instanceof Hashed hashed && id == hashed.id && balance == hashed.balance;
+        }
+
+        @Override
+        public int hashCode() {
+            return Objects.hash(id, balance);
+        }
+    }
+
     private static final DataSource SOURCE = new DriverManagerDataSource(URL);
     private static EntityManagerFactory factory;
 
@@ -145,7 +181,8 @@ final class JpaFenceTest extends DatabaseTest {
         bean.setDataSource(SOURCE);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
         bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName(), Dynamic.class.getName(),
-                Versioned.class.getName(), Summary.class.getName(), Document.class.getName(), Node.class.getName()));
+                Versioned.class.getName(), Summary.class.getName(), Document.class.getName(), Node.class.getName(),
+                Customer.class.getName(), Profile.class.getName(), Hashed.class.getName()));
         bean.setJpaPropertyMap(Map.of("hibernate.generate_statistics", true, "hibernate.session.events.log", false));
         bean.afterPropertiesSet();
         factory = bean.getObject();
@@ -469,6 +506,37 @@ final class JpaFenceTest extends DatabaseTest {
             fenced(view::clear);
         }
         assertEquals("125", query(observer, "SELECT sum(balance) FROM account"));
+    }
+
+    @Test
+    void acceptsAClearAfterTheHashCodeOfAnElementHasChanged() throws Exception {
+        try (EntityManager view = entities) {
+            Hashed child = view.find(Hashed.class, 2).children.iterator().next();
+            fenced(() -> child.balance++);
+            fenced(view::clear);
+        }
+        assertEquals("1", balanceOf(3));
+    }
+
+    @Test
+    void refusesToDropAChangeOfAnInverseOneToOneOnlyUntilItIsSaved() throws Exception {
+        execute(observer, "CREATE TABLE versioned (id INT PRIMARY KEY, version INT)");
+        execute(observer, "INSERT INTO versioned VALUES (1, 0)");
+        try (EntityManager view = entities) {
+            Runnable add = () -> {
+                Profile profile = new Profile();
+                profile.id = 4;
+                profile.customer = view.find(Customer.class, 1);
+                profile.customer.profile = profile;
+            };
+            Runnable remove = () -> view.find(Customer.class, 1).profile = null;
+            for (Runnable change : List.of(add, remove)) {
+                assertDropRefused(change, view::clear);
+                fenced(change);
+                assertEquals(change == add ? "1" : null, balanceOf(4));
+                fenced(view::clear);
+            }
+        }
     }
 
     @Test

@@ -65,6 +65,10 @@ final class CollectionRefresh {
 
     static boolean hasPendingChanges(Object collection, Object entry, Object persister) {
         if (is(collection, "isDirty")) return true;
+        // Like Hibernate, compare only if a change can bypass that flag. A set's snapshot has outdated hash codes.
+        if (!is(persister, "isMutable")) return false;
+        Object elementType = call(persister, "getElementType");
+        if (!is(collection, "isDirectlyAccessible") && !is(elementType, "isMutable")) return false;
         Object snapshot = call(entry, "getSnapshot");
         return snapshot != null && is(collection, "wasInitialized") && !is(collection, "equalsSnapshot", persister);
     }

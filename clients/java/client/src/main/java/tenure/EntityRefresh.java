@@ -305,10 +305,20 @@ final class EntityRefresh {
         return IntStream.range(0, types.length).anyMatch(i -> {
             if (current[i] == loaded[i] || isUnfetched(current[i])) return false;
             if (is(types[i], "isCollectionType")) return current[i] == null || !has(current[i], "isDirty");
-            // An association without a column can still cascade.
-            if (!isUpdatable[i] && !is(types[i], "isEntityType")) return false;
+            if (!isUpdatable[i] && !(is(types[i], "isEntityType") && mayCascade(i, current[i]))) return false;
             return isUnfetched(loaded[i]) || !values.isSame(types[i], loaded[i], current[i]);
         });
+    }
+
+    /**
+     * An association without a column matters only if it adds an entity or leaves an orphan. Its loaded value may
+     * remain outdated after Hibernate has saved the other side.
+     */
+    private boolean mayCascade(int index, Object current) {
+        if (current != null && !is(values.session, "contains", current)) return true;
+        Object earlier = loaded[index];
+        return earlier != null && is(array(persister, "getPropertyCascadeStyles")[index], "hasOrphanDelete")
+                && (isUnfetched(earlier) || is(values.session, "contains", earlier));
     }
 
     private boolean hasPendingChanges() {

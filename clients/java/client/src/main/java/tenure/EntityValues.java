@@ -47,7 +47,18 @@ final class EntityValues {
         if (is(type, "isEqual", first, second, factory)) return true;
         // The class of a converted value may not define equals.
         String convert = "convertToRelationalValue";
-        return has(type, convert) && Objects.deepEquals(call(type, convert, first), call(type, convert, second));
+        return has(type, convert) && Objects.deepEquals(call(type, convert, first), call(type, convert, second))
+                || is(type, "isMutable") && haveSameText(type, first, second);
+    }
+
+    /** Hibernate disassembles an object that it stores as JSON or XML into that text. */
+    private boolean haveSameText(Object type, Object first, Object second) {
+        try {
+            return call(type, "disassemble", first, session, null) instanceof String text
+                    && text.equals(call(type, "disassemble", second, session, null));
+        } catch (FenceException notCacheable) {
+            return false;
+        }
     }
 
     Object[] parts(Object type, Object composite) {
