@@ -154,6 +154,7 @@ export class NodeProcess {
   }
 
   start(): void {
+    this.#env.checks.namedLocks.onProcessStart(this.node.options.timing.leaseDurationMs);
     this.node.start().catch((error: unknown) => this.fatal(error));
   }
 

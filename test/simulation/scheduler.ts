@@ -33,8 +33,7 @@ export class Scheduler {
   at(atMs: number, action: () => void): void {
     assert(atMs >= this.nowMs, "an event must not be scheduled in the past");
     this.#order += 1;
-    this.#heap.push({ atMs, order: this.#order, action });
-    this.#siftUp(this.#heap.length - 1);
+    this.#insert({ atMs, order: this.#order, action });
   }
 
   after(delayMs: number, action: () => void): void {
@@ -53,45 +52,35 @@ export class Scheduler {
     this.nowMs = untilMs;
   }
 
-  #removeFirst(): void {
-    const last = this.#heap.pop();
-    if (last === undefined || this.#heap.length === 0) return;
-    this.#heap[0] = last;
-    this.#siftDown(0);
-  }
-
-  #siftUp(from: number): void {
-    let position = from;
+  #insert(event: ScheduledEvent): void {
+    const heap = this.#heap;
+    let position = heap.length;
     while (position > 0) {
-      const parent = (position - 1) >> 1;
-      if (!this.#swapIfBefore(position, parent)) return;
-      position = parent;
+      const above = (position - 1) >> 1;
+      const parent = heap[above];
+      if (parent === undefined || isBefore(parent, event)) break;
+      heap[position] = parent;
+      position = above;
     }
+    heap[position] = event;
   }
 
-  #siftDown(from: number): void {
-    let position = from;
-    for (;;) {
-      const left = 2 * position + 1;
-      const right = left + 1;
-      const child = right < this.#heap.length && this.#isBefore(right, left) ? right : left;
-      if (child >= this.#heap.length || !this.#swapIfBefore(child, position)) return;
-      position = child;
+  #removeFirst(): void {
+    const heap = this.#heap;
+    const last = heap.pop();
+    if (last === undefined || heap.length === 0) return;
+    let position = 0;
+    for (let below = 1; below < heap.length; below = 2 * position + 1) {
+      if (below + 1 < heap.length && isBefore(heap[below + 1] ?? last, heap[below] ?? last)) below += 1;
+      const child = heap[below];
+      if (child === undefined || isBefore(last, child)) break;
+      heap[position] = child;
+      position = below;
     }
+    heap[position] = last;
   }
+}
 
-  #swapIfBefore(lower: number, upper: number): boolean {
-    if (!this.#isBefore(lower, upper)) return false;
-    const [a, b] = [this.#heap[lower], this.#heap[upper]];
-    assert(a !== undefined && b !== undefined, "both positions must be in the heap");
-    this.#heap[lower] = b;
-    this.#heap[upper] = a;
-    return true;
-  }
-
-  #isBefore(one: number, other: number): boolean {
-    const [a, b] = [this.#heap[one], this.#heap[other]];
-    assert(a !== undefined && b !== undefined, "both positions must be in the heap");
-    return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
-  }
+function isBefore(one: ScheduledEvent, other: ScheduledEvent): boolean {
+  return one.atMs < other.atMs || (one.atMs === other.atMs && one.order < other.order);
 }

@@ -31,6 +31,8 @@ class GroupLog {
   readonly known = new Map<Term, Map<number, Known>>();
   /** Starts at the entry after `base`. */
   readonly committed: Committed[] = [];
+  /** The committed configurations and job records. Most entries are neither, so the checks avoid scanning them all. */
+  readonly records: Committed[] = [];
   /** The group's initial snapshot; null until a node has saved it. */
   base: Snapshot | null = null;
   /** All members of committed configurations. */
@@ -39,6 +41,12 @@ class GroupLog {
   /** Records a committed configuration. */
   configure(configuration: Configuration): void {
     for (const { id } of [...configuration.voters, ...configuration.learners]) this.allMembers.add(id);
+  }
+
+  commit(committed: Committed): void {
+    const { entry } = committed;
+    this.committed.push(committed);
+    if (entry.kind === "config" || (entry.kind === "noop" && entry.job !== undefined)) this.records.push(committed);
   }
 
   get baseIndex(): number {
@@ -156,8 +164,8 @@ export class LogChecks {
   committedConfiguration(groupId: string, term: Term): Configuration | null {
     const log = this.#groups.get(groupId);
     if (log === undefined) return null;
-    const known = log.committed.filter(({ inTerm }) => inTerm <= term).flatMap(({ entry }) => configurationIn(entry));
-    return known.at(-1) ?? log.base?.configuration ?? null;
+    const last = log.records.findLast(({ entry, inTerm }) => entry.kind === "config" && inTerm <= term)?.entry;
+    return last?.kind === "config" ? last.configuration : (log.base?.configuration ?? null);
   }
 
   wasMember(groupId: string, id: MemberId): boolean {
@@ -179,8 +187,9 @@ export class LogChecks {
       "snapshot",
       () => `n${position} saves ${index} of t${term}, committed is t${last?.term}`,
     );
-    const before = log.committed.slice(0, index - base.index).map(({ entry }) => entry);
-    const configurations = [base.configuration, ...before.flatMap(configurationIn)];
+    const before = log.records.map(({ entry }) => entry).filter((entry) => entry.index <= index);
+    const changes = before.filter((entry) => entry.kind === "config").map((entry) => entry.configuration);
+    const configurations = [base.configuration, ...changes];
     check(
       JSON.stringify(configuration) === JSON.stringify(configurations.at(-1)),
       "snapshot",
@@ -202,7 +211,7 @@ export class LogChecks {
       "snapshot",
       () => `n${position} saves job records at ${index} that are not the committed ones`,
     );
-    const claim = before.findLast((entry) => entry.kind === "claim");
+    const claim = log.committed.findLast(({ entry }) => entry.kind === "claim" && entry.index <= index)?.entry;
     const token = claim === undefined ? base.lock[0]?.token : tokenBase + claim.index;
     check(
       lock[0]?.token === token,
@@ -241,7 +250,7 @@ export class LogChecks {
       "durability",
       () => `n${position} commits ${entry.index}, which is on ${durable.length} of ${voters.length} disks`,
     );
-    if (leaderTerm !== null) log.committed.push({ entry, inTerm: leaderTerm });
+    if (leaderTerm !== null) log.commit({ entry, inTerm: leaderTerm });
     if (entry.kind === "config") log.configure(entry.configuration);
   }
 
@@ -257,10 +266,6 @@ export class LogChecks {
     if (log === undefined) this.#groups.set(groupId, (log = new GroupLog()));
     return log;
   }
-}
-
-function configurationIn(entry: Entry): readonly Configuration[] {
-  return entry.kind === "config" ? [entry.configuration] : [];
 }
 
 /** The members that the successive configurations removed, most recent first. */

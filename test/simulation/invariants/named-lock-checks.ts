@@ -62,12 +62,13 @@ export class NamedLockChecks {
   }
 
   /** Called after each event with the current record of the Lease. */
+  onProcessStart(leaseDurationMs: number): void {
+    this.#longestLeaseMs = Math.max(this.#longestLeaseMs, leaseDurationMs);
+  }
+
   onGroupLease(record: GroupRecord | null): void {
-    const { scheduler, machines, driftBound } = this.#context;
-    for (const { sidecar } of machines) {
-      this.#longestLeaseMs = Math.max(this.#longestLeaseMs, sidecar?.node.options.timing.leaseDurationMs ?? 0);
-    }
     if (record?.isReleased !== true || record === this.#release?.record) return;
+    const { scheduler, driftBound } = this.#context;
     const waitMs = record.groupId === GUARD_GROUP_ID ? record.durationMs : namedLockTtlMs(this.#longestLeaseMs);
     this.#release = { record, grantsAtMs: scheduler.nowMs + waitMs / (1 + driftBound) };
   }
