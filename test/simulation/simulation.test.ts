@@ -1,4 +1,4 @@
-/** Tests the simulator itself. `sample.test.ts` runs hundreds of seeds across the profiles. */
+/** Tests the simulator itself. `sample.test.ts` runs seeds of all profiles. */
 import { describe, expect, it } from "vitest";
 import { outsideMicrotasks } from "./microtasks.ts";
 import { type Alter, withNodes } from "./profiles.ts";
@@ -11,7 +11,8 @@ function run(seed: number, alter?: Alter): Promise<Outcome> {
 }
 
 describe("the simulator", () => {
-  it.each([1, 4])("is deterministic with seed %i", async (seed) => {
+  // Between them, these short seeds have locks, shares, semaphores, jobs and rollouts.
+  it.each([4, 15])("is deterministic with seed %i", async (seed) => {
     const [first, second] = [await run(seed), await run(seed)];
     expect(first.violation).toBeNull();
     expect(second).toEqual(first);
@@ -28,8 +29,9 @@ describe("the simulator", () => {
       atHolder: 0.9,
       faultPhaseMs: 40 * swarm.unitMs,
     });
-    let failed = await run(1, dishonest);
-    for (let seed = 2; failed.violation?.rule !== "exclusion"; seed += 1) {
+    // Few seeds have two holders. The search starts at one that does, and continues if a change has altered its run.
+    let failed = await run(25, dishonest);
+    for (let seed = 26; failed.violation?.rule !== "exclusion"; seed += 1) {
       expect(seed, "seeds without two holders").toBeLessThan(200);
       failed = await run(seed, dishonest);
     }
