@@ -50,6 +50,11 @@ export class CrashDisk {
     return new Map([...this.#names].map(([name, node]) => [name, Buffer.from(node.cached)]));
   }
 
+  /** The length of a file in the page cache, without the copy that `contents` makes. */
+  sizeOf(name: string): number {
+    return this.#names.get(name)?.cached.length ?? 0;
+  }
+
   /** A disk with these files, all of them synced. */
   static of(contents: ReadonlyMap<string, Buffer>): CrashDisk {
     const disk = new CrashDisk();

@@ -27,14 +27,15 @@ function partOf(text: string, part: "comments" | "rest"): string {
 
 export function findBrokenCitations(tree: Tree): readonly Finding[] {
   const paths = [...tree.keys()].map((path) => `/${path}`);
-  const rules = filesOf(tree, /^docs\/(?:internals|reference)\/.*\.md$/u).map(([, text]) => text);
+  const pages = filesOf(tree, /^docs\/(?:internals|reference)\/.*\.md$/u);
+  const rules = new Set(pages.flatMap(([, text]) => text.match(/(?<=^### |^- \*\*)\w+/gmu) ?? []));
   const used = filesOf(tree, /(?<!\.md)$/u).map(([path, text]) => (CODE.test(path) ? partOf(text, "rest") : text));
   const names = new Set(used.flatMap((text) => text.match(/\w+/gu) ?? []));
   const exists: Readonly<Record<keyof typeof CITATIONS, (cited: string) => boolean>> = {
     path: (cited) => paths.some((path) => path.endsWith(`/${cited}`)),
     name: (cited) => names.has(cited),
     constant: (cited) => names.has(cited) || FOREIGN_CONSTANTS.has(cited),
-    rule: (cited) => rules.some((text) => new RegExp(String.raw`^(?:### |- \*\*)${cited}\b`, "mu").test(text)),
+    rule: (cited) => rules.has(cited),
     decision: (cited) => paths.some((path) => path.startsWith(`/docs/adr/${cited.padStart(4, "0")}-`)),
   };
   return filesOf(tree, CODE).flatMap(([file, text]) => {

@@ -10,8 +10,17 @@ export interface Import {
   readonly offset: number;
 }
 
+/** Several checks follow the imports of the same files. */
+const cache = new Map<string, readonly Import[]>();
+
 /** Finds static imports, re-exports, dynamic imports and import types. */
 export function importsOf(text: string): readonly Import[] {
+  const imports = cache.get(text) ?? parseImports(text);
+  cache.set(text, imports);
+  return imports;
+}
+
+function parseImports(text: string): readonly Import[] {
   const imports: Import[] = [];
   const add = ({ source, start }: { readonly source: ESTree.Expression | null; readonly start: number }): void => {
     if (source !== null)

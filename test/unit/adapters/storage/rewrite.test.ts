@@ -33,7 +33,7 @@ async function bootstrapped(disk: CrashDisk, script?: Script): Promise<DiskStora
 }
 
 function walBytes(disk: CrashDisk): number {
-  return disk.contents().get("wal")?.length ?? 0;
+  return disk.sizeOf("wal");
 }
 
 /** Returns 64 KiB of entries, starting at `index`. */
