@@ -1,5 +1,5 @@
 /**
- * Runs the first seeds of each profile, and then further ones for as long as a fault or a feature has not occurred. For
+ * Runs a few seeds of each profile, and then further ones for as long as a fault or a feature has not occurred. For
  * a longer campaign, use `npm run verify -- simulate --minutes 5`.
  */
 import { beforeAll, describe, expect, it } from "vitest";
@@ -15,37 +15,37 @@ import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 const COMMON_SEED = 7;
 const { years: _, ...SHORT_PROFILES } = PROFILES;
 
-/** The full number of seeds for each profile and group size. */
-const SAMPLE: readonly (readonly [name: ProfileName, seeds: number, nodes: number | null])[] = [
-  ["swarm", 150, null],
-  ["churn", 6, 3],
-  ["churn", 3, 5],
-  ["formation", 15, null],
-  ["members", 15, null],
-  ["members", 6, 7],
-  ["scale", 10, null],
-  ["healing", 12, null],
-  ["recovery", 6, null],
-  ["disk", 10, null],
-  ["network", 10, null],
-  ["clocks", 10, null],
-  ["processes", 10, null],
-  ["quiet", 3, null],
+/**
+ * For each profile and group size, the full number of seeds, and those that always run. The latter are short, and reach
+ * every counter between them. If a change alters their runs, the test only takes longer.
+ */
+const SAMPLE: readonly (readonly [name: ProfileName, nodes: number | null, seeds: number, required: number[]])[] = [
+  ["swarm", null, 150, [4, 5, 7, 10, 14, 15, 17, 19, 22, 24, 29, 30, 31, 34, 38, 39, 43]],
+  ["churn", null, 9, [1, 2, 3, 6, 7]],
+  ["formation", null, 15, [2, 4]],
+  ["members", null, 15, [2, 4]],
+  ["members", 7, 6, [2]],
+  ["scale", null, 10, [2, 4]],
+  ["healing", null, 12, [2, 4]],
+  ["recovery", null, 6, [2]],
+  ["disk", null, 10, [2, 4]],
+  ["network", null, 10, [2, 4]],
+  ["clocks", null, 10, [2, 4]],
+  ["processes", null, 10, [2, 4]],
+  ["quiet", null, 3, []],
 ];
 
-/** The part of those seeds that always runs. */
-const REQUIRED_FRACTION = IS_FULL_SIZE ? 1 : 1 / 3;
 const SIZES = [1, 2, 3, 4, 5];
 const MIN_LOCK_MOVES = 100;
 const MIN_TENURES = 20;
 const MIN_CHURN_ELECTIONS = 1_000;
 
-const RUNS = SAMPLE.flatMap(([name, seeds, nodes]) =>
+const RUNS = SAMPLE.flatMap(([name, nodes, seeds, required]) =>
   Array.from({ length: seeds }, (_value, index) => ({
     name,
     nodes,
     seed: index + 1,
-    isRequired: index < seeds * REQUIRED_FRACTION,
+    isRequired: IS_FULL_SIZE || required.includes(index + 1),
   })),
 );
 
