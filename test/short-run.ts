@@ -61,7 +61,8 @@ export const COMPUTING: readonly string[] = ["test/{integration,model,simulation
 export const LONGEST: readonly string[] = [
   "test/simulation/sample.test.ts",
   "test/model/model.test.ts",
-  "test/simulation/simulation.test.ts",
+  "test/simulation/rollouts/random.test.ts",
+  "test/integration/pollers.test.ts",
   "test/release/rehearsal.test.ts",
   ...COMPILING,
   "test/integration/rolling-update.test.ts",
