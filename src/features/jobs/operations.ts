@@ -149,8 +149,8 @@ export class JobOperations {
     if (this.#batch.length === 0) return;
     const [sent, now] = [this.#sent, this.#clock.monotonic()];
     if (sent?.leader.id === leader.id && sent.term === term && now - sent.at < this.#retransmitMs) return;
-    if (!driver.supports(MIN_PROTOCOL_REVISION_NAMED_FORGET, leader) && this.#dropStaleForgets(driver))
-      return this.flush();
+    const namesForgets = driver.supports(MIN_PROTOCOL_REVISION_NAMED_FORGET, leader);
+    if (!namesForgets && this.#dropStaleForgets(driver)) return this.flush();
     for (const each of this.#batch) each.wasSent = true;
     this.#sent = { leader, term, at: now };
     const [operations, wallMs] = [this.#batch.map(({ operation }) => operation()), unixMs(this.#clock)];

@@ -149,6 +149,7 @@ export class NodeApplication implements Application {
     return this.#ready || this.#node.isUnusedWitness;
   }
 
+  /** Why the pod must not be ready although it has joined the group, or null. */
   objection(): string | null {
     return this.#node.features.map((feature) => feature.objection?.() ?? null).find((each) => each !== null) ?? null;
   }

@@ -88,7 +88,7 @@ export class LocalLocks {
     this.#jobClaims = new JobClaims(options, this.#requests);
   }
 
-  /** The operations that concern nothing but the requests. */
+  /** The operations on requests, and on the holds that they have won, which need no other part of the pod. */
   get requests(): Pick<PendingRequests, Operation> {
     return this.#requests;
   }
