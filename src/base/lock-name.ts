@@ -3,12 +3,12 @@ import { MAX_LOCK_NAME_BYTES } from "./limits.ts";
 
 const CONTROL = /\p{Cc}|\p{Cs}/u;
 
-/** The maximum UTF-8 length of one UTF-16 code unit. */
-const MAX_UNIT_BYTES = 3;
+/** A handover validates every name several times, and counting bytes is slow. */
+const PRINTABLE_ASCII = /^[ -~]+$/u;
 
 export function isLockName(name: string): boolean {
-  const isShort = name.length * MAX_UNIT_BYTES <= MAX_LOCK_NAME_BYTES || utf8Length(name) <= MAX_LOCK_NAME_BYTES;
-  return name !== "" && isShort && !CONTROL.test(name);
+  if (PRINTABLE_ASCII.test(name)) return name.length <= MAX_LOCK_NAME_BYTES;
+  return name !== "" && utf8Length(name) <= MAX_LOCK_NAME_BYTES && !CONTROL.test(name);
 }
 
 function utf8Length(text: string): number {
