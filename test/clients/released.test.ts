@@ -48,7 +48,7 @@ beforeAll(async () => {
 });
 afterAll(() => currentBuild.remove());
 
-const RELEASES = sampleOfReleases(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"] as const);
+const RELEASES = sampleOfReleases(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const);
 
 describe.each([
   ...RELEASES.map((sidecar) => ({ clients: "current", sidecar }) as const),

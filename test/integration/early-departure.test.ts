@@ -112,7 +112,8 @@ it("a follower loses its vote at once, keeps its named lock for the drain, and i
   expect(world.members()).toHaveLength(2);
 });
 
-describe.each(RELEASES.slice(-2))("beside $version", (release) => {
+// Early handovers and departures need revision 8.
+describe.each(RELEASES.filter(({ revision }) => revision < 8).slice(-2))("beside $version", (release) => {
   /** The first pod leads. */
   function mixedPair(images: readonly [typeof release, typeof release]) {
     const world = createWorld(1, release, { replicas: 2, rates: "exact", groupLeaseMs: 120_000 });

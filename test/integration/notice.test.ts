@@ -285,7 +285,9 @@ function rollBack(release: Release, fate: "kept" | "deleted", isApiAvailable: bo
 }
 
 describe.each(RELEASES)("after a rollback, $version", (release) => {
-  it.each(["kept", "deleted"] as const)("waits for the notice and no longer, if the disk is %s", (fate) =>
+  // From revision 8 on, a pod that keeps its disk reads the stored notice, and completes the release itself.
+  const fates = release.revision < 8 ? (["kept", "deleted"] as const) : (["deleted"] as const);
+  it.each(fates)("waits for the notice and no longer, if the disk is %s", (fate) =>
     outsideMicrotasks(() => {
       const leadsWithin = rollBack(release, fate, true);
       expect([leadsWithin(12_900), leadsWithin(7_000)]).toEqual([false, true]);

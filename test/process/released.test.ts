@@ -30,7 +30,7 @@ const FIRST = "0.1.0-cf04f66";
 const COMMAND_OF_FIRST = ["env", "-u", "TENURE_GROUP_LEASE", "-u", "TENURE_APPLICATION_TIMEOUT", "TENURE_REPLICAS=3"];
 /** Uses peer protocol 4, like the current version. */
 const SECOND = "0.1.0-dfe0d0e";
-const LATER = ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"] as const;
+const LATER = ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const;
 const ALL: readonly Released[] = [FIRST, SECOND, ...LATER];
 
 let temporary: TemporaryDirectory;

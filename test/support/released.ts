@@ -18,7 +18,8 @@ export type Released =
   | "0.6.0"
   | "0.7.0"
   | "0.8.0"
-  | "0.9.0";
+  | "0.9.0"
+  | "0.10.0";
 
 export const releasedPath = (version: Released, part: string): string =>
   join(import.meta.dirname, "../compat/released", version, part);

@@ -9,12 +9,12 @@ export interface Exclusion {
 
 export const EXCLUDED_FILES: readonly Exclusion[] = [
   {
-    versions: ["0.6.0", "0.7.0", "0.8.0", "0.9.0"],
+    versions: ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"],
     name: "clients/go/hold_test.go",
     reason: "Uses internals: builds a hold on an internal backend.",
   },
   {
-    versions: ["0.6.0", "0.7.0", "0.8.0", "0.9.0"],
+    versions: ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"],
     name: "clients/go/gocron/scheduler_test.go",
     reason: "Uses internals: schedulerLocker and lockName.",
   },

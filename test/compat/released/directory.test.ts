@@ -42,7 +42,7 @@ it("loads a dfe0d0e directory as a member with its group and log", async () => {
   expect(hardState.largestPromiseMs).toBe(2_000);
 });
 
-it.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"] as const)(
+it.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const)(
   "loads a %s directory as a member with its group and log",
   async (version) => {
     const { identity, snapshot, entries, hardState } = await open(version);

@@ -106,6 +106,7 @@ describe.each([
   { version: "0.7.0", revision: 5, what: "named locks, shares and permits" },
   { version: "0.8.0", revision: 6, what: "named locks, shares and permits" },
   { version: "0.9.0", revision: 7, what: "named locks, shares and permits" },
+  { version: "0.10.0", revision: 8, what: "named locks, shares and permits" },
 ] as const)("$version", ({ version, revision, what }) => {
   const theirs = framesOf(version);
 
@@ -141,6 +142,7 @@ it.each([
   ["0.7.0", 5],
   ["0.8.0", 6],
   ["0.9.0", 7],
+  ["0.10.0", 8],
 ] as const)("%s is sent every field that it knows, and no other", (version, revision) => {
   const sent = goldenFrames().map((frame) => sentTo(revision, messageOf(frame)));
   expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf(version).map(({ value }) => value))));

@@ -1,6 +1,6 @@
 /**
  * The versions of a rolling update behind one interface: the current source, and the programs that were released as
- * 0.5.0 to 0.9.0. Such a program is a bundle without exports, so it is evaluated with its entry point replaced by a
+ * 0.5.0 or later. Such a program is a bundle without exports, so it is evaluated with its entry point replaced by a
  * list of its classes. The adapter for 0.5.0 only renames methods.
  */
 import { readFileSync } from "node:fs";
@@ -76,6 +76,7 @@ export const RELEASES: readonly Release[] = [
   createRelease("0.7.0", loadProgram("0.7.0", 5, "init_kubernetes", "downgradeMessage")),
   createRelease("0.8.0", loadProgram("0.8.0", 6, "init_kubernetes", "downgradeMessage")),
   loadWithFeatures("0.9.0", 7),
+  loadWithFeatures("0.10.0", 8),
 ];
 
 /** Consecutive seeds take turns, so every campaign covers the releases equally. */
