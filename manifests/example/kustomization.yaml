@@ -13,4 +13,4 @@ namespace: worker
 # Add `newName` with the repository to which you pushed the image.
 images:
   - name: tenure
-    newTag: 0.10.0
+    newTag: 0.11.0

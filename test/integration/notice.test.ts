@@ -285,7 +285,7 @@ function rollBack(release: Release, fate: "kept" | "deleted", isApiAvailable: bo
 }
 
 describe.each(RELEASES)("after a rollback, $version", (release) => {
-  // From revision 8 on, a pod that keeps its disk reads the stored notice, and completes the release itself.
+  // From revision 8 on, a pod that keeps its disk reads the stored notice, and leads after one lease.
   const fates = release.revision < 8 ? (["kept", "deleted"] as const) : (["deleted"] as const);
   it.each(fates)("waits for the notice and no longer, if the disk is %s", (fate) =>
     outsideMicrotasks(() => {

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example.tenure</groupId>
   <artifactId>tenure-spring</artifactId>
-  <version>0.10.0</version>
+  <version>0.11.0</version>
   <name>Spring integration for tenure</name>
   <description>Passes the due times of Spring's cron tasks to the ShedLock provider for tenure</description>
   <licenses>
