@@ -257,7 +257,7 @@ describe("tenure_fence", () => {
   }, 60_000);
 
   it("works through PgBouncer, and leaves nothing on the server's connection", async () => {
-    const pgBouncer = await startPgBouncer(postgres);
+    const pgBouncer = await startPgBouncer(postgres, { resets: false });
     onTestFinished(() => pgBouncer.stop());
     const [holder, other] = [await connect(pgBouncer.url), await connect(pgBouncer.url)];
     await holder(INSTALL, "SELECT tenure_guard('account')");

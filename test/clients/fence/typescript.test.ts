@@ -74,6 +74,8 @@ const TARGETS: readonly { title: string; driver: Driver; missing: string | null;
 
 describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
   const isMySql = driver === MYSQL2;
+  // Behind PgBouncer, no setting outlasts a transaction.
+  const hasSessions = start !== startPooledPostgres;
   let server: Server;
   let pool: Handle;
 
@@ -293,10 +295,8 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect(logged).not.toHaveBeenCalled();
     seen.push(await within(fence));
     expect(await database.query(sql)).toBe(before);
-    // PgBouncer would pass the setting on to other tests.
-    if (!isMySql) await database.query(`RESET ${idle}`);
     expect(seen).toEqual(isMySql ? ["8 60", "10 60"] : ["8s 0", "10s 0"]);
-    expect(logged.mock.calls.join(" ")).toContain(`idle timeout of ${seconds} s`);
+    expect(logged.mock.calls.join(" ").includes(`idle timeout of ${seconds} s`)).toBe(hasSessions);
   });
 
   it.for(isMySql ? [] : [500])("ends a former holder that is never idle after %d ms", async (idleTimeoutMs) => {
@@ -313,8 +313,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect(await outcome).toMatch(/terminat|connection/iu);
   });
 
-  // PgBouncer would pass the role on to other clients.
-  const canSetRole = !isMySql && start !== startPooledPostgres;
+  const canSetRole = !isMySql && hasSessions;
   it.for(canSetRole ? [500] : [])("logs why it waits for another role beyond %d ms", async (idleTimeoutMs) => {
     const [database, started, warned] = [await connect(), barrier(2), barrier(2)];
     const logged = vi.spyOn(console, "error").mockImplementation(() => void warned());

@@ -37,7 +37,11 @@ function isListening(port: number): Promise<boolean> {
   });
 }
 
-export async function startPgBouncer(postgres: Postgres): Promise<PgBouncer> {
+/**
+ * A client's next transaction usually gets the same server connection, but not always. The connection is therefore
+ * reset after each transaction, so that code that relies on session state fails every time.
+ */
+export async function startPgBouncer(postgres: Postgres, { resets = true } = {}): Promise<PgBouncer> {
   const directory = await createTemporaryDirectory();
   const port = await freePort();
   const configuration = [
@@ -49,6 +53,7 @@ export async function startPgBouncer(postgres: Postgres): Promise<PgBouncer> {
     "unix_socket_dir =",
     "auth_type = any",
     "pool_mode = transaction",
+    `server_reset_query_always = ${resets ? 1 : 0}`,
     // The JDBC driver sends this parameter.
     "ignore_startup_parameters = extra_float_digits",
   ];

@@ -131,6 +131,9 @@ func TestACancellationDoesNotHideACommit(t *testing.T) {
 }
 
 func TestReplacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault(t *testing.T) {
+	if !hasSessions {
+		return
+	}
 	f := setUp(t)
 	var logged strings.Builder
 	defer log.SetOutput(log.Writer())
@@ -138,8 +141,6 @@ func TestReplacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault(t *testing.T) {
 	f.db.SetMaxOpenConns(1)
 	hold, _ := f.holder(1)
 	f.exec(forDialect("SET idle_in_transaction_session_timeout = '7s'", "SET wait_timeout = 7"))
-	// PgBouncer would pass the setting on to other tests.
-	defer f.exec(forDialect("RESET idle_in_transaction_session_timeout", "DO 0"))
 	query := forDialect(
 		"SELECT concat_ws(' ', current_setting('idle_in_transaction_session_timeout'), "+
 			"current_setting('tcp_user_timeout'), current_setting('tenure.fenced'))",
@@ -342,8 +343,8 @@ func TestASuccessorEndsAFormerHolderAfterItsOwnIdleTimeout(t *testing.T) {
 }
 
 func TestLogsWhyASuccessorKeepsWaitingForAnotherRole(t *testing.T) {
-	if isMySQL || strings.Contains(os.Getenv("FENCE_DSN"), "exec_mode") {
-		return // PgBouncer does not accept the role.
+	if isMySQL || !hasSessions {
+		return
 	}
 	f := setUp(t)
 	var logged strings.Builder

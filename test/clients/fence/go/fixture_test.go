@@ -22,7 +22,11 @@ const (
 	deposit  = "INSERT INTO deposits (amount) VALUES (1)"
 )
 
-var isMySQL = os.Getenv("FENCE_DRIVER") == "mysql"
+var (
+	isMySQL = os.Getenv("FENCE_DRIVER") == "mysql"
+	// Behind PgBouncer, no setting outlasts a transaction.
+	hasSessions = !strings.Contains(os.Getenv("FENCE_DSN"), "exec_mode")
+)
 
 func forDialect(postgres, mysql string) string {
 	if isMySQL {

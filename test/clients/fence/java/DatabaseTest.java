@@ -23,6 +23,9 @@ import tenure.testing.FakeSidecar;
 abstract class DatabaseTest {
     static final String URL = System.getProperty("database");
     static final boolean IS_POSTGRES = URL.startsWith("jdbc:postgresql:");
+    /** Behind PgBouncer, no setting outlasts a transaction. */
+    static final boolean HAS_SESSIONS = !URL.contains("prepareThreshold");
+
     static final String LOCK = "accounts/1";
     static final String FENCE_TABLE = IS_POSTGRES
             ? "CREATE TABLE tenure_fence (scope TEXT, resource TEXT, token BIGINT NOT NULL, "

@@ -146,6 +146,7 @@ final class FenceTest extends DatabaseTest {
 
     @Test
     void replacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault() throws Exception {
+        if (!HAS_SESSIONS) return;
         execute(connection, IS_POSTGRES ? "SET idle_in_transaction_session_timeout = '7s'" : "SET wait_timeout = 7");
         String sending = IS_POSTGRES ? "SHOW tcp_user_timeout" : "SELECT @@net_write_timeout";
         Fence.Body<String, RuntimeException> read =
@@ -157,8 +158,6 @@ final class FenceTest extends DatabaseTest {
         assertEquals(List.of(), messages);
         String byDefault = fence.transaction(connection, hold, read);
         logger.setFilter(null);
-        // PgBouncer would pass the setting on to other tests.
-        if (IS_POSTGRES) execute(connection, "RESET idle_in_transaction_session_timeout");
         assertEquals(IS_POSTGRES ? "8s 0, 10s 0" : "8 60, 10 60", chosen + ", " + byDefault);
         assertTrue(messages.toString().contains("idle timeout of 7 s"), messages.toString());
     }
@@ -227,8 +226,6 @@ final class FenceTest extends DatabaseTest {
                         return barrier.await(30, TimeUnit.SECONDS);
                     });
                 }
-                // PgBouncer would pass the level on to other tests.
-                if (IS_POSTGRES) own.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
                 return null;
             }));
         }
@@ -261,8 +258,7 @@ final class FenceTest extends DatabaseTest {
 
     @Test
     void logsWhyASuccessorKeepsWaitingForAnotherRole() throws Exception {
-        // PgBouncer would pass the role on to other clients.
-        if (!IS_POSTGRES || URL.contains("prepareThreshold")) return;
+        if (!IS_POSTGRES || !HAS_SESSIONS) return;
         Connection second = connect();
         execute(second, "GRANT ALL ON tenure_fence, deposits TO pg_monitor; SET ROLE pg_monitor");
         List<String> messages = new ArrayList<>();
