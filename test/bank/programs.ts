@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { compileLibrary, compileProgram, downloadJars } from "../clients/java.ts";
 import { driverPath } from "../clients/languages.ts";
-import { installPython, PSYCOPG, pythonWith } from "../process/support/python-packages.ts";
+import { DATABASE_PACKAGES, installPython, pythonWith } from "../process/support/python-packages.ts";
 import { type Released, unpackClients } from "../support/released.ts";
 
 export interface Program {
@@ -24,7 +24,6 @@ export interface Programs {
   readonly released: readonly Program[];
 }
 
-const PYTHON_PACKAGES = [...PSYCOPG, "pymysql==1.2.4", "django==5.2.20"];
 const JAVA_PACKAGES = [
   "org.postgresql:postgresql:42.7.7",
   "org.mariadb.jdbc:mariadb-java-client:3.5.3",
@@ -63,9 +62,9 @@ function withRelease({ language, command }: Program, version: Released, director
 }
 
 async function buildPython(): Promise<readonly [Program, Program]> {
-  const failure = await installPython(PYTHON_PACKAGES);
+  const failure = await installPython(DATABASE_PACKAGES);
   if (failure !== null) throw new Error(`the Python worker ${failure}`);
-  const python = pythonWith(PYTHON_PACKAGES);
+  const python = pythonWith(DATABASE_PACKAGES);
   return [
     { language: "Python", command: [python, pathOf("worker.py")] },
     { language: "Django", command: [python, pathOf("stacks/django_worker.py")] },

@@ -9,7 +9,7 @@ import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { InvoicePod, SCHEMA } from "./support/invoice-pod.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "./support/python-packages.ts";
+import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
@@ -20,7 +20,7 @@ const CUSTOMERS = ["a", "b", "c"];
 let fixture: { readonly group: LocalGroup; readonly postgres: Postgres } | string = "the fixture was not started";
 
 beforeAll(async () => {
-  const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(PSYCOPG));
+  const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
   if (missing !== null) return void (fixture = missing);
   const starting = LocalGroup.start({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } });
   const postgres = await Postgres.start();
@@ -58,7 +58,7 @@ class Jobs {
 
   startPod(name: string): void {
     const url = `http://127.0.0.1:${this.#group.member(name).ports.api}`;
-    this.#pods.push(new InvoicePod(pythonWith(PSYCOPG), { ...this.#env, TENURE_URL: url }));
+    this.#pods.push(new InvoicePod(pythonWith(DATABASE_PACKAGES), { ...this.#env, TENURE_URL: url }));
   }
 
   /** Waits for the pod that is about to write this invoice. */

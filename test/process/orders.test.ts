@@ -11,12 +11,11 @@ import { checkSafetyAtEnd } from "../support/safety.ts";
 import { Singleton } from "../support/singletons.ts";
 import { waitFor } from "../support/timeout.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "./support/python-packages.ts";
+import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const EXAMPLES = join(ROOT, "examples", "python");
 const PYTHONPATH = [EXAMPLES, join(ROOT, "clients", "python", "src"), join(import.meta.dirname, "support")].join(":");
-const PACKAGES = ["fastapi==0.168.4", "uvicorn==0.58.0", ...PSYCOPG];
 const WAIT_MS = 60_000;
 const CUSTOMERS = 3;
 /** Each replica receives one item of each price for every order. */
@@ -29,7 +28,7 @@ let fixture: { readonly group: LocalGroup; readonly postgres: Postgres } | strin
 const apiPorts = new Map<string, number>();
 
 beforeAll(async () => {
-  const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(PACKAGES));
+  const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
   if (missing !== null) return void (fixture = missing);
   const env = (name: string): Record<string, string> => ({
     TENURE_HTTP_PORT: String(apiPorts.get(name) ?? 0),
@@ -58,7 +57,15 @@ class Shop {
   private constructor(group: LocalGroup, postgres: Postgres, module: string) {
     this.group = group;
     this.#postgres = postgres;
-    const command = [pythonWith(PACKAGES), "-B", "-m", "uvicorn", "--port=0", "--no-access-log", `${module}:app`];
+    const command = [
+      pythonWith(DATABASE_PACKAGES),
+      "-B",
+      "-m",
+      "uvicorn",
+      "--port=0",
+      "--no-access-log",
+      `${module}:app`,
+    ];
     const env = { PYTHONPATH, DATABASE: postgres.connectionString };
     this.replicas = group.members.map(({ ports }) => new Singleton(command, `http://127.0.0.1:${ports.api}`, env));
     onTestFinished(async () => {

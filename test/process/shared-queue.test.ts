@@ -8,7 +8,7 @@ import { expect, it, onTestFailed, onTestFinished } from "vitest";
 import { ExampleWorker, missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "./support/python-packages.ts";
+import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
 
 retryTimeouts();
@@ -26,7 +26,7 @@ it(
   "every item is handled exactly once while consumers join and fail",
   { timeout: INSTALL_TIMEOUT_MS },
   async (test) => {
-    const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(PSYCOPG));
+    const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
     // The consumers need PostgreSQL, Python and psycopg. CI installs them, and fails if this test is skipped.
     test.skip(missing !== null, missing ?? "");
     const [group, postgres] = await Promise.all([
@@ -52,7 +52,7 @@ it(
         DATABASE: postgres.connectionString,
         TENURE_URL: url,
       };
-      const consumer = new ExampleWorker(name, [pythonWith(PSYCOPG), PROGRAM], env);
+      const consumer = new ExampleWorker(name, [pythonWith(DATABASE_PACKAGES), PROGRAM], env);
       consumers.push(consumer);
       return consumer;
     };

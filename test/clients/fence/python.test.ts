@@ -8,26 +8,22 @@ import { beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
-import { INSTALL_TIMEOUT_MS, installPython, PSYCOPG, pythonWith } from "../../process/support/python-packages.ts";
+import {
+  DATABASE_PACKAGES,
+  INSTALL_TIMEOUT_MS,
+  installPython,
+  pythonWith,
+} from "../../process/support/python-packages.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { prepareEndings } from "./endings.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const PYTHONPATH = join(ROOT, "clients", "python", "src");
-const PACKAGES = [
-  ...PSYCOPG,
-  "psycopg2-binary==2.9.13",
-  "pymysql==1.2.4",
-  "aiomysql==0.3.2",
-  "sqlalchemy[asyncio]==2.1.10",
-  "django==5.2.20",
-  "alembic==1.20.1",
-];
 const OPTIONS = { timeout: 180_000 };
 
 let missing: string | null = null;
 beforeAll(async () => {
-  missing = missingPostgres() ?? missingPgBouncer() ?? missingMariaDb() ?? (await installPython(PACKAGES));
+  missing = missingPostgres() ?? missingPgBouncer() ?? missingMariaDb() ?? (await installPython(DATABASE_PACKAGES));
 }, INSTALL_TIMEOUT_MS);
 beforeEach((context) => context.skip(missing !== null, missing ?? ""));
 
@@ -35,7 +31,7 @@ async function runCases(env: Readonly<Record<string, string>>): Promise<string> 
   const args = ["-B", join(import.meta.dirname, "python_fence.py")];
   // The servers have no TLS, but PyMySQL would load all trusted certificates for each connection.
   const options = { ...OPTIONS, env: { ...process.env, PYTHONPATH, SSL_CERT_FILE: devNull, ...env } };
-  return (await promisify(execFile)(pythonWith(PACKAGES), args, options)).stderr;
+  return (await promisify(execFile)(pythonWith(DATABASE_PACKAGES), args, options)).stderr;
 }
 
 const PASSED = /^Ran [1-9]\d+ tests .*\n\nOK$/mu;
@@ -73,7 +69,10 @@ it("is kept by generated migrations if it is installed as in the guide", OPTIONS
   await promisify(execFile)("sh", ["-c", install], { ...options, cwd: ROOT });
 
   const args = ["-B", join(import.meta.dirname, "migrations.py"), filter];
-  const { stdout } = await promisify(execFile)(pythonWith(PACKAGES), args, { ...options, cwd: directory.path });
+  const { stdout } = await promisify(execFile)(pythonWith(DATABASE_PACKAGES), args, {
+    ...options,
+    cwd: directory.path,
+  });
   expect(JSON.parse(stdout)).toEqual({
     django: ["CreateModel"],
     alembic: ["CreateTableOp account"],

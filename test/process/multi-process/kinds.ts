@@ -1,7 +1,7 @@
 /** Multi-process programs in which every process requests the lock: servers, task queues and supervisors. */
 import { join } from "node:path";
 import { MAIN } from "../../support/sidecar.ts";
-import { pythonWith } from "../support/python-packages.ts";
+import { pythonWith, WORKER_PACKAGES } from "../support/python-packages.ts";
 
 export interface Kind {
   readonly name: string;
@@ -10,8 +10,7 @@ export interface Kind {
   readonly detectsPauses: boolean;
 }
 
-export const PACKAGES = ["celery==5.7.0", "gunicorn==27.0.1", "uvicorn==0.58.0"];
-const PYTHON = pythonWith(PACKAGES);
+const PYTHON = pythonWith(WORKER_PACKAGES);
 export const PROGRAMS = join(import.meta.dirname, "programs");
 
 function python(name: string, ...args: readonly string[]): Kind {

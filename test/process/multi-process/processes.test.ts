@@ -11,8 +11,8 @@ import { monotonicMs, startGroup } from "../../support/process-test.ts";
 import { MAIN } from "../../support/sidecar.ts";
 import { overlapsOf, workIntervalsOf } from "../../support/singletons.ts";
 import { Campaign } from "./campaign.ts";
-import { INSTALL_TIMEOUT_MS, installPython } from "../support/python-packages.ts";
-import { KINDS, PACKAGES } from "./kinds.ts";
+import { INSTALL_TIMEOUT_MS, installPython, WORKER_PACKAGES } from "../support/python-packages.ts";
+import { KINDS } from "./kinds.ts";
 import { Pod } from "./pod.ts";
 import { Store } from "./store.ts";
 import { checkSafetyAtEnd, retryTimeouts } from "../../support/safety.ts";
@@ -36,7 +36,7 @@ describe("multi-process applications", () => {
     { timeout: TIMEOUT_MS },
     async (size, context) => {
       context.skip(!existsSync(join(MAIN, "..", "tenure-run")), "needs go, and npm run build");
-      const missing = missingProgram(["python3"]) ?? (await installPython(PACKAGES));
+      const missing = missingProgram(["python3"]) ?? (await installPython(WORKER_PACKAGES));
       context.skip(missing !== null, missing ?? "");
       console.log(`PROCESSES_SEED=${SEED}`);
       const store = new Store();

@@ -6,7 +6,7 @@ import { execFile, execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./python-packages.ts";
+import { INSTALL_TIMEOUT_MS, installPython, pythonWith, WORKER_PACKAGES } from "./python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "examples");
@@ -33,8 +33,6 @@ export interface SchedulerExample {
 
 const GOCRON = "github.com/go-co-op/gocron/v2";
 const NODE_CRON = "node-cron@4.6.0";
-const CELERY = ["celery==5.7.0", "setuptools==84.2.1"];
-const APSCHEDULER = ["apscheduler==3.11.4"];
 
 export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
@@ -99,31 +97,35 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
     name: "Celery beat",
     needs: ["python3"],
-    install: () => installPython(CELERY),
+    install: () => installPython(WORKER_PACKAGES),
     command: (directory) => {
       // Install the client, because Celery finds the scheduler through its entry point. Use a copy, because pip builds
       // in the source tree.
       const client = join(directory, "client");
       cpSync(join(ROOT, "clients", "python"), client, { recursive: true });
       const pip = ["-m", "pip", "install", "--quiet", "--no-deps", "--no-build-isolation", `--target=${directory}`];
-      execFileSync(pythonWith(CELERY), [...pip, client]);
+      execFileSync(pythonWith(WORKER_PACKAGES), [...pip, client]);
       cpSync(join(EXAMPLES, "python", "beat.py"), join(directory, "beat.py"));
-      edit(join(directory, "beat.py"), { '"schedule": 2': `"schedule": ${PERIOD_SECONDS}` });
+      edit(join(directory, "beat.py"), {
+        '"schedule": 2': `"schedule": ${PERIOD_SECONDS}`,
+        // Otherwise Celery schedules a cleanup task at 04:00, which would count as a start of the job.
+        'Celery("beat")': 'Celery("beat")\napp.conf.result_expires = None',
+      });
       const path = `PYTHONPATH=${directory}`;
       const beat = ["-m", "celery", "-A", "beat", "beat", "-S", "tenure", "-l", "info", "--pidfile="];
-      return ["env", "CELERY_BROKER_URL=memory://", path, pythonWith(CELERY), ...beat];
+      return ["env", "CELERY_BROKER_URL=memory://", path, pythonWith(WORKER_PACKAGES), ...beat];
     },
   },
   {
     name: "APScheduler",
     needs: ["python3"],
-    install: () => installPython(APSCHEDULER),
+    install: () => installPython(WORKER_PACKAGES),
     command: (directory) => {
       const program = join(directory, "scheduler.py");
       cpSync(join(EXAMPLES, "python", "scheduler.py"), program);
       edit(program, { "*/2": CRON_SECONDS, '"report"': '"apscheduler"' });
       const path = `PYTHONPATH=${join(ROOT, "clients", "python", "src")}`;
-      return ["env", path, pythonWith(APSCHEDULER), program];
+      return ["env", path, pythonWith(WORKER_PACKAGES), program];
     },
   },
 ];
