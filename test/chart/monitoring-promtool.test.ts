@@ -19,6 +19,8 @@ import {
   readRules,
   ROOT,
   RULES_FILE,
+  rulesNeededBy,
+  type ToolRun,
 } from "./support/monitoring.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
@@ -27,11 +29,13 @@ import { createAllMetrics } from "../support/all-metrics.ts";
 const skipReason = missingPromtool();
 const GUIDE = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
 
-function checkRules(document: unknown, command = "check"): { readonly status: number | null; readonly output: string } {
+/** @param files further files for the document's directory */
+function checkRules(document: unknown, command = "check", files: Readonly<Record<string, string>> = {}): ToolRun {
   const directory = mkdtempSync(join(tmpdir(), "tenure-rules-"));
   try {
     const path = join(directory, "rules.yaml");
     writeFileSync(path, typeof document === "string" ? document : stringify(document));
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
     return promtool([command, "rules", path]);
   } finally {
     rmSync(directory, { recursive: true });
@@ -65,9 +69,16 @@ describe("promtool check rules", () => {
 });
 
 describe("promtool test rules", () => {
-  it.for(alertsOf(readRules()))("$alert fires when it should, and only then", ({ alert }, context) => {
+  const rules = readRules();
+
+  it.for(alertsOf(rules))("$alert fires when it should, and only then", ({ alert }, context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const { status, output } = promtool(["test", "rules", join("test", "chart", "rules", `${alert}.yaml`)]);
+    const tests = readFileSync(join(import.meta.dirname, "rules", `${alert}.yaml`), "utf8");
+    // promtool evaluates every rule at every step, so it gets only those that can affect the result.
+    const needed = stringify({ groups: [{ name: "tenure", rules: rulesNeededBy(tests, rules) }] });
+    const { status, output } = checkRules(tests.replace(/^rule_files: .*/mu, "rule_files: [needed.yaml]"), "test", {
+      "needed.yaml": needed,
+    });
     expect(status, output).toBe(0);
   });
 

@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { FEWER_COLLECTIONS } from "./go-runtime.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
 export const RULES_FILE = join(ROOT, "charts", "tenure", "files", "rules.yaml");
@@ -69,6 +70,13 @@ export function readRules(): readonly Rule[] {
   return rulesOf(readFileSync(RULES_FILE, "utf8"));
 }
 
+/** The rules that the text names, and those whose series they read, in their original order. */
+export function rulesNeededBy(text: string, rules: readonly Rule[]): readonly Rule[] {
+  const named = rules.filter(({ alert, record }) => text.includes(alert ?? record ?? ""));
+  const unread = named.map(({ expr }) => expr).filter((expr) => !text.includes(expr));
+  return unread.length === 0 ? named : rulesNeededBy([text, ...unread].join("\n"), rules);
+}
+
 /** Every alert must have labels and annotations. */
 export function alertsOf(rules: readonly Rule[]): readonly Alert[] {
   return rules.flatMap((rule) => {
@@ -120,6 +128,7 @@ export function missingPromtool(): string | null {
 }
 
 export function promtool(args: readonly string[], input = ""): ToolRun {
-  const { status, stdout, stderr, error } = spawnSync("promtool", args, { input, encoding: "utf8", cwd: ROOT });
+  const env = { ...process.env, ...FEWER_COLLECTIONS };
+  const { status, stdout, stderr, error } = spawnSync("promtool", args, { input, env, encoding: "utf8", cwd: ROOT });
   return { status, output: error === undefined ? `${stdout}${stderr}` : error.message };
 }
