@@ -129,8 +129,10 @@ async function campaign(name: TargetName): Promise<void> {
 }
 
 async function replay(name: TargetName, path: string): Promise<void> {
+  const inputs = readInputs(path);
+  if (inputs.length === 0) return refuse(`${path} is missing or has no input`);
   const target = await TARGETS[name]();
-  for (const input of readInputs(path)) {
+  for (const input of inputs) {
     const message = await failureOf(target, input);
     console.log(message ?? `ok: ${await target.run(input)}`);
     if (message !== null) process.exitCode = 1;

@@ -2,9 +2,9 @@
  * Detects an input that hangs. The watchdog runs in a worker thread, because no timer fires on a blocked main thread,
  * and reads the current input from shared memory.
  */
-import { writeFileSync, writeSync } from "node:fs";
+import { mkdirSync, writeFileSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { isMainThread, Worker, workerData } from "node:worker_threads";
 import { MAX_INPUT_BYTES } from "./bytes.ts";
 import { toLine } from "./corpus-file.ts";
@@ -59,7 +59,8 @@ function monitor({ name, shared, hangAfterSeconds }: WatchdogOptions): void {
     last = count;
     if (stalledSeconds < hangAfterSeconds) return;
     const input = Buffer.from(new Uint8Array(shared, 4 * WORDS, length));
-    const path = join(tmpdir(), `tenure-fuzz-${name}-hang.txt`);
+    const path = join(tmpdir(), "tenure-fuzz", `${name}-hang.txt`);
+    mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, `${toLine(input)}\n`);
     writeSync(STANDARD_ERROR, `\n${name} HANGS: npm run verify -- fuzz --target ${name} --replay ${path}\n`);
     // The main thread is blocked, so a graceful exit is impossible.
