@@ -8,7 +8,7 @@ import { execFileSync } from "node:child_process";
 import { readOptions } from "../support/options.ts";
 import { limitReport, runCampaign, type Totals } from "./campaign.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
-import { type Alter, isProfileName, PROFILES, withNodes } from "./profiles.ts";
+import { type Alter, isProfileName, profileOfSize, PROFILES } from "./profiles.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 import { FAULT_COUNTERS, COVERAGE_COUNTERS, type Swarm, UPGRADE_COUNTERS } from "./swarm.ts";
@@ -69,7 +69,7 @@ function alteration(): Alter {
   if (swarm !== undefined) return () => JSON.parse(swarm) as Swarm;
   if (!isProfileName(profile)) return refuse(`unknown profile "${profile}"`);
   const nodes = values.nodes === undefined ? null : number("nodes", 1);
-  return (drawn) => PROFILES[profile](nodes === null ? drawn : withNodes(drawn, nodes));
+  return profileOfSize(profile, nodes);
 }
 
 function commit(): string {

@@ -279,7 +279,9 @@ export class NodeProcess {
         .padStart(8, "0"),
     ).join("");
     const { incarnations: births, position } = this.machine;
-    return `${digits}${(births % 2 ** 24).toString(16).padStart(8 - String(position).length, "0")}${position}`;
+    const id = `${digits}${(births % 2 ** 24).toString(16).padStart(8 - String(position).length, "0")}${position}`;
+    // V8 compares property keys by their address, and other strings character by character.
+    return Object.keys({ [id]: null })[0] ?? id;
   }
 
   #log(mark: number, text: () => string): void {

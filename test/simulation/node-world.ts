@@ -290,7 +290,14 @@ export class NodeWorld {
 
   async run(durationMs: number, stepMs = STEP_MS): Promise<void> {
     const endMs = this.clock.nowMs + durationMs;
-    while (this.clock.nowMs < endMs) await this.#advance(Math.min(stepMs, endMs - this.clock.nowMs));
+    const { scheduler } = this.#world;
+    // Only a step in which something has happened needs a turn of the event loop after it.
+    const stepToNextEvent = (): void => {
+      const { events } = scheduler;
+      while (scheduler.events === events && scheduler.nowMs < endMs)
+        scheduler.runUntil(scheduler.nowMs + Math.min(stepMs, endMs - scheduler.nowMs));
+    };
+    while (scheduler.nowMs < endMs) await outsideMicrotasks(stepToNextEvent);
   }
 
   /** Runs until the condition holds. Fails after `limitMs` of simulated time. */

@@ -226,6 +226,16 @@ export function withNodes(swarm: Swarm, count: number): Swarm {
   return { ...swarm, voters, learners: count - voters, replicas: count, nodes };
 }
 
+/** Resizes both before and after the profile, because some profiles depend on the size and others set it. */
+export function profileOfSize(name: ProfileName, nodes: number | null): (drawn: Swarm) => Swarm {
+  if (nodes === null) return PROFILES[name];
+  return (drawn) => {
+    const swarm = PROFILES[name](withNodes(drawn, nodes));
+    // Resizing would remove the spare machines that a profile has added.
+    return swarm.replicas === nodes ? swarm : withNodes(swarm, nodes);
+  };
+}
+
 /** Ensures at least `count` spare machines beyond the initial replicas. */
 function withSurplus(swarm: Swarm, count: number): Swarm {
   const [first] = swarm.nodes;

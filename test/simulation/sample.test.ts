@@ -7,7 +7,7 @@ import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { addOutcome, newTotals, type Totals } from "./campaign.ts";
 import { LIMIT_COUNTERS } from "./limits.ts";
 import { outsideMicrotasks } from "./microtasks.ts";
-import { type Alter, PROFILES, type ProfileName, withNodes } from "./profiles.ts";
+import { type Alter, profileOfSize, PROFILES, type ProfileName } from "./profiles.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
 
@@ -22,6 +22,7 @@ const { years: _, ...SHORT_PROFILES } = PROFILES;
 const SAMPLE: readonly (readonly [name: ProfileName, nodes: number | null, seeds: number, required: number[]])[] = [
   ["swarm", null, 150, [4, 5, 7, 10, 14, 15, 17, 19, 22, 24, 29, 30, 31, 34, 38, 39, 43]],
   ["churn", null, 9, [1, 2, 3, 6, 7]],
+  ["churn", 5, 3, [3]],
   ["formation", null, 15, [2, 4]],
   ["members", null, 15, [2, 4]],
   ["members", 7, 6, [2]],
@@ -83,7 +84,7 @@ describe("the simulation sample", () => {
   )) {
     const totals = totalsByProfile.get(name) ?? newTotals();
     totalsByProfile.set(name, totals);
-    const alter: Alter = (drawn) => PROFILES[name](nodes === null ? drawn : withNodes(drawn, nodes));
+    const alter = profileOfSize(name, nodes);
     // Each seed has its own hook, and therefore its own timeout.
     beforeAll(async () => {
       if (!isRequired && !needsMore(name, totals)) return;

@@ -173,6 +173,8 @@ export class InvariantChecker {
         if (sidecar.isOffDisk) return;
         this.votes.onSend(sidecar, to, message);
         this.log.onSend(sidecar, message, this.#appendOfReply.get(message) ?? null);
+        // The garbage collector would copy the append once more before it noticed that the key is gone.
+        this.#appendOfReply.delete(message);
     }
   }
 }
