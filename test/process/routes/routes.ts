@@ -86,6 +86,8 @@ function gapsOf(pods: Pods, step: number): readonly string[] {
   return all.filter((task) => !completed.includes(task));
 }
 
+const unixSecondsOf = ({ atMs }: Entry): number => (Date.now() - uptimeMs() + atMs) / 1_000;
+
 const SHELL_POLLER: Route = {
   file: "poller.sh",
   needs: ["bash", "curl"],
@@ -163,11 +165,19 @@ const SCHEDULE: Route = {
       () => env,
     );
   },
+  // A run that has waited for the lock leaves too little of its period for a retry.
+  async settle(pods) {
+    const isOnTime = (entry: Entry): boolean => unixSecondsOf(entry) - Number(entry.task) < PERIOD_SECONDS / 2;
+    const sinceMs = pods.entries().findLast(({ event }) => event === "began")?.atMs;
+    await pods.next("a run that starts on time", (entry) => entry.event === "began" && isOnTime(entry), sinceMs);
+  },
   missing(pods) {
     const lastEvents = new Map(pods.entries().map(({ task, event }) => [task, event]));
     const wasInterrupted = (due: string): boolean => ["began", "stepped"].includes(lastEvents.get(due) ?? "");
+    // The first run of a new group, or after an outage, may have waited for the lock since an earlier period.
     const wasInOutage = (due: string): boolean =>
-      pods.outages.some(([before, after]) => before.task < due && due < after.task);
+      pods.entries().every((entry) => Number(due) < unixSecondsOf(entry)) ||
+      pods.outages.some(([before, after]) => before.task < due && Number(due) < unixSecondsOf(after));
     return gapsOf(pods, PERIOD_SECONDS).filter((due) => !wasInterrupted(due) && !wasInOutage(due));
   },
 };
