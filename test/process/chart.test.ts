@@ -139,21 +139,27 @@ describe("the rendered chart", () => {
     const good = test(all);
     expect(await good.exited, good.output()).toBe(0);
     expect(good.output()).toContain("leaders: 1 of 3 responding pods");
-    expect(good.output()).toContain(`leader, token ${acted(first.name)[0]}`);
+    // A new tenure may have begun in the meantime.
+    const reported = Number([...good.output().matchAll(/leader, token (?<token>\d+)/gu)].at(-1)?.groups?.["token"]);
+    await expect.poll(() => group.names.flatMap((name) => acted(name)), { timeout: 10_000 }).toContain(reported);
+    const holder = await group.untilAgreed();
     // The test must fail if a pod does not respond, or if none of the queried pods is the leader.
     const [silent, standby] = [
       test([...all, "127.0.0.4"], "0"),
-      test([`127.0.0.${first.name === "app-0" ? 2 : 1}`], "0"),
+      test([`127.0.0.${holder.name === "app-0" ? 2 : 1}`], "0"),
     ];
     expect([await silent.exited, await standby.exited]).toEqual([1, 1]);
     expect(silent.output()).toContain("127.0.0.4  no response (ECONNREFUSED)");
     expect(standby.output()).toContain("leaders: 0 of 1 responding pods");
 
-    const [token = 0] = acted(first.name);
-    first.child.kill("SIGKILL");
-    const next = await group.untilAgreed(first.name);
-    await group.until("the new leader's worker to act", () => (acted(next.name).length > 0 ? true : null));
-    expect(Math.min(...acted(next.name))).toBeGreaterThan(token);
+    const steps = new Map(group.names.map((name) => [name, acted(name).length]));
+    holder.child.kill("SIGKILL");
+    const next = await group.untilAgreed(holder.name);
+    const token = await group.until(
+      "the new leader's worker to act",
+      () => acted(next.name)[steps.get(next.name) ?? 0] ?? null,
+    );
+    expect(token).toBeGreaterThan(reported);
   });
 
   it.each([
