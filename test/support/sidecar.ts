@@ -21,6 +21,8 @@ const IMAGE_ENV = Object.fromEntries<string>(
     .flatMap((line) => [...line.matchAll(/(\w+)=(\S+)/gu)])
     .flatMap(([, key = "", value = ""]) => (key === "PATH" ? [] : [[key, value] as const])),
 );
+/** The image has none of these. Parsing this machine's extra certificates can cost a quarter of a sidecar's start. */
+const NOT_INHERITED = /^(?:TENURE_|NODE_COMPILE_CACHE|NODE_EXTRA_CA_CERTS)/u;
 /** Starts sidecars when SIDECAR_CODE_CACHE names a directory. It sets the late flags itself. */
 const CACHED_START = join(import.meta.dirname, "cached-start.mjs");
 const LATE_FLAGS = FLAGS.filter((flag) => flag === "--no-turbofan" || flag === "--optimize-for-size");
@@ -99,10 +101,10 @@ export class Sidecar {
     main: string = MAIN,
   ) {
     this.name = name;
-    const inherited = Object.entries(process.env).filter(([key]) => !/^(?:TENURE_|NODE_COMPILE_CACHE)/u.test(key));
+    const inherited = Object.entries(process.env).filter(([key]) => !NOT_INHERITED.test(key));
     const variables = { ...Object.fromEntries(inherited), ...IMAGE_ENV, ...env };
-    // A wrapper may trace or restrict the access to files, and released versions start too rarely to need a cache.
-    const cache = command.length === 0 && main === MAIN ? (variables["SIDECAR_CODE_CACHE"] ?? "") : "";
+    // A wrapper may trace or restrict the access to files, and only a bundle can be cached.
+    const cache = command.length === 0 && !main.endsWith(".ts") ? (variables["SIDECAR_CODE_CACHE"] ?? "") : "";
     const args = cache === "" ? [...FLAGS, main] : [...EARLY_FLAGS, CACHED_START, cache, main, ...LATE_FLAGS];
     const [program, ...rest] = [...command, process.execPath];
     // Node's own cache holds the TypeScript modules that some tests preload.

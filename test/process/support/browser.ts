@@ -16,7 +16,8 @@ export const BROWSER =
 
 export function openBrowser(): Promise<Browser> {
   // Chromium's sandbox needs user namespaces, which containers lack. The tests load only this project's pages.
-  return chromium.launch({ executablePath: BROWSER ?? "", args: ["--no-sandbox"] });
+  // Without --disable-gpu, Chromium emulates a GPU in software, which costs more CPU time than drawing directly.
+  return chromium.launch({ executablePath: BROWSER ?? "", args: ["--no-sandbox", "--disable-gpu"] });
 }
 
 /** Opens a page that fails the test if it logs to the console, throws, or sends a request to another host. */
