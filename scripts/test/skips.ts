@@ -16,7 +16,7 @@ const HOST_CAPABILITIES: ReadonlySet<string> = new Set([
   // Kernel features and network configuration.
   "needs a kernel with bridges",
   "needs nft, and a kernel that filters on bridges",
-  "needs an address that is not the loopback's",
+  "needs a non-loopback address",
 ]);
 
 /** A test that is skipped without a note can give the reason in its title: "keeps the lease (needs nft)". */

@@ -12,10 +12,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { machineMs } from "../../demo/machine-clock.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { MAIN as BUNDLE } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { Timeout, waitFor } from "../support/timeout.ts";
+import { waitFor } from "../support/timeout.ts";
 import { FAULT_KINDS, type FaultKind } from "./kinds.ts";
 import { processesOf } from "./cleanup.ts";
 import { missingCapabilities, skipReason } from "./capabilities.ts";
@@ -28,8 +28,6 @@ import { within } from "./wait.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import type { WorkloadStats } from "./workload-history.ts";
 import { partitionNames } from "./workload-plan.ts";
-
-retryTimeouts();
 
 const MAIN = join(import.meta.dirname, "main.ts");
 const SEED = 7;
@@ -84,14 +82,14 @@ async function chaos(args: readonly string[], { isUnsafe = false } = {}): Promis
 /** Violations come first, so that a Timeout is thrown only for a campaign that has none. */
 function expectPassed({ status, output, records }: Run, expectedStatus = 0): void {
   expectNoViolation([...records.violations.safety, ...records.violations.other]);
-  if (records.timeouts.length > 0) throw new Timeout(`${records.timeouts.join("\n")}\n${output}`);
+  if (records.timeouts.length > 0) throw new Error(`${records.timeouts.join("\n")}\n${output}`);
   expect(status, output).toBe(expectedStatus);
 }
 
 /** A slow machine gets less done in a campaign, so a count that is too low is a Timeout. */
 function expectProgress(what: string, count: number, minimum: number, output: string): void {
   if (!Number.isInteger(count)) throw new Error(`${what}: not counted`);
-  if (count < minimum) throw new Timeout(`${what}: ${count}, expected at least ${minimum}\n${output}`);
+  if (count < minimum) throw new Error(`${what}: ${count}, expected at least ${minimum}\n${output}`);
 }
 
 /**
@@ -203,7 +201,7 @@ describe("the test bed", () => {
       // The application writes until its inflated deadline, unless it happens to release its partitions before then.
       for (let pauses = 0; pauses < 10 && !overlap.test(violations()); pauses += 1) {
         if (!(await within(30_000, holdsPartition)))
-          throw new Timeout(`${slow.name} holds no partition\n${violations()}`);
+          throw new Error(`${slow.name} holds no partition\n${violations()}`);
         await slow.running.pause();
         await within(6_000, () => overlap.test(violations()));
         slow.running.resume();

@@ -1,6 +1,5 @@
 /** The expectations of a scenario that concern only the output of its driver: clients/scenarios/README.md. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Timeout } from "../support/timeout.ts";
 import { type Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "./driver.ts";
 import type { Line } from "./scenario.ts";
 
@@ -65,7 +64,7 @@ async function expectEvent(driver: Driver, kinds: readonly string[], line: Line,
   while (event !== null && event.seen === line.ignoring) event = await driver.next(line.within);
   if (event === null) {
     const message = `no event for ${line.within ?? EVENT_TIMEOUT_MS} ms; expected ${kinds.join(", ")}`;
-    throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Timeout(message);
+    throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Error(message);
   }
   const mismatch = kinds.includes(event.seen) ? (findWrongField(event, line) ?? check(event)) : "unexpected event";
   if (mismatch !== null) throw new Error(`${mismatch}: ${JSON.stringify(event)}`);

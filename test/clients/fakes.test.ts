@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { Link } from "../support/link.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { Timeout } from "../support/timeout.ts";
 import { withLock } from "../../clients/typescript/src/index.ts";
@@ -15,8 +14,6 @@ import { expectOutput } from "./expectations.ts";
 import { LANGUAGES } from "./languages.ts";
 import { RealControls } from "./real-controls.ts";
 import { headerOf, type Line, readFakeScenarios, repetitionsOf } from "./scenario.ts";
-
-retryTimeouts();
 
 const FAKE_COMMANDS = new Set(["denies", "grants", "revokes", "drains"]);
 
@@ -84,7 +81,7 @@ async function play(lines: readonly Line[], driver: Driver, controls: RealContro
       else driver.send(line.program, line);
     } catch (error) {
       const message = `${JSON.stringify(line)}: ${(error as Error).message}\n${driver.stderr}`;
-      throw error instanceof Timeout ? new Timeout(message) : new Error(message);
+      throw error instanceof Timeout ? new Error(message) : new Error(message);
     }
   }
 }

@@ -8,11 +8,8 @@ import { beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "v
 import { missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { compileTests, downloadJars, JAVAC_OPTIONS, JVM_OPTIONS, SPRING_AND_JUNIT } from "./java.ts";
-
-retryTimeouts();
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const TIMEOUT_MS = 240_000;

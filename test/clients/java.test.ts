@@ -7,9 +7,6 @@ import { missingProgram } from "../support/example-worker.ts";
 import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
 import { compileLibrary, compileProgram, downloadJars } from "./java.ts";
 import { driverPath } from "./languages.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const EXAMPLE = "expected an address such as http://127.0.0.1:4040";
 const SHEDLOCK = "net.javacrumbs.shedlock:shedlock-core:7.9.0";

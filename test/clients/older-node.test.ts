@@ -6,11 +6,8 @@ import { spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { retryTimeouts } from "../support/safety.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { play } from "./play.ts";
-
-retryTimeouts();
 
 const candidates = (process.env["PATH"] ?? "").split(delimiter).map((directory) => join(directory, "node"));
 const node = candidates.find((program) => spawnSync(program, ["--version"]).stdout?.toString().startsWith("v20."));

@@ -39,7 +39,7 @@ export async function play(
       if (violation === undefined && failure === undefined) continue;
       const problem = violation === undefined ? failure?.message : `the client violated the protocol: ${violation}`;
       const message = `line ${index + 1}, ${JSON.stringify(line)}: ${problem}\n${driver.stderr}`;
-      throw violation === undefined && failure instanceof Timeout ? new Timeout(message) : new Error(message);
+      throw violation === undefined && failure instanceof Timeout ? new Error(message) : new Error(message);
     }
   } finally {
     driver.kill("SIGKILL");
@@ -95,7 +95,7 @@ class Player {
 
   async #expectCondition(condition: Condition, lock: string | null): Promise<void> {
     if (await this.#poll(() => this.#isMet(condition, lock), EVENT_TIMEOUT_MS)) return;
-    throw new Timeout(`the condition was not met; the sidecar has ${JSON.stringify(this.#sidecar.counts)}`);
+    throw new Error(`the condition was not met; the sidecar has ${JSON.stringify(this.#sidecar.counts)}`);
   }
 
   #isMet(condition: Condition, lock: string | null): boolean {
@@ -115,7 +115,7 @@ class Player {
     await expectQuiet(this.#driver, durationMs);
     const renewals = this.#sidecar.counts.renewals - before;
     if (renewals > max) throw new Error(`the client sent ${renewals} renewals`);
-    if (renewals < min) throw new Timeout(`the client sent only ${renewals} renewals`);
+    if (renewals < min) throw new Error(`the client sent only ${renewals} renewals`);
   }
 
   #expectParameters(names: readonly string[]): void {

@@ -6,9 +6,6 @@ import { missingProgram } from "../support/example-worker.ts";
 import { Driver, EVENT_TIMEOUT_MS } from "./driver.ts";
 import { FakeSidecar, type Transport } from "./fake-sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const SOURCES = join(import.meta.dirname, "..", "..", "clients", "python", "src");
 

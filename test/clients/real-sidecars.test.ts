@@ -11,8 +11,8 @@ import { Driver } from "./driver.ts";
 import { expectOutput } from "./expectations.ts";
 import { type Language, LANGUAGES } from "./languages.ts";
 import type { Line } from "./scenario.ts";
-import { expectWithin, Timeout } from "../support/timeout.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { expectWithin } from "../support/timeout.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import {
   areBalanced,
   CALLS_PER_PROCESS,
@@ -21,8 +21,6 @@ import {
   type Section,
   startShare,
 } from "./workloads.ts";
-
-retryTimeouts();
 
 const LEASE_MS = 4_000;
 /** The limit for a handover: much shorter than a lease, but long enough for a busy machine. */
@@ -46,7 +44,7 @@ async function untilWatched(watcher: Driver, { name }: Sidecar): Promise<void> {
   for (let event = await watcher.next(); event !== null; event = await watcher.next()) {
     if (event.name === name && event.address === "127.0.0.1" && event.isSelf === false) return;
   }
-  throw new Timeout(`the watch did not report ${name} with its address\n${watcher.stderr}`);
+  throw new Error(`the watch did not report ${name} with its address\n${watcher.stderr}`);
 }
 
 /** Starts a job in all pods at the same time, and expects it to run in exactly one. */

@@ -8,10 +8,10 @@ import { sampleOfReleases } from "../support/full-size.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { violationsOf } from "../support/oracle.ts";
 import { unpackClients, unpackProgram } from "../support/released.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { expectWithin, Timeout } from "../support/timeout.ts";
+import { expectWithin } from "../support/timeout.ts";
 import { Driver, type DriverEvent } from "./driver.ts";
 import { LANGUAGES } from "./languages.ts";
 import {
@@ -23,8 +23,6 @@ import {
   startShare,
 } from "./workloads.ts";
 
-retryTimeouts();
-
 /** The sidecar of this release has no sessions, and its libraries have no mutex. */
 const WITHOUT_SESSIONS = "0.5.0";
 const BUILD_TIMEOUT_MS = 240_000;
@@ -32,7 +30,7 @@ const BUILD_TIMEOUT_MS = 240_000;
 /** Expects the driver's next event to be of this kind, and returns it. */
 async function expectEvent(driver: Driver, seen: string): Promise<DriverEvent> {
   const event = await driver.next();
-  if (event === null) throw new Timeout(`the driver did not report "${seen}"`);
+  if (event === null) throw new Error(`the driver did not report "${seen}"`);
   expect(event.seen).toBe(seen);
   return event;
 }

@@ -4,12 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { LANGUAGES } from "./languages.ts";
 import { play } from "./play.ts";
 import { readScenarios } from "./scenario.ts";
-
-retryTimeouts();
 
 const scenarios = readScenarios();
 

@@ -6,9 +6,6 @@ import { promisify } from "node:util";
 import { build } from "esbuild";
 import { beforeAll, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const CLIENT = join(ROOT, "clients", "typescript");

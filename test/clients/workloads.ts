@@ -2,7 +2,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type Claim, violationsByLock } from "../support/oracle.ts";
 import { monotonicMs } from "../support/process-test.ts";
-import { Timeout } from "../support/timeout.ts";
 import type { Driver } from "./driver.ts";
 
 /** The size of every driver's share. */
@@ -58,7 +57,7 @@ export async function contend(language: string, driver: Driver, sections: Sectio
   for (let caller = 0; caller < CALLERS_PER_PROCESS; caller += 1) startCall();
   for (let returned = 0; returned < CALLS_PER_PROCESS;) {
     const event = await driver.next(60_000);
-    if (event === null) throw new Timeout(`${language} completed only ${returned} calls\n${driver.stderr}`);
+    if (event === null) throw new Error(`${language} completed only ${returned} calls\n${driver.stderr}`);
     // Events are read while a body runs, so that an overlap within one process is recorded too.
     if (event.seen === "held") void runBody(event.call ?? "", event.token ?? 0);
     else if (event.seen === "returned") {

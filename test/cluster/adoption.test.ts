@@ -7,12 +7,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runInject } from "../support/inject.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
-import { checkSafety, retryTimeouts } from "../support/safety.ts";
+import { checkSafety } from "../support/safety.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { waitFor } from "../support/timeout.ts";
 import { CODE, faultSkipReason, IMAGE, Namespace } from "./support/kubernetes.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const USER = "--as=namespace-administrator";

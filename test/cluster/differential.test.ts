@@ -5,11 +5,8 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
 import { singletonLease } from "../chart/support/recipes.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { CODE, faultSkipReason, IMAGE, machine, Namespace } from "./support/kubernetes.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const recorder = (...args: readonly string[]): readonly string[] => ["node", `${CODE}/recorder.mjs`, ...args];

@@ -9,9 +9,6 @@ import { Group } from "./support/group.ts";
 import { machine, faultSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 /** Far shorter than the group lease. A failover takes 2 s on an idle machine. */

@@ -4,11 +4,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { retryTimeouts } from "../support/safety.ts";
 import { Group } from "./support/group.ts";
 import { clusterSkipReason } from "./support/kubernetes.ts";
-
-retryTimeouts();
 
 const reason = clusterSkipReason();
 const FORCE_DELETE = ["delete", "pod", "--selector=tenure/group=app", "--force", "--grace-period=0"];

@@ -11,9 +11,6 @@ import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { installInjection } from "./support/injection.ts";
 import { before, CODE, IMAGE, Namespace, faultSkipReason } from "./support/kubernetes.ts";
 import { waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason() ?? before(34);
 const VOLUMES = [{ name: "code", configMap: { name: "code" } }, HeartbeatJournal.volume];

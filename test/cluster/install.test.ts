@@ -7,9 +7,6 @@ import { Group } from "./support/group.ts";
 import { clusterSkipReason, type Namespace } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = clusterSkipReason();
 /** On a busy machine, one call of kubectl can take 10 s. */

@@ -7,13 +7,11 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
-import { checkSafety, retryTimeouts } from "../support/safety.ts";
+import { checkSafety } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { installInjection } from "./support/injection.ts";
 import { before, faultSkipReason, IMAGE, Namespace } from "./support/kubernetes.ts";
 import { loadNodeRed } from "./support/node-red.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason() ?? before(34) ?? toolSkipReason("node-red");
 const EXAMPLE = join(ROOT, "examples", "kubernetes", "node-red.yaml");

@@ -9,9 +9,6 @@ import { Group } from "./support/group.ts";
 import { faultSkipReason, machine } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const [STABLE, FAILING] = ["node-1", "node-3"] as const;

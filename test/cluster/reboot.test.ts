@@ -3,13 +3,10 @@
  * with the default settings go through the same reboots.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { retryTimeouts } from "../support/safety.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { Group } from "./support/group.ts";
 import { faultSkipReason, machine } from "./support/kubernetes.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const SIZES = [1, 2, 3];

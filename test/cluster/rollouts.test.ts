@@ -3,11 +3,8 @@ import { hash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse, HistoryResponse } from "../../src/ports/application.ts";
 import { CHART } from "../chart/support/helm.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { expectWithin, Timeout, waitFor } from "../support/timeout.ts";
 import { clusterSkipReason, CODE, IMAGE, Namespace } from "./support/kubernetes.ts";
-
-retryTimeouts();
 
 const reason = clusterSkipReason();
 const SETTINGS = "{}";

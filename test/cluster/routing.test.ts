@@ -7,9 +7,6 @@ import { toolSkipReason, pathOf } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
 import { IMAGE, Namespace, clusterSkipReason } from "./support/kubernetes.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = clusterSkipReason();
 const VALUES = join(ROOT, "examples", "kubernetes", "server-values.yaml");

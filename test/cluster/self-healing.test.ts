@@ -4,9 +4,6 @@ import { Group } from "./support/group.ts";
 import { clusterSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = clusterSkipReason();
 const PODS = ["pod", "--selector=tenure/group=app"];

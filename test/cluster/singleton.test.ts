@@ -6,9 +6,6 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
 import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { CODE, IMAGE, machine, Namespace, faultSkipReason } from "./support/kubernetes.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const SIDECAR = "/app/dist/main.js";

@@ -13,9 +13,6 @@ import { Group } from "./support/group.ts";
 import { IMAGE, loadReleased, faultSkipReason } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;

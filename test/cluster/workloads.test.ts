@@ -3,12 +3,10 @@
  * share one group. All but the workers compete for one named lock, whose history is checked at the end.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkSafety, retryTimeouts } from "../support/safety.ts";
+import { checkSafety } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { CODE, faultSkipReason } from "./support/kubernetes.ts";
 import { MUTEX_LOAD, SELECTOR, Shop } from "./support/shop.ts";
-
-retryTimeouts();
 
 const reason = faultSkipReason();
 const TIMEOUT_MS = 90_000;

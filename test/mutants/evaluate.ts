@@ -3,7 +3,7 @@
  * is a separate process group, so that a mutant that loops forever can be killed.
  */
 import { spawn } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Rule } from "../simulation/violation.ts";
@@ -139,8 +139,6 @@ async function inCopy<T>(patches: readonly Patch[], use: (root: string) => Promi
   try {
     for (const name of COPIED) cpSync(join(ROOT, name), join(root, name), { recursive: true });
     symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
-    // The caller is waiting for these tests, so they keep its priority.
-    writeFileSync(join(root, "test", "support", "lowest-priority.ts"), "");
     apply(root, { patches });
     return await use(root);
   } finally {
@@ -206,7 +204,7 @@ async function testIn(root: string, filters: readonly string[]): Promise<TestKil
   const args = [
     "node_modules/vitest/vitest.mjs",
     "run",
-    ...["fast", "sockets", "extended", "computing"].map((project) => `--project=${project}`),
+    ...["fast", "computing", "fence", "sockets", "simulation"].map((project) => `--project=${project}`),
     "--reporter=./test/mutants/first-failure.ts",
     "--bail=1",
     "--maxWorkers=1",

@@ -14,9 +14,6 @@ import { type Leader, type Sidecar, UNCACHED } from "../support/sidecar.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const MANY = 2_000;
 

@@ -8,9 +8,6 @@ import { LocalGroup } from "../support/local-group.ts";
 import { rawFrame, RawPeer } from "../support/raw-peer.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const UNKNOWN_ID = "0123456789abcdef0123456789abcdef";
 /** A loopback address that the peers do not use, so that per-address limits treat the two separately. */

@@ -7,12 +7,9 @@
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_NAME_BYTES, MAX_LOCKS, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";
 import type { LockListResponse } from "../../src/features/locks/api.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { expectWithin } from "../support/timeout.ts";
 import { LoadedGroup } from "./support/loaded-group.ts";
-
-retryTimeouts();
 
 /** A grace period would last 5 s from the last heartbeat before the handover, which is at most 0.4 s earlier. */
 const SHORTER_THAN_GRACE_MS = 4_000;

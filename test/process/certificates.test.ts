@@ -6,9 +6,6 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const PAGE = join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md");
 

@@ -12,9 +12,6 @@ import { startDnsServer } from "../support/dns-server.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";
 import { createGroup, runSidecar } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const HOSTS = join(import.meta.dirname, "..", "chart", "support", "hosts.mjs");
 /** Makes the chart use the same Service name as LocalGroup. */

@@ -10,9 +10,6 @@ import { reserveDeadPort } from "../support/dead-port.ts";
 import { journalOf, startGroup } from "../support/process-test.ts";
 import { type Leader, MAIN, type Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /** Built only if Go is installed. */
 const TENURE = join(dirname(MAIN), "tenure");

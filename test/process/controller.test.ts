@@ -15,9 +15,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../support/te
 import { runMain } from "./support/command.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
 import { startPatchProxy } from "./support/patch-proxy.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
+import { checkSafetyAtEnd } from "../support/safety.ts";
 
 const MODULE = join(import.meta.dirname, "..", "..", "clients", "go", "controller");
 const missing = missingProgram(["go"]);

@@ -3,9 +3,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { startGroup } from "../support/process-test.ts";
 import type { Leader, Sidecar } from "../support/sidecar.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const TIMEOUT_MS = 2_000;
 

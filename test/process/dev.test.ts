@@ -2,11 +2,8 @@
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { expect, it } from "vitest";
-import { retryTimeouts } from "../support/safety.ts";
 import { type Outcome, runMain } from "./support/command.ts";
 import { requestLock, startDevGroup } from "./support/dev-group.ts";
-
-retryTimeouts();
 
 const SOON = { timeout: 20_000 };
 

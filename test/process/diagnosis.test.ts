@@ -2,11 +2,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createGroup } from "../support/process-test.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { Timeout } from "../support/timeout.ts";
 import { Violation } from "../support/violation.ts";
-
-retryTimeouts();
 
 it("distinguishes a slow group from a split brain and from a crash", async () => {
   // Each pod has its own group name and group lease, so both of them lead.

@@ -3,9 +3,6 @@ import { type AddressInfo, createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { SERVICE } from "../support/local-group.ts";
 import { createGroup, startGroup } from "../support/process-test.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 describe("a DNS server", () => {
   it.for(["empty", "servfail", "silent", "garbage", "poisoned", "truncated"] as const)(

@@ -15,9 +15,6 @@ import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
 import { slowSyncsEnv } from "../support/slow-syncs.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /** One thread performs all syncs, because strace counts system calls per thread. */
 const ONE_THREAD = { UV_THREADPOOL_SIZE: "1" };

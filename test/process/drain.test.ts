@@ -9,9 +9,6 @@ import { respondedAtMs, deadlineMs } from "../support/holder-journal.ts";
 import { HEARTBEAT_MS, journalOf, monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Leader, LogLine, Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /** Signals the leader and waits for the drain to start. Resolves with the last response before the signal. */
 async function drain(holder: Sidecar, signal: NodeJS.Signals = "SIGTERM"): Promise<Leader> {

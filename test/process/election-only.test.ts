@@ -3,9 +3,6 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { deadlineMs, respondedAtMs } from "../support/holder-journal.ts";
 import { journalOf, startGroup } from "../support/process-test.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const PROGRAM = join(import.meta.dirname, "support", "election-only.ts");
 /** The harness passes the Node.js binary as the next argument. */

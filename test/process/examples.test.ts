@@ -9,10 +9,8 @@ import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { ExampleFixture } from "./support/example-fixture.ts";
 import { type Language, LANGUAGES, missingProgram } from "../support/example-worker.ts";
 import { monotonicMs, startGroup } from "../support/process-test.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { expectWithin } from "../support/timeout.ts";
-
-retryTimeouts();
 
 /** The product's default. A client gives the application's function a quarter of the lease to stop. */
 const LEASE_MS = 2_000;

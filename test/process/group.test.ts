@@ -8,9 +8,6 @@ import type { LocalGroup } from "../support/local-group.ts";
 import { journalOf, LEASE_MS, monotonicMs, startGroup, USABLE_MS } from "../support/process-test.ts";
 import type { Leader, Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /** Returns the leader's response, once the journal has also recorded this tenure. */
 async function journaled(journal: HolderJournal, holder: Sidecar): Promise<Leader> {

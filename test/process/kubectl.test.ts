@@ -8,9 +8,6 @@ import { expect, it, onTestFinished } from "vitest";
 import { startGroup } from "../support/process-test.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const PLUGIN = fileURLToPath(new URL("../../clients/kubectl/kubectl-tenure", import.meta.url));
 

@@ -3,9 +3,6 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createGroup } from "../support/process-test.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 it("three local sidecars form a group once all have started, and log the ignored settings", async () => {
   const group = await createGroup({ size: 3, env: { TENURE_GROUP_LEASE: "", TENURE_REPLICAS: "3" } });

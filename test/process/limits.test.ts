@@ -23,11 +23,8 @@ import type { LockListResponse, ShareResponse } from "../../src/features/locks/a
 import { sendRequest, json, type RawConnection, openRawConnection } from "../support/http.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
-import { Timeout } from "../support/timeout.ts";
-
-retryTimeouts();
 
 const TIMEOUT_MS = 240_000;
 const CLIENT = "c".repeat(MAX_CLIENT_LENGTH);
@@ -103,7 +100,7 @@ async function failuresOf(pod: Sidecar): Promise<readonly string[]> {
 /** The requests must not cost the group its leader. An overloaded machine can also make a renewal time out. */
 async function expectLeader(group: LocalGroup, expected: Sidecar): Promise<void> {
   const { name } = await group.untilAgreed();
-  if (name !== expected.name) throw new Timeout(`${expected.name} did not keep the leadership; ${name} leads`);
+  if (name !== expected.name) throw new Error(`${expected.name} did not keep the leadership; ${name} leads`);
 }
 
 describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
@@ -175,7 +172,7 @@ describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
       const locks = new Set(await Promise.all(requests));
       const share = await untilSettled(pod, "/shares/extra?client=late", { of: 1 });
       // This comes first, because a hold that was not renewed in time makes room in the table.
-      if ((await tokensOf(pod)) !== tokens) throw new Timeout(`${pod.name} did not keep all of its locks`);
+      if ((await tokensOf(pod)) !== tokens) throw new Error(`${pod.name} did not keep all of its locks`);
       expect({ locks, share }).toEqual({ locks: new Set(["too_many_locks"]), share: "too_many_locks" });
     }, fill);
   });

@@ -11,9 +11,6 @@ import { createGroup, incarnationOf, journalOf, startGroup } from "../support/pr
 import type { Sidecar } from "../support/sidecar.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const HANDOVER = { env: { TENURE_SIGTERM: "handover" } };
 /** A short group lease, so that the group recovers from a lost quorum within seconds. */

@@ -15,9 +15,6 @@ import type { Host } from "../chaos/network.ts";
 import { openNetworkSandbox } from "../chaos/sandbox.ts";
 import { run } from "../chaos/shell.ts";
 import { waitFor } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const PAGE = readFileSync(join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md"), "utf8");
 const NAMES = ["app-0", "app-1", "app-2"];

@@ -8,9 +8,6 @@ import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
 import { RawPeer } from "../support/raw-peer.ts";
 import type { LogLine, Sidecar } from "../support/sidecar.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /** The type of each documented metric. */
 const DOCUMENTED = {

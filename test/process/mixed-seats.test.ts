@@ -4,11 +4,8 @@ import { withLock } from "../../clients/typescript/src/index.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-
-retryTimeouts();
 
 let temporary: TemporaryDirectory;
 let previous: string;

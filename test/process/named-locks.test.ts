@@ -7,9 +7,6 @@ import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const put = async ({ ports }: Sidecar, name: string, query = ""): Promise<LockResponse> =>
   // The lock API guarantees this shape.

@@ -10,9 +10,7 @@ import { LocalGroup } from "../support/local-group.ts";
 import { InvoicePod, SCHEMA } from "./support/invoice-pod.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
+import { checkSafetyAtEnd } from "../support/safety.ts";
 
 const CUSTOMERS = ["a", "b", "c"];
 

@@ -6,12 +6,9 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { at, needs, podSpecOf, render, ROOT } from "../chart/support/helm.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import type { Singleton } from "../support/singletons.ts";
 import { freePort } from "./support/failover-fixture.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const missing = missingProgram(["redis-server", "redis-cli"]);
 const reason = missing === null ? NEEDS : ` (needs ${missing})`;

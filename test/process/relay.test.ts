@@ -4,12 +4,10 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { newLoopbackAddress, RELAY_PORTS, type RelayPod, RelayPods, TENURE_RUN } from "../support/relay-pods.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { Clients } from "./support/relay-clients.ts";
-
-retryTimeouts();
 
 const STORE = join(import.meta.dirname, "support", "relay-store.ts");
 const PROGRAM_LINE = /^program (\d+)$/mu;

@@ -20,9 +20,6 @@ import { hardState, IDENTITY, snapshotAt } from "../support/storage-sequences.ts
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 type Version = Released | "current";
 /** Uses peer protocol 2, and rejects the settings of later versions. */

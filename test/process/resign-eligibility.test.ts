@@ -5,9 +5,6 @@ import type { LocalGroup } from "../support/local-group.ts";
 import { journalOf, startGroup } from "../support/process-test.ts";
 import type { SidecarResponse, Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 function setEligible(member: Sidecar, eligible: boolean): Promise<SidecarResponse> {
   return member.request("PUT", "/eligibility", { body: { eligible } });

@@ -11,9 +11,6 @@ import { respondedAtMs } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { incarnationOf, LEASE_MS, monotonicMs, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /**
  * Returns when the process logged its start, on CLOCK_MONOTONIC. This precedes the clock reading for its first promise.

@@ -5,12 +5,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { NEEDS, startTenureRun, urlOf } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const WAIT_MS = 40_000;
 const SLEEPER = ["sleep", "1000"];

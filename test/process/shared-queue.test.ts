@@ -9,9 +9,7 @@ import { ExampleWorker, missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
+import { checkSafetyAtEnd } from "../support/safety.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const PROGRAM = join(ROOT, "examples", "python", "consumer.py");

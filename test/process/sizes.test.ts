@@ -6,9 +6,6 @@ import { describe, expect, it } from "vitest";
 import { journalOf, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 describe.each([
   { size: 1, tolerated: 0 },

@@ -4,11 +4,8 @@ import { expect, it, onTestFinished } from "vitest";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { type Leader, MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-
-retryTimeouts();
 
 /** A long lease and heartbeat interval, so that a stall of the machine causes no change of leader. */
 const TIMING = { leaseDuration: "20s", heartbeatInterval: "2s" };

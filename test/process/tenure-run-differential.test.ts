@@ -12,13 +12,10 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { Container, hasNamespaces, type Setting, type Spec } from "./support/container.ts";
 import { freePort } from "./support/free-port.ts";
 import { NEEDS } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const run = promisify(execFile);
 const [POSTGRES = ""] = globSync("/usr/lib/postgresql/*/bin").toSorted().toReversed();

@@ -4,11 +4,9 @@ import { chmodSync, chownSync, copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { startGroup } from "../support/process-test.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { overlapsOf, workIntervalsOf } from "../support/singletons.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const NAMESPACES = ["--pid", "--fork", "--kill-child", "--mount-proc"];
 const hasNamespaces = spawnSync("unshare", [...NAMESPACES, "true"]).status === 0;

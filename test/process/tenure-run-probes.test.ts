@@ -4,13 +4,10 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import type { Singleton } from "../support/singletons.ts";
 import { waitFor } from "../support/timeout.ts";
 import { freePort } from "./support/failover-fixture.ts";
 import { type Environment, isAlive, NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const TWO_PERIODS_MS = 2_000;
 const SLEEPER = ["sh", "-c", "trap 'exit 0' TERM; echo up; sleep 1000 & wait"];

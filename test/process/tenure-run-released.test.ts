@@ -2,13 +2,10 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
-import { retryTimeouts } from "../support/safety.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { waitFor } from "../support/timeout.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const SLEEPER = ["sh", "-c", "echo up; exec sleep 1000"];
 const WAIT_MS = 20_000;

@@ -6,12 +6,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import type { GroupSettings, LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../support/safety.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { overlapsOf, type Singleton, workIntervalsOf } from "../support/singletons.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { NEEDS, startTenureRun, STUBBORN, urlOf, waitForOutput } from "./support/tenure-run.ts";
-
-retryTimeouts();
 
 const UNREAPABLE = join(import.meta.dirname, "support", "unreapable.py");
 /** The options for the default lock and for a named lock. */

@@ -16,9 +16,6 @@ import {
   urlOf,
   waitForOutput,
 } from "./support/tenure-run.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const TERMINAL = join(import.meta.dirname, "support", "terminal.py");
 

@@ -11,9 +11,6 @@ import { rawListener, RawPeer } from "../support/raw-peer.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const HOUR_MS = 3_600_000;
 

@@ -12,9 +12,6 @@ import { UNCACHED } from "../support/sidecar.ts";
 import { startFlood } from "./support/flood.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 const MIB = 2 ** 20;
 /** The chart's memory limit for the container. */

@@ -6,9 +6,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { Leader, Sidecar } from "../support/sidecar.ts";
 import { startGroup } from "../support/process-test.ts";
-import { retryTimeouts } from "../support/safety.ts";
-
-retryTimeouts();
 
 /** Much shorter than the time between two changes, so that a poll observes each change first. */
 const POLL_MS = 20;

@@ -1,4 +1,4 @@
-/** Tests the check of the file lists in vitest.config.ts. */
+/** Tests the check of the file lists in test/parts.ts. */
 import { expect, it } from "vitest";
 import { requireListed } from "./listed-files.ts";
 

@@ -1,4 +1,4 @@
-/** Vitest ignores a pattern that matches nothing, so a renamed test would silently move to another project. */
+/** Vitest ignores a pattern that matches nothing, so a renamed test would silently move to another part. */
 import { globSync } from "node:fs";
 
 function expandBraces(pattern: string): string[] {
@@ -13,6 +13,6 @@ export function requireListed(root: string, patterns: readonly string[]): void {
     globSync(pattern, { cwd: root, exclude: ["**/node_modules"] }).length > 0;
   const missing = [...new Set(patterns.flatMap(expandBraces))].filter((pattern) => !matches(pattern));
   if (missing.length > 0) {
-    throw new Error(`vitest.config.ts or test/short-run.ts lists tests that do not exist: ${missing.join(", ")}`);
+    throw new Error(`these listed tests do not exist: ${missing.join(", ")}`);
   }
 }

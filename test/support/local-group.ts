@@ -11,13 +11,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { issue, makeCa, writeTlsDir } from "./ca.ts";
 import { type DnsServer, startDnsServer } from "./dns-server.ts";
 import { type Leader, Sidecar } from "./sidecar.ts";
-import { Timeout } from "./timeout.ts";
+import { WAIT_TIMEOUT_MS } from "./timeout.ts";
 import { Violation } from "./violation.ts";
 
 export const SERVICE = "app-peers.default.svc.cluster.local";
 
 export interface GroupSettings {
   readonly size: number;
+  /** Both default to the sidecar's own values. Shorten them only in a test whose subject is expiry. */
   readonly leaseDuration?: string;
   readonly heartbeatInterval?: string;
   /** Leaves the lease duration, the heartbeat interval and the application timeout at the sidecar's defaults. */
@@ -32,8 +33,6 @@ export interface GroupSettings {
   readonly secure?: boolean;
 }
 
-/** How long to wait for a condition. */
-const WAIT_TIMEOUT_MS = 20_000;
 /** A wait polls after a twentieth of its duration so far, within these bounds, because polls cost CPU time. */
 const MIN_POLL_MS = 10;
 const MAX_POLL_MS = 50;
@@ -96,7 +95,7 @@ export class LocalGroup {
   }
 
   environment(name: string): Record<string, string> {
-    const { leaseDuration = "1s", heartbeatInterval = "100ms", env = {}, secure = false } = this.settings;
+    const { leaseDuration = "2s", heartbeatInterval = "400ms", env = {}, secure = false } = this.settings;
     const timing = {
       TENURE_LEASE_DURATION: leaseDuration,
       TENURE_HEARTBEAT_INTERVAL: heartbeatInterval,
@@ -214,7 +213,7 @@ export class LocalGroup {
     }
   }
 
-  /** The error for a wait that has timed out. It is a Timeout only if neither two leaders nor a crash explain it. */
+  /** The error for a wait that has timed out. It is a Violation if two leaders or a crash explain it. */
   async diagnose(problem: string): Promise<Error> {
     const message = `${problem}\n${this.logs()}`;
     // Two pods that each lead with an unchanged token in both rounds were leaders at the same time.
@@ -222,7 +221,7 @@ export class LocalGroup {
     const leaders = first.filter((leader) => second.includes(leader));
     if (leaders.length > 1) return new Violation(`${leaders.join(" and ")} lead at the same time; ${message}`);
     const failed = [...this.#members.values()].find(({ child }) => (child.exitCode ?? 0) !== 0);
-    return failed === undefined ? new Timeout(message) : new Error(`${failed.name} exited with an error; ${message}`);
+    return failed === undefined ? new Error(message) : new Violation(`${failed.name} exited with an error; ${message}`);
   }
 
   async #leaders(): Promise<readonly string[]> {

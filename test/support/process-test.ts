@@ -9,8 +9,8 @@ import { Sidecar } from "./sidecar.ts";
 import { checkSafetyAtEnd } from "./safety.ts";
 
 /** The default lease duration, heartbeat interval and usable lease of these tests. */
-export const LEASE_MS = 1_000;
-export const HEARTBEAT_MS = 100;
+export const LEASE_MS = 2_000;
+export const HEARTBEAT_MS = 400;
 export const USABLE_MS = (LEASE_MS * 0.9) / 1.1;
 const NS_PER_MS = 1_000_000;
 

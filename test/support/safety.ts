@@ -1,32 +1,12 @@
-/** The two sides of the retry policy that a test controls. scripts/test/retry.ts describes the policy. */
-import { onTestFinished, TestRunner } from "vitest";
-import { expectNoViolation, Violation } from "./violation.ts";
-
-declare module "vitest" {
-  interface TaskMeta {
-    retryTimeouts?: true;
-  }
-}
+/** Checks a recorded history even if the test has failed, so that no other failure hides a violation of safety. */
+import { onTestFinished } from "vitest";
+import { expectNoViolation } from "./violation.ts";
 
 type FindViolations = () => readonly string[] | Promise<readonly string[]>;
 
-/**
- * Allows one retry of a test in this file that fails only by timing out. Call it at the top level, and only if every
- * history that the tests record is checked even after a timeout, by `checkSafetyAtEnd` or by `checkSafety` in afterAll.
- */
-export function retryTimeouts(): void {
-  TestRunner.getCurrentSuite().file.meta.retryTimeouts = true;
-}
-
-/**
- * Fails if there are violations. A check that cannot be completed fails too, and is not retried even if it timed out.
- */
+/** Fails if there are violations. A suite that shares a history calls this in `afterAll`. */
 export async function checkSafety(findViolations: FindViolations): Promise<void> {
-  try {
-    expectNoViolation(await findViolations());
-  } catch (error) {
-    throw error instanceof Violation ? error : new Error("a safety check could not be completed", { cause: error });
-  }
+  expectNoViolation(await findViolations());
 }
 
 /**

@@ -10,7 +10,6 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterResponse } from "../../src/ports/application.ts";
-import { Timeout } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
@@ -277,7 +276,7 @@ export class Sidecar {
         agent: this.#agent,
         ...(signal === undefined ? {} : { signal }),
       });
-      req.setTimeout(60_000, () => req.destroy(new Timeout(`${this.name} ${path}: no response within 60 s`)));
+      req.setTimeout(60_000, () => req.destroy(new Error(`${this.name} ${path}: no response within 60 s`)));
       req.once("error", reject);
       req.once("response", (res) => {
         const chunks: Buffer[] = [];

@@ -6,7 +6,6 @@ import type { ErrorCode } from "../../src/base/errors.ts";
 import { type MemberId, memberId } from "../../src/base/types.ts";
 import type { LocalPeer, PeerMessage, TransportHandlers } from "../../src/ports/transport.ts";
 import type { Member } from "../../src/core/raft/entry.ts";
-import { Timeout } from "./timeout.ts";
 
 export type SeenEvent =
   | { readonly kind: "message"; readonly from: Member; readonly message: PeerMessage; readonly groupId: string | null }
@@ -64,7 +63,7 @@ export class Recorder implements TransportHandlers {
     while (!condition()) {
       const leftMs = endMs - performance.now();
       if (leftMs <= 0)
-        throw new Timeout(`not seen within ${WAIT_TIMEOUT_MS} ms: ${what}\n${JSON.stringify(this.events)}`);
+        throw new Error(`not seen within ${WAIT_TIMEOUT_MS} ms: ${what}\n${JSON.stringify(this.events)}`);
       await this.#next(leftMs);
     }
   }

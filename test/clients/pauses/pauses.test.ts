@@ -3,17 +3,15 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
-import { checkSafety, retryTimeouts } from "../../support/safety.ts";
+import { checkSafety } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
-import { Timeout, waitFor } from "../../support/timeout.ts";
+import { waitFor } from "../../support/timeout.ts";
 import { Driver, EVENT_TIMEOUT_MS } from "../driver.ts";
 import { LIBRARIES } from "./libraries.ts";
 import { APPLICATION_TIMEOUT_MS, hindrances, leaderSweep, losses, namedSweep } from "./plans.ts";
 import { type Plan, type Subject, Trial } from "./trial.ts";
 import { findFailures, findViolations } from "./verdict.ts";
-
-retryTimeouts();
 
 const ENV = {
   TENURE_APPLICATION_TIMEOUT: `${APPLICATION_TIMEOUT_MS}ms`,
@@ -97,6 +95,6 @@ describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
       await Promise.all([play(subject, namedSweep(library)), play(startWorker(), leaderSweep(library))]);
       await play(subject, losses(library));
     } else await play(subject, hindrances(library));
-    if (inconclusive.length > 0) throw new Timeout(`the machine stalled in these trials:\n${inconclusive.join("\n")}`);
+    if (inconclusive.length > 0) throw new Error(`the machine stalled in these trials:\n${inconclusive.join("\n")}`);
   });
 });

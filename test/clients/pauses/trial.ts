@@ -15,7 +15,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { JobListResponse } from "../../../src/features/jobs/api.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 import type { Leader, Sidecar } from "../../support/sidecar.ts";
-import { Timeout, waitFor } from "../../support/timeout.ts";
+import { waitFor } from "../../support/timeout.ts";
 import { type Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "../driver.ts";
 import type { Cause, Library } from "./libraries.ts";
 
@@ -153,7 +153,7 @@ export class Trial {
     for (const history of histories) {
       while (!history.events.some(({ seen }) => wanted.includes(seen))) {
         const event = await this.subject.worker.next();
-        if (event === null) throw new Timeout(`no "${wanted[0]}" event in ${JSON.stringify(history)}\n${this.log}`);
+        if (event === null) throw new Error(`no "${wanted[0]}" event in ${JSON.stringify(history)}\n${this.log}`);
         if (event.lock === undefined) throw new Error(`unexpected event ${JSON.stringify(event)}\n${this.log}`);
         this.histories.find(({ lock }) => lock === event.lock)?.events.push(event);
       }

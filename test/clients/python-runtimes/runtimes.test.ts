@@ -10,10 +10,8 @@ import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../../process/sup
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
 import { type Claim, violationsOf } from "../../support/oracle.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../../support/safety.ts";
+import { checkSafetyAtEnd } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
-
-retryTimeouts();
 
 /** gunicorn 25 is the last version with eventlet workers. test/process/multi-process runs a current one. */
 const PACKAGES = ["celery==5.7.0", "gunicorn==25.3.0", "uvicorn==0.58.0", "gevent==26.9.0", "eventlet==0.41.4"];

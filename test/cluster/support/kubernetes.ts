@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { brotliDecompressSync } from "node:zlib";
 import { toolSkipReason, pathOf } from "../../../scripts/tools.ts";
 import { RELEASED } from "../../compat/released/support/versions.ts";
-import { Timeout, waitFor } from "../../support/timeout.ts";
+import { waitFor } from "../../support/timeout.ts";
 
 const run = promisify(execFile);
 /** The timeout of a single command. It is longer than the timeouts passed to the commands. */
@@ -165,7 +165,7 @@ export class Namespace {
       return await this.#run(program, ...args);
     } catch (error) {
       if (!(error instanceof Error) || !/timed out|deadline exceeded/u.test(error.message)) throw error;
-      throw new Timeout(`${error.message}\n${await this.#diagnostics()}`, { cause: error });
+      throw new Error(`${error.message}\n${await this.#diagnostics()}`, { cause: error });
     }
   }
 

@@ -6,10 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
 import { sendRequest } from "../../support/http.ts";
 import { createGroup, startGroup } from "../../support/process-test.ts";
-import { retryTimeouts } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
-
-retryTimeouts();
 
 /** Long enough that a busy machine does not cause a failover. */
 const TIMING = { leaseDuration: "4s", heartbeatInterval: "200ms" };

@@ -15,10 +15,8 @@ import { INSTALL_TIMEOUT_MS, installPython, WORKER_PACKAGES } from "../support/p
 import { KINDS } from "./kinds.ts";
 import { Pod } from "./pod.ts";
 import { Store } from "./store.ts";
-import { checkSafetyAtEnd, retryTimeouts } from "../../support/safety.ts";
+import { checkSafetyAtEnd } from "../../support/safety.ts";
 import { expectWithin } from "../../support/timeout.ts";
-
-retryTimeouts();
 
 const { PROCESSES_SEED = 1, PROCESSES_ROUNDS = KINDS.length / 2 } = process.env;
 const SEED = Number(PROCESSES_SEED);

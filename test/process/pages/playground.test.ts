@@ -15,9 +15,6 @@ import { PROFILES } from "../../simulation/profiles.ts";
 import { outsideMicrotasks } from "../../simulation/microtasks.ts";
 import { simulate } from "../../simulation/simulate.ts";
 import { BROWSER, openBrowser, openPage, takePicture } from "../support/browser.ts";
-import { retryTimeouts } from "../../support/safety.ts";
-
-retryTimeouts();
 
 /** Reduces the frame rate, because a browser without a GPU renders slowly. */
 const REDUCED_MOTION = { reducedMotion: "reduce" } as const;

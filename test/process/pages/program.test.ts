@@ -4,12 +4,9 @@ import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startGroup } from "../../support/process-test.ts";
-import { retryTimeouts } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
 import { BROWSER, openBrowser, openPage } from "../support/browser.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "../support/tenure-run.ts";
-
-retryTimeouts();
 
 const SLEEPER = ["sh", "-c", "echo up; exec sleep 1000"];
 const needs = BROWSER === null ? " (needs chromium)" : NEEDS;

@@ -2,12 +2,9 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import { startGroup } from "../../support/process-test.ts";
 import { runAt } from "../../support/run-command.ts";
-import { retryTimeouts } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
 import { BROWSER, openBrowser, openPage } from "../support/browser.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "../support/tenure-run.ts";
-
-retryTimeouts();
 
 const WAIT_MS = 30_000;
 const needs = BROWSER === null ? " (needs chromium)" : NEEDS;

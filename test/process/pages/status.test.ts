@@ -8,9 +8,6 @@ import { createFakeApplication } from "../../support/fake-application.ts";
 import { BROWSER, openBrowser, openPage, takePicture } from "../support/browser.ts";
 import { requestLock } from "../support/dev-group.ts";
 import { startGroup } from "../../support/process-test.ts";
-import { retryTimeouts } from "../../support/safety.ts";
-
-retryTimeouts();
 
 /** A name that would inject elements, attributes or scripts into a page that does not escape it. */
 const HOSTILE = `<img src=x onerror="document.title='taken'">"'&lt;</script><b>`;

@@ -6,16 +6,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
-import { checkSafety, retryTimeouts } from "../../support/safety.ts";
+import { checkSafety } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
-import { expectWithin, Timeout } from "../../support/timeout.ts";
+import { expectWithin } from "../../support/timeout.ts";
 import { hasNamespaces } from "../support/container.ts";
 import { freePort } from "../support/free-port.ts";
 import { NEEDS } from "../support/tenure-run.ts";
 import { type Entry, Pods, uptimeMs } from "./pods.ts";
 import { type Route, ROUTES } from "./routes.ts";
-
-retryTimeouts();
 
 /** Covers the default lease when it is stretched, but not the application timeout. */
 const RESUMES_WITHIN_MS = 18_000;
@@ -108,7 +106,7 @@ async function nextStallMs(sidecar: Sidecar): Promise<number> {
 const stall: Fault = async (pods, task, route) => {
   const sidecar = pods.group.member(task.name);
   for (let [round, stallMs] = [1, 0]; stallMs < LONGEST_STALL_MS; round += 1) {
-    if (round > 30) throw new Timeout("the stalls did not stretch the lease");
+    if (round > 30) throw new Error("the stalls did not stretch the lease");
     stallMs = Math.min(LONGEST_STALL_MS, route.isScheduled ? 600 * round : await nextStallMs(sidecar));
     const thaw = pods.freeze(task.name);
     await sidecar.pause();
@@ -121,7 +119,7 @@ const stall: Fault = async (pods, task, route) => {
   const after = await pods.next("work after the stalls", ({ event }) => event === "done");
   pods.outages.push([task, after]);
   // This can be retried, because a busy machine adds its own stalls.
-  if (!route.isScheduled && after.token !== task.token) throw new Timeout("the leader did not survive the stalls");
+  if (!route.isScheduled && after.token !== task.token) throw new Error("the leader did not survive the stalls");
 };
 
 /** The stalls come last, because the lease stays stretched for a minute. */
@@ -164,7 +162,7 @@ it.concurrent.for(ROUTES)(
     }
     const skipped = (await route.missing?.(pods)) ?? [];
     // A busy machine can delay a run past its short period, but cannot lose a message or a write.
-    if (route.isScheduled && skipped.length > 0) throw new Timeout(`no run was completed for ${skipped.join(", ")}`);
+    if (route.isScheduled && skipped.length > 0) throw new Error(`no run was completed for ${skipped.join(", ")}`);
     expect(skipped).toEqual([]);
   },
 );

@@ -14,7 +14,6 @@ import { type Claim, violationsOf } from "../../support/oracle.ts";
 import { monotonicMs, startGroup } from "../../support/process-test.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
-import { Timeout } from "../../support/timeout.ts";
 import { expectNoViolation } from "../../support/violation.ts";
 import { type HolderEvent, LockHolder } from "./lock-holder.ts";
 
@@ -126,7 +125,7 @@ export class LoadedGroup {
     } catch (error) {
       if (!this.#watched.has(sidecar)) return;
       const message = `${name} did not respond on /leader within ${RESPONSE_TIMEOUT_MS} ms`;
-      this.#unresponsive ??= new Timeout(message, { cause: error });
+      this.#unresponsive ??= new Error(message, { cause: error });
     }
   }
 

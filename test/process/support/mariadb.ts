@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
-import { Timeout } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 
 const run = promisify(execFile);
@@ -67,7 +66,7 @@ export class MariaDb {
     const log = await readFile(join(path, "server.err"), "utf8").catch(() => "");
     const hasExited = server.exitCode !== null;
     await mariaDb.stop();
-    throw hasExited ? new Error(`MariaDB exited:\n${log}`) : new Timeout(`MariaDB did not start in ${START_MS} ms`);
+    throw hasExited ? new Error(`MariaDB exited:\n${log}`) : new Error(`MariaDB did not start in ${START_MS} ms`);
   }
 
   get url(): string {

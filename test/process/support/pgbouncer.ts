@@ -5,7 +5,6 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
-import { Timeout } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 import { type Postgres, serverUser } from "./postgres.ts";
 
@@ -74,5 +73,5 @@ export async function startPgBouncer(postgres: Postgres, { resets = true } = {})
     if (await isListening(port)) return { port, url: `postgresql://postgres@127.0.0.1:${port}/postgres`, stop };
   }
   await stop();
-  throw new Timeout(`PgBouncer did not start in ${START_MS} ms`);
+  throw new Error(`PgBouncer did not start in ${START_MS} ms`);
 }

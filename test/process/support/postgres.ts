@@ -5,7 +5,6 @@ import { chownSync, globSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
-import { Timeout } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 
 const run = promisify(execFile);
@@ -69,7 +68,7 @@ export class Postgres {
       if (await postgres.query("SELECT 1").catch(() => null)) return postgres;
     }
     await postgres.stop();
-    throw new Timeout(`PostgreSQL did not start in ${START_MS} ms`);
+    throw new Error(`PostgreSQL did not start in ${START_MS} ms`);
   }
 
   /** Returns one line per row, with the columns separated by "|". */

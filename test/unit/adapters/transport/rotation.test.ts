@@ -8,9 +8,6 @@ import { issue, makeCa, writeTlsDir, type TestCa } from "../../../support/ca.ts"
 import { RawPeer } from "../../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt, Recorder } from "../../../support/transport-recorder.ts";
 import { SERVICE, TransportFixture } from "../../../support/transport-fixture.ts";
-import { retryTimeouts } from "../../../support/safety.ts";
-
-retryTimeouts();
 
 const HOUR_MS = 3_600_000;
 

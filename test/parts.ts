@@ -1,0 +1,79 @@
+/** Assigns each test file to a part. A part is a vitest project, and `.ci/run PART` runs it alone. */
+import { existsSync, globSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { requireListed } from "./support/listed-files.ts";
+
+const ROOT = dirname(import.meta.dirname);
+
+/** These parts decide whether a change lands, so none of their verdicts may depend on the speed of the machine. */
+export const GATE = ["fast", "building", "computing", "fence"] as const;
+/** These parts measure real time, so a stall of the machine can fail them. */
+export const TIMED = ["sockets", "process", "clients", "cluster", "nodes", "extended", "capacity"] as const;
+/** All parts, in the order of a full run. .ci/run lists them too. */
+export const PARTS = [...GATE, ...TIMED, "simulation"] as const;
+
+export type Part = (typeof PARTS)[number];
+
+/** A file belongs to the part of the first row that matches it. */
+const ROWS: readonly (readonly [Part, ...string[]])[] = [
+  // Real databases, and one test of real sidecars that judges only the ledger.
+  ["fence", "bank/gate", "process/fence-function", "clients/fence/*"],
+  // This test replaces a module, and the other parts of the gate share their processes.
+  ["fence", "unit/adapters/group-lease-store/file-group-lease-pauses"],
+
+  // Tests that need an idle machine. Most keep two cores busy while they renew leases.
+  ["capacity", "process/{bad-peers,capacity,limits,quick-start,routes/routes,unauthenticated}", "clients/pauses/*"],
+
+  // Suites that need an API server or many downloads, or that keep every core busy with compilers.
+  ["extended", "chart/{api-server*,inject-values}", "clients/{go,openapi-generator,typescript-git}", "process/package"],
+  ["extended", "release/*", "fuzz/fuzz", "mutants/killers", "tidy/{bootstrap,spawn}"],
+
+  // Charts, static checks of the libraries, and the project's tooling.
+  ["building", "chart/*", "clients/{go-static,python-checks}", "mutants/*", "support/*"],
+  ["building", "tidy/{build,closing-line,parts,purity,verdicts}"],
+
+  // The long searches in simulated time, and then the short ones. A few of those are part of `npm test`.
+  ["simulation", "simulation/{recovery-times,rollouts/random,sample,simulation}", "{fuzz,model,unit/playground}/**/*"],
+  ["fast", "integration/{application,handover,holder,job-order,shares}"],
+  ["computing", "{integration,simulation}/**/*"],
+
+  // The rotation test waits for certificates to expire.
+  ["process", "{process,chaos}/**/*", "unit/adapters/transport/rotation"],
+  ["clients", "{clients,bank}/**/*"],
+
+  // Suites that break or cordon nodes cannot share the cluster with others.
+  ["nodes", "cluster/{faults,quorum-loss,reboot,restricted,singleton,workloads}"],
+  ["cluster", "cluster/*"],
+
+  // Adapters with real sockets and timeouts of a second or less.
+  ["sockets", "unit/adapters/{discovery,kubernetes,ops,transport}/**/*", "contract/{api-guard,api-session,discovery}"],
+
+  ["fast", "**/*"],
+];
+
+/** A contract runs by itself, unless a `.test.ts` file of the same name runs it against its implementations. */
+function isRunnable(path: string): boolean {
+  return path.endsWith(".test.ts") || !existsSync(join(ROOT, path.replace(/\.contract\.ts$/u, ".test.ts")));
+}
+
+/**
+ * Returns the paths of the matching test files, and throws if a pattern matches nothing.
+ *
+ * @param patterns relative to `test`, and without the extension
+ */
+export function testFiles(patterns: readonly string[]): readonly string[] {
+  const globs = patterns.map((pattern) => `test/${pattern}.@(test|contract).ts`);
+  requireListed(ROOT, globs);
+  return globSync(globs, { cwd: ROOT, exclude: ["**/node_modules"] })
+    .filter(isRunnable)
+    .toSorted();
+}
+
+/** The part of each test file. Later entries of a map replace earlier ones, so the rows are reversed. */
+export const PART_OF: ReadonlyMap<string, Part> = new Map(
+  ROWS.toReversed().flatMap(([part, ...patterns]) => testFiles(patterns).map((file) => [file, part] as const)),
+);
+
+export function filesOf(part: Part): string[] {
+  return [...PART_OF].filter(([, own]) => own === part).map(([file]) => file);
+}
