@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 
 const run = promisify(execFile);
-const START_MS = 30_000;
 /** Debian installs the server in a directory that only root has on PATH. */
 const ENV = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin`, LC_ALL: "C" };
 /** Small files and no syncs make the server start quickly. */
@@ -20,6 +20,10 @@ const SETTINGS = [
   "--innodb-flush-log-at-trx-commit=0",
   "--debug-no-sync",
 ];
+/** A slow machine could reach the defaults of these limits. */
+const TIMEOUTS = ["connect_timeout", "net_read_timeout", "innodb_lock_wait_timeout"].map(
+  (name) => `${name}=${HANG_TIMEOUT_MS / 1_000}`,
+);
 
 /** Returns why MariaDB is unavailable, or null if it is installed. */
 export function missingMariaDb(): string | null {
@@ -54,19 +58,19 @@ export class MariaDb {
     await run("mariadb-install-db", [...common, "--auth-root-authentication-method=normal", "--skip-test-db"], options);
     const port = await freePort();
     const own = [`user=${userInfo().username}`, "bind-address=127.0.0.1", `port=${port}`, `socket=${path}/socket`];
-    const all = [...own, `log-error=${path}/server.err`, "character-set-server=utf8mb4", ...settings];
+    const all = [...own, `log-error=${path}/server.err`, "character-set-server=utf8mb4", ...TIMEOUTS, ...settings];
     const server = spawn("mariadbd", [...common, ...all.map((each) => `--${each}`)], { ...options, stdio: "ignore" });
     const mariaDb = new MariaDb(directory, server, port);
     process.once("exit", mariaDb.#kill);
     const create = `CREATE DATABASE IF NOT EXISTS ${mariaDb.database}; SELECT 1`;
-    const endMs = performance.now() + START_MS;
+    const endMs = performance.now() + HANG_TIMEOUT_MS;
     for (; performance.now() < endMs && server.exitCode === null; await delay(50)) {
       if (await mariaDb.#execute(create).catch(() => null)) return mariaDb;
     }
     const log = await readFile(join(path, "server.err"), "utf8").catch(() => "");
     const hasExited = server.exitCode !== null;
     await mariaDb.stop();
-    throw hasExited ? new Error(`MariaDB exited:\n${log}`) : new Error(`MariaDB did not start in ${START_MS} ms`);
+    throw new Error(`MariaDB ${hasExited ? "exited" : "did not start"}:\n${log}`);
   }
 
   get url(): string {

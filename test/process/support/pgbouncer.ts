@@ -5,10 +5,10 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 import { type Postgres, serverUser } from "./postgres.ts";
 
-const START_MS = 30_000;
 /** Debian installs the program in a directory that only root has on PATH. */
 const ENV = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin` };
 
@@ -55,6 +55,8 @@ export async function startPgBouncer(postgres: Postgres, { resets = true } = {})
     `server_reset_query_always = ${resets ? 1 : 0}`,
     // The JDBC driver sends this parameter.
     "ignore_startup_parameters = extra_float_digits",
+    // A slow machine could reach the defaults of these limits.
+    ...["server_connect", "client_login", "query_wait"].map((name) => `${name}_timeout = ${HANG_TIMEOUT_MS / 1_000}`),
   ];
   const file = join(directory.path, "pgbouncer.ini");
   await writeFile(file, `${configuration.join("\n")}\n`);
@@ -69,9 +71,11 @@ export async function startPgBouncer(postgres: Postgres, { resets = true } = {})
     process.off("exit", kill);
     await directory.remove();
   };
-  for (const endMs = performance.now() + START_MS; performance.now() < endMs; await delay(50)) {
+  const endMs = performance.now() + HANG_TIMEOUT_MS;
+  for (; performance.now() < endMs && server.exitCode === null; await delay(50)) {
     if (await isListening(port)) return { port, url: `postgresql://postgres@127.0.0.1:${port}/postgres`, stop };
   }
+  const { exitCode } = server;
   await stop();
-  throw new Error(`PgBouncer did not start in ${START_MS} ms`);
+  throw new Error(exitCode === null ? "PgBouncer did not start" : `PgBouncer exited with status ${exitCode}`);
 }

@@ -5,10 +5,10 @@ import { chownSync, globSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 
 const run = promisify(execFile);
-const START_MS = 30_000;
 /** Debian installs the PostgreSQL binaries outside PATH. Its `psql` on PATH is a wrapper that starts slowly. */
 const PROGRAMS = globSync("/usr/lib/postgresql/*/bin").toSorted().slice(-1);
 const ENV = { ...process.env, PATH: [...PROGRAMS, process.env["PATH"]].join(":"), LC_ALL: "C" };
@@ -35,10 +35,12 @@ export class Postgres {
   readonly url: string;
   readonly #directory: TemporaryDirectory;
   readonly #server: ChildProcess;
+  readonly #ended: Promise<unknown>;
 
   private constructor(directory: TemporaryDirectory, server: ChildProcess, port: number) {
     this.#directory = directory;
     this.#server = server;
+    this.#ended = new Promise((resolve) => void server.once("close", resolve));
     this.connectionString = `host=${directory.path} port=${port} user=postgres`;
     this.port = port;
     this.url = `postgresql://postgres@127.0.0.1:${port}/postgres`;
@@ -57,18 +59,20 @@ export class Postgres {
     );
     const port = await freePort();
     const addresses = ["listen_addresses=127.0.0.1", `port=${port}`, `unix_socket_directories=${path}`];
-    const all = [...addresses, "fsync=off", ...settings];
+    const all = [...addresses, "fsync=off", `authentication_timeout=${HANG_TIMEOUT_MS / 1_000}`, ...settings];
     const server = spawn("postgres", ["-D", "data", ...all.flatMap((each) => ["-c", each])], {
       ...options,
       stdio: "ignore",
     });
     const postgres = new Postgres(directory, server, port);
     process.once("exit", postgres.#kill);
-    for (const endMs = performance.now() + START_MS; performance.now() < endMs; await delay(50)) {
+    const endMs = performance.now() + HANG_TIMEOUT_MS;
+    for (; performance.now() < endMs && server.exitCode === null; await delay(50)) {
       if (await postgres.query("SELECT 1").catch(() => null)) return postgres;
     }
+    const { exitCode } = server;
     await postgres.stop();
-    throw new Error(`PostgreSQL did not start in ${START_MS} ms`);
+    throw new Error(exitCode === null ? "PostgreSQL did not start" : `PostgreSQL exited with status ${exitCode}`);
   }
 
   /** Returns one line per row, with the columns separated by "|". */
@@ -90,9 +94,8 @@ export class Postgres {
   }
 
   async stop(): Promise<void> {
-    const ended = new Promise((resolve) => void this.#server.once("close", resolve));
     this.#kill();
-    await ended;
+    await this.#ended;
     process.off("exit", this.#kill);
     await this.#directory.remove();
   }

@@ -5,6 +5,7 @@ import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { TOOLS } from "../../../scripts/tools.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 
 // Installing a package costs more than most tests that use it, so the tests share these two environments.
 export const DATABASE_PACKAGES = [
@@ -27,7 +28,7 @@ export const WORKER_PACKAGES = [
   "time-machine==3.6.0",
   "setuptools==84.2.1",
 ];
-export const INSTALL_TIMEOUT_MS = 240_000;
+export const INSTALL_TIMEOUT_MS = HANG_TIMEOUT_MS;
 const run = promisify(execFile);
 
 /** Links the interpreter's own pip into the environment, because installing another copy takes several seconds. */
@@ -59,7 +60,7 @@ async function install(packages: readonly string[]): Promise<string | null> {
   const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check"];
   try {
     await run("python3", ["-c", CREATE_ENVIRONMENT, made]);
-    await run(join(made, "bin", "python"), [...pip, ...packages], { timeout: INSTALL_TIMEOUT_MS });
+    await run(join(made, "bin", "python"), [...pip, ...packages], { timeout: HANG_TIMEOUT_MS });
     await rename(made, environmentOf(packages));
     return null;
   } catch (error) {
