@@ -4,13 +4,13 @@ import { missingMariaDb } from "../process/support/mariadb.ts";
 import { missingPostgres } from "../process/support/postgres.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 import { Bank, type BankOptions } from "./bank.ts";
 import { type Fault, faultAt, inject } from "./faults.ts";
 import { buildPrograms, type Programs } from "./programs.ts";
 import { type Database, DATABASES, startDatabase, startRedis } from "./servers.ts";
 import { POINTS } from "./worker-process.ts";
 
-const TIMEOUT_MS = 600_000;
 /** The two databases continue one schedule, so that each language is paused at every point. */
 const FAULTS_PER_DATABASE = 16;
 /** On a busy machine, a successor may start its transaction too late to overlap. */
@@ -30,7 +30,7 @@ it("schedules every variant of a pause at every point, and every other fault, fo
   expect(new Set(faults.map(({ pod, request }) => `${pod} ${request}`)).size).toBe(4 * 7);
 });
 
-describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missing})`}`, { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missing})`}`, () => {
   const databases = new Map<string, Database>();
   let programs: Programs;
 
@@ -39,15 +39,22 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     programs = await buildPrograms(directory.path);
     await Promise.all(DATABASES.map(async (name) => databases.set(name, await startDatabase(name))));
     return () => directory.remove();
-  }, TIMEOUT_MS);
+  });
   afterAll(() => Promise.all([...databases.values()].map(({ server }) => server.stop())));
 
+  /** A fenced bank is audited when its test ends, even if a wait has timed out. */
   async function open(context: TestContext, on: string, options: Omit<BankOptions, "database">): Promise<Bank> {
     const database = databases.get(on);
     if (database === undefined) throw new Error(`${on} is not running`);
     const bank = new Bank({ ...options, database });
     context.onTestFinished(() => bank.close());
     await bank.open();
+    if (options.design === "fence") {
+      context.onTestFinished(async () => {
+        const { lost } = await bank.audit();
+        assertSafety(() => expect(lost, "lost deposits").toBe(0));
+      });
+    }
     return bank;
   }
 
@@ -58,9 +65,7 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     const scheduled = Array.from({ length: FAULTS_PER_DATABASE }, (_, index) => faultAt(first + index, 4));
     const overlaps = bank.pods.map((_, pod) => ({ ...OVERLAP, pod }));
     for (const fault of [...overlaps, ...scheduled]) await inject(bank, fault);
-    const { acknowledged, lost } = await bank.audit();
-    expect(lost).toBe(0);
-    expect(acknowledged).toBeGreaterThan(4 * FAULTS_PER_DATABASE);
+    expect(bank.journal.acknowledged.length).toBeGreaterThan(4 * FAULTS_PER_DATABASE);
   });
 
   it.for(["no fence", "check at the write", "claim in the first transaction", "redis"] as const)(
@@ -92,7 +97,6 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     });
     for (const pod of bank.pods.keys()) await inject(bank, { ...OVERLAP, pod });
     for (const pod of programs.frameworks.keys()) await inject(bank, { ...LATE, pod });
-    expect((await bank.audit()).lost).toBe(0);
     for (const { language } of programs.frameworks) {
       expect(bank.journal.errors).toContainEqual(expect.stringMatching(`^${language}: .* is superseded by`));
     }
@@ -108,7 +112,7 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     for (const fault of [OVERLAP, LATE]) {
       for (const pod of bank.pods.keys()) await inject(bank, { ...fault, pod });
     }
-    expect((await bank.audit()).lost).toBe(0);
+    expect(bank.journal.acknowledged.length).toBeGreaterThan(2 * bank.pods.length);
   });
 
   it.concurrent("keeps every deposit of pollers that call the function", async (context) => {
@@ -121,7 +125,6 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     for (const fault of [OVERLAP, LATE, { ...OVERLAP, kind: "partition" } as const]) {
       await inject(bank, { ...fault, pod: "first" });
     }
-    expect((await bank.audit()).lost).toBe(0);
     expect(bank.journal.errors).toContainEqual(expect.stringContaining("is superseded by"));
   });
 });

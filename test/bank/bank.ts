@@ -5,6 +5,7 @@ import { within } from "../chaos/wait.ts";
 import { freePort } from "../process/support/free-port.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { redirectEnv } from "../support/redirect-connections.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 import { Cable } from "./cable.ts";
 import { Pod } from "./pod.ts";
 import type { Program } from "./programs.ts";
@@ -16,8 +17,15 @@ export const LEASE_MS = 600;
 export const REDIS_TTL_MS = 2.5 * LEASE_MS;
 /** Longer than a failover, so that a successor finds the transaction of a paused holder still open. */
 export const IDLE_SECONDS = 3;
-/** Only a bank that is stuck reaches this limit, even on a busy machine. */
-const WAIT_MS = 90_000;
+/** The libraries' own idle timeout. */
+const DEFAULT_IDLE_SECONDS = 10;
+
+const SHORT_LEASE = {
+  TENURE_LEASE_DURATION: `${LEASE_MS}ms`,
+  TENURE_HEARTBEAT_INTERVAL: `${LEASE_MS / 5}ms`,
+  // The pauses would otherwise stretch the lease, until every failover took longer than the idle timeout.
+  TENURE_MAX_LEASE_STRETCH: "1",
+};
 
 /** A framework's transaction calls the function without an earlier claim, and with the default idle timeout. */
 const FRAMEWORK_OPTIONS = [
@@ -40,6 +48,8 @@ export interface BankOptions {
   /** The guard would reject the libraries of 0.8.0. */
   readonly isUnguarded?: boolean;
   readonly redisPort?: number;
+  /** Uses TLS and the default timing, as the chart does, instead of a short lease and a short idle timeout. */
+  readonly hasDefaults?: boolean;
 }
 
 export interface Audit {
@@ -61,7 +71,16 @@ export class Bank {
 
   /** Resolves once the workers have made their first deposits. */
   async open(): Promise<void> {
-    const { name, design, database, programs, workers, redisPort, isUnguarded = false } = this.options;
+    const {
+      name,
+      design,
+      database,
+      programs,
+      workers,
+      redisPort,
+      isUnguarded = false,
+      hasDefaults = false,
+    } = this.options;
     const isGuarded = design === "fence" && database.name === "PostgreSQL" && !isUnguarded;
     for (const ledger of this.#ledgers) {
       const table = `CREATE TABLE ${ledger} (id INT PRIMARY KEY, balance INT NOT NULL)`;
@@ -78,7 +97,7 @@ export class Bank {
         DESIGN: design,
         DATABASE: database.name,
         DATABASE_PORT: String(toDatabase.port),
-        IDLE_SECONDS: String(IDLE_SECONDS),
+        IDLE_SECONDS: String(hasDefaults ? DEFAULT_IDLE_SECONDS : IDLE_SECONDS),
         PGOPTIONS: workers === "frameworks" ? FRAMEWORK_OPTIONS : "",
         REDIS_PORT: String(toRedis[0]?.port ?? ""),
         REDIS_TTL_MS: String(REDIS_TTL_MS),
@@ -103,7 +122,7 @@ export class Bank {
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     const { violations, errors } = this.journal;
     const { name, database } = this.options;
-    const isMet = await within(WAIT_MS, () => violations.length > 0 || condition());
+    const isMet = await within(HANG_TIMEOUT_MS, () => violations.length > 0 || condition());
     if (violations.length > 0) throw new Error(`${name} on ${database.name}: ${violations.join("\n")}`);
     if (isMet) return;
     const details = [...errors.slice(-10), this.#group?.logs() ?? ""].join("\n");
@@ -156,11 +175,12 @@ export class Bank {
   /** Returns the cables between each pod and its peers. */
   async #startGroup(): Promise<Map<string, Cable[]>> {
     const environments = new Map<string, Record<string, string>>();
+    const { programs, hasDefaults = false } = this.options;
     const group = await LocalGroup.create({
-      size: this.options.programs.length,
-      leaseDuration: `${LEASE_MS}ms`,
-      heartbeatInterval: `${LEASE_MS / 5}ms`,
-      env: (name) => environments.get(name) ?? {},
+      size: programs.length,
+      secure: hasDefaults,
+      defaultTiming: hasDefaults,
+      env: (name) => ({ ...(hasDefaults ? {} : SHORT_LEASE), ...environments.get(name) }),
     });
     this.#group = group;
     const members = await Promise.all(
@@ -180,8 +200,6 @@ export class Bank {
         ...redirectEnv(file),
         TENURE_HTTP_PORT: String(from.api),
         TENURE_PEER_PORT: String(from.peers),
-        // The pauses would otherwise stretch the lease, until every failover took longer than the idle timeout.
-        TENURE_MAX_LEASE_STRETCH: "1",
       });
     }
     await Promise.all(group.names.map((name) => group.startMember(name)));

@@ -13,9 +13,10 @@ export interface Program {
   readonly command: readonly string[];
 }
 
+export type Workers = readonly [python: Program, go: Program, java: Program, typescript: Program];
+
 export interface Programs {
-  /** One worker for the fence of each library. */
-  readonly all: readonly Program[];
+  readonly all: Workers;
   readonly python: Program;
   /** These call `tenure_fence` in the transactions of a framework. They work only in a bank named `billing`. */
   readonly frameworks: readonly Program[];
@@ -24,27 +25,41 @@ export interface Programs {
   readonly released: readonly Program[];
 }
 
-const JAVA_PACKAGES = [
-  "org.postgresql:postgresql:42.7.7",
-  "org.mariadb.jdbc:mariadb-java-client:3.5.3",
-  "org.hibernate.orm:hibernate-core:7.1.8.Final",
-];
+const JAVA_DRIVERS = ["org.postgresql:postgresql:42.7.7", "org.mariadb.jdbc:mariadb-java-client:3.5.3"];
+const HIBERNATE = "org.hibernate.orm:hibernate-core:7.1.8.Final";
 const DRIZZLE = "drizzle-orm@0.45.4";
 
 const run = promisify(execFile);
 const pathOf = (file: string): string => join(import.meta.dirname, file);
 
+/** Builds the workers that use the fence of each library. */
+export async function buildWorkers(directory: string): Promise<Workers> {
+  const [failure, jars] = await Promise.all([
+    installPython(DATABASE_PACKAGES),
+    downloadJars(JAVA_DRIVERS),
+    run("go", ["build", "-buildvcs=false", "-o", directory, "./..."], { cwd: pathOf("go") }),
+  ]);
+  if (failure !== null) throw new Error(`the Python worker ${failure}`);
+  return [
+    { language: "Python", command: [pythonWith(DATABASE_PACKAGES), pathOf("worker.py")] },
+    { language: "Go", command: [join(directory, "bank")] },
+    { language: "Java", command: compileProgram(driverPath("BankWorker.java"), [jars, ...compileLibrary()]) },
+    { language: "TypeScript", command: [process.execPath, pathOf("worker.ts")] },
+  ];
+}
+
 export async function buildPrograms(directory: string): Promise<Programs> {
-  const [[python, django], [go, pgx], [java, jpa], drizzle] = await Promise.all([
-    buildPython(),
-    buildGo(directory),
-    buildJava(),
+  const [all, jpa, drizzle] = await Promise.all([
+    buildWorkers(directory),
+    buildJpa(),
     buildDrizzle(join(directory, "drizzle")),
   ]);
-  const typescript = { language: "TypeScript", command: [process.execPath, pathOf("worker.ts")] };
+  const [python, , , typescript] = all;
+  const django = { language: "Django", command: [pythonWith(DATABASE_PACKAGES), pathOf("stacks/django_worker.py")] };
+  const pgx = { language: "pgx", command: [join(directory, "pgx")] };
   const poller = { language: "poller", command: [process.execPath, pathOf("stacks/poller.ts")] };
   const released = [withRelease(python, "0.8.0", directory), withRelease(typescript, "0.9.0", directory)];
-  return { all: [python, go, java, typescript], python, frameworks: [django, pgx, jpa, drizzle], poller, released };
+  return { all, python, frameworks: [django, pgx, jpa, drizzle], poller, released };
 }
 
 /** Copies the worker's script beside the libraries of a release, which it then imports by their relative path. */
@@ -61,30 +76,9 @@ function withRelease({ language, command }: Program, version: Released, director
   };
 }
 
-async function buildPython(): Promise<readonly [Program, Program]> {
-  const failure = await installPython(DATABASE_PACKAGES);
-  if (failure !== null) throw new Error(`the Python worker ${failure}`);
-  const python = pythonWith(DATABASE_PACKAGES);
-  return [
-    { language: "Python", command: [python, pathOf("worker.py")] },
-    { language: "Django", command: [python, pathOf("stacks/django_worker.py")] },
-  ];
-}
-
-async function buildGo(directory: string): Promise<readonly [Program, Program]> {
-  await run("go", ["build", "-buildvcs=false", "-o", directory, "./..."], { cwd: pathOf("go") });
-  return [
-    { language: "Go", command: [join(directory, "bank")] },
-    { language: "pgx", command: [join(directory, "pgx")] },
-  ];
-}
-
-async function buildJava(): Promise<readonly [Program, Program]> {
-  const classPath = [await downloadJars(JAVA_PACKAGES), ...compileLibrary()];
-  return [
-    { language: "Java", command: compileProgram(driverPath("BankWorker.java"), classPath) },
-    { language: "JPA", command: compileProgram(pathOf("stacks/JpaWorker.java"), classPath) },
-  ];
+async function buildJpa(): Promise<Program> {
+  const classPath = [await downloadJars([...JAVA_DRIVERS, HIBERNATE]), ...compileLibrary()];
+  return { language: "JPA", command: compileProgram(pathOf("stacks/JpaWorker.java"), classPath) };
 }
 
 async function buildDrizzle(directory: string): Promise<Program> {
