@@ -14,6 +14,8 @@ export const PARTS = [...GATE, ...TIMED, "simulation"] as const;
 
 export type Part = (typeof PARTS)[number];
 
+export const isPart = (name: string): name is Part => PARTS.some((part) => part === name);
+
 /** A file belongs to the part of the first row that matches it. */
 const ROWS: readonly (readonly [Part, ...string[]])[] = [
   // Real databases, and one test of real sidecars that judges only the ledger.

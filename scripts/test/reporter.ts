@@ -6,6 +6,7 @@
  */
 import { writeFileSync } from "node:fs";
 import type { Reporter, TestCase, TestModule, TestSuite } from "vitest/node";
+import { monotonicMs } from "./stalls.ts";
 
 export interface SkippedTest {
   readonly name: string;
@@ -14,16 +15,17 @@ export interface SkippedTest {
 }
 
 export interface Failure {
-  readonly project: string;
+  /** Empty for an error outside any test. */
   readonly file: string;
   /**
    * The titles of the enclosing suites and of the test or suite. Null for a failure of the file or outside any test.
    */
   readonly title: readonly string[] | null;
-  /** The messages of the errors. */
-  readonly messages?: readonly string[];
-  /** The file has opted in to retries, and every error of this failure is a timeout (scripts/test/retry.ts). */
-  readonly isRetryable?: true;
+  /** The messages of the errors and of their causes. Those of violations come first. */
+  readonly messages: readonly string[];
+  readonly isViolation: boolean;
+  /** When the test ended, on the monotonic clock. A failure of a suite or a file has no time. */
+  readonly atMs?: number | undefined;
 }
 
 /** The interval in which a test file occupied a worker, including the time to load the file. */
@@ -36,7 +38,6 @@ export interface FileTime {
 
 export interface TestSummary {
   readonly passed: number;
-  readonly failed: number;
   readonly failures: readonly Failure[];
   readonly skipped: readonly SkippedTest[];
   readonly files: readonly FileTime[];
@@ -54,24 +55,24 @@ function titleOf(test: TestCase | TestSuite): readonly string[] {
 
 interface TestError {
   readonly name?: string;
-  readonly message: string;
+  readonly message?: string;
+  readonly cause?: unknown;
+  /** The errors of an AggregateError. */
+  readonly errors?: unknown;
 }
 
-/** A Timeout (test/support/timeout.ts), or vitest's limit for a test. A hook that timed out may be a safety check. */
-function isTimeout({ name }: TestError): boolean {
-  return name === "Timeout" || name === "TestTimeoutError";
+/** Returns the error and all errors that it wraps. */
+function unwrap(error: unknown): readonly TestError[] {
+  if (typeof error !== "object" || error === null) return [];
+  const own: TestError = error;
+  return [own, ...[own.cause, own.errors].flat().flatMap(unwrap)];
 }
 
-function failureOf(module: TestModule, title: Failure["title"], errors: readonly TestError[]): Failure {
-  const isRetryable = "retryTimeouts" in module.meta() && errors.length > 0 && errors.every(isTimeout);
-  const messages = errors.map(({ message }) => message);
-  return {
-    project: module.project.name,
-    file: module.relativeModuleId,
-    title,
-    messages,
-    ...(isRetryable && { isRetryable }),
-  };
+function failureOf(file: string, title: Failure["title"], errors: readonly unknown[]): Failure {
+  const all = errors.flatMap(unwrap);
+  const violations = all.filter(({ name }) => name === "Violation");
+  const messages = [...new Set([...violations, ...all].flatMap(({ message }) => message ?? []))];
+  return { file, title, messages, isViolation: violations.length > 0 };
 }
 
 /** Vitest reports a test as skipped when a `beforeAll` above it has failed. That failure is counted instead. */
@@ -79,45 +80,56 @@ function isInFailedSuite({ parent }: TestCase | TestSuite): boolean {
   return parent.errors().length > 0 || (parent.type === "suite" && isInFailedSuite(parent));
 }
 
-/** Summarizes a finished run. */
-function summarize(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): Omit<TestSummary, "files"> {
-  let passed = 0;
-  const failures: Failure[] = [];
-  const skipped: SkippedTest[] = [];
-  for (const module of modules) {
-    const failuresBefore = failures.length;
-    for (const test of module.children.allTests()) {
-      const result = test.result();
-      if (result.state === "passed") passed += 1;
-      else if (result.state !== "skipped") failures.push(failureOf(module, titleOf(test), result.errors ?? []));
-      else if (!isInFailedSuite(test)) skipped.push({ name: nameOf(test), reason: result.note ?? null });
-    }
-    for (const suite of module.children.allSuites()) {
-      if (suite.errors().length > 0) failures.push(failureOf(module, titleOf(suite), suite.errors()));
-    }
-    const isUnexplained = module.state() === "failed" && failures.length === failuresBefore;
-    if (module.errors().length > 0 || isUnexplained) failures.push(failureOf(module, null, module.errors()));
-  }
-  for (const { message } of unhandledErrors) failures.push({ project: "", file: "", title: null, messages: [message] });
-  return { passed, failed: failures.length, failures, skipped };
-}
-
 export default class SummaryReporter implements Reporter {
   readonly #startsMs = new Map<string, number>();
+  readonly #endsMs = new Map<string, number>();
   readonly #files: FileTime[] = [];
 
   onTestModuleQueued({ id }: TestModule): void {
-    this.#startsMs.set(id, performance.now());
+    this.#startsMs.set(id, monotonicMs());
+  }
+
+  onTestCaseResult({ id }: TestCase): void {
+    this.#endsMs.set(id, monotonicMs());
   }
 
   onTestModuleEnd({ id, project, relativeModuleId: file }: TestModule): void {
-    const endMs = performance.now();
+    const endMs = monotonicMs();
     this.#files.push({ project: project.name, file, startMs: this.#startsMs.get(id) ?? endMs, endMs });
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly TestError[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+    const tests = modules.flatMap(({ children }) => [...children.allTests()]);
+    const summary: TestSummary = {
+      passed: tests.filter((test) => test.result().state === "passed").length,
+      failures: [
+        ...modules.flatMap((module) => this.#failuresOf(module)),
+        ...unhandledErrors.map((error) => failureOf("", null, [error])),
+      ],
+      skipped: tests.flatMap((test) => {
+        const result = test.result();
+        if (result.state !== "skipped" || isInFailedSuite(test)) return [];
+        return [{ name: nameOf(test), reason: result.note ?? null }];
+      }),
+      files: this.#files,
+    };
     const path = process.env["TEST_SUMMARY_FILE"];
-    const summary: TestSummary = { ...summarize(modules, unhandledErrors), files: this.#files };
     if (path !== undefined) writeFileSync(path, JSON.stringify(summary));
+  }
+
+  #failuresOf(module: TestModule): readonly Failure[] {
+    const file = module.relativeModuleId;
+    const failures: Failure[] = [];
+    for (const test of module.children.allTests()) {
+      const { state, errors = [] } = test.result();
+      if (state === "passed" || state === "skipped") continue;
+      failures.push({ ...failureOf(file, titleOf(test), errors), atMs: this.#endsMs.get(test.id) });
+    }
+    for (const suite of module.children.allSuites()) {
+      if (suite.errors().length > 0) failures.push(failureOf(file, titleOf(suite), suite.errors()));
+    }
+    const isUnexplained = module.state() === "failed" && failures.length === 0;
+    if (module.errors().length > 0 || isUnexplained) failures.push(failureOf(file, null, module.errors()));
+    return failures;
   }
 }

@@ -11,7 +11,9 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs"
 import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
-const ROOT = dirname(dirname(import.meta.dirname));
+export const ROOT = dirname(dirname(import.meta.dirname));
+/** The script that runs a command on a new cluster, or without one if the host cannot start it. */
+export const CLUSTER = "test/cluster/machine/cluster";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 export interface Program {

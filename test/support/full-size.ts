@@ -1,4 +1,4 @@
-/** Some tests are smaller by default, to keep CI short. The nightly workflow runs them at their full size. */
+/** Some tests are smaller by default. The nightly workflow runs them at their full size. */
 export const IS_FULL_SIZE = process.env["TEST_FULL_SIZE"] === "true";
 
 /** The releases to test against: by default, only the oldest and the latest. */

@@ -1,17 +1,17 @@
 /**
  * Tests the result of `npm test`: its machine-readable last line, and that no kind of failure is reported as success.
  */
-import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { closingLine, failureLines, timeLines } from "../../scripts/test/report.ts";
+import type { Failure, SkippedTest, TestSummary } from "../../scripts/test/reporter.ts";
 import { countByReason, isAllowedInCi, reasonOf } from "../../scripts/test/skips.ts";
-import { closingLine, evaluateRun, failureLines, type Outcome } from "../../scripts/test/main.ts";
-import type { SkippedTest, TestSummary } from "../../scripts/test/reporter.ts";
+import { judge, type Outcome } from "../../scripts/test/verdict.ts";
 import { ROOT } from "./support/tree.ts";
+import { summaryOfTests } from "./support/vitest-run.ts";
 
-const TESTS: Readonly<Record<string, string>> = {
+const TESTS = {
   mixed: `
     it("passes", () => { expect(1).toBe(1); });
     it("fails", () => { expect(1).toBe(2); });
@@ -27,67 +27,43 @@ const TESTS: Readonly<Record<string, string>> = {
   `,
 };
 
+const failure = (file: string, ...messages: readonly string[]): Failure => {
+  return { file, title: null, messages, isViolation: false };
+};
+
 describe("SummaryReporter", () => {
-  let directory = "";
-
-  const run = (name: string): TestSummary => {
-    const file = join(directory, `${name}.json`);
-    const reporter = `--reporter=${join(ROOT, "scripts", "test", "reporter.ts")}`;
-    const vitest = join(ROOT, "node_modules", "vitest", "vitest.mjs");
-    spawnSync(process.execPath, [vitest, "run", reporter, name], {
-      cwd: directory,
-      env: { ...process.env, TEST_SUMMARY_FILE: file },
-    });
-    // The reporter under test wrote this file, and the assertions below check its fields.
-    return JSON.parse(readFileSync(file, "utf8")) as TestSummary;
-  };
-
-  beforeAll(() => {
-    directory = mkdtempSync(join(tmpdir(), "tenure-closing-"));
-    symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
-    mkdirSync(join(directory, "test"));
-    for (const [name, text] of Object.entries(TESTS)) {
-      writeFileSync(join(directory, "test", `${name}.test.mjs`), `import { expect, it } from "vitest";\n${text}`);
-    }
-  });
-
-  afterAll(() => {
-    rmSync(directory, { recursive: true });
-  });
-
   it("counts passed, failed and skipped tests, with the reason for each skip", () => {
-    const summary = run("mixed");
+    const summary = summaryOfTests(TESTS.mixed);
     expect(summary).toEqual({
       passed: 1,
-      failed: 1,
       failures: [
         {
-          project: "",
-          file: "test/mixed.test.mjs",
+          file: "some.test.mjs",
           title: ["fails"],
           messages: [expect.stringContaining("1 to be 2")],
+          isViolation: false,
+          atMs: expect.any(Number) as number,
         },
       ],
       skipped: [
-        { name: "test/mixed.test.mjs > skips itself", reason: "no nft here" },
-        { name: "test/mixed.test.mjs > cuts the wire (needs nft)", reason: null },
+        { name: "some.test.mjs > skips itself", reason: "no nft here" },
+        { name: "some.test.mjs > cuts the wire (needs nft)", reason: null },
       ],
-      files: [expect.objectContaining({ project: "", file: "test/mixed.test.mjs" })],
+      files: [expect.objectContaining({ project: "process", file: "some.test.mjs" })],
     });
     expect(summary.files.map(({ startMs, endMs }) => endMs > startMs)).toEqual([true]);
     expect(summary.skipped.map(reasonOf)).toEqual(["no nft here", "needs nft"]);
   });
 
   it("counts a file that cannot be loaded", () => {
-    expect(run("broken")).toMatchObject({
+    expect(summaryOfTests(TESTS.broken)).toMatchObject({
       passed: 0,
-      failed: 1,
-      failures: [{ file: "test/broken.test.mjs", title: null }],
+      failures: [{ file: "some.test.mjs", title: null }],
     });
   });
 
   it("counts an error outside of any test", () => {
-    expect(run("stray")).toMatchObject({ passed: 1, failed: 1, failures: [{ file: "", title: null }] });
+    expect(summaryOfTests(TESTS.stray)).toMatchObject({ passed: 1, failures: [{ file: "", title: null }] });
   });
 });
 
@@ -119,14 +95,8 @@ describe("closing line", () => {
     skipped,
     seconds: 1,
   });
-  const summary: TestSummary = {
-    passed: 5,
-    failed: 0,
-    failures: [],
-    skipped: [{ name: "a", reason: null }],
-    files: [],
-  };
-  const info = { name: "tests", succeeded: true, byName: false, minTests: 1, seconds: 1 };
+  const summary: TestSummary = { passed: 5, failures: [], skipped: [{ name: "a", reason: null }], files: [] };
+  const info = { name: "tests", succeeded: true, byName: false, seconds: 1, stalls: [] };
 
   it.each([
     [[step(1, 0, 0), step(7, 0, 0)], "8 passed, 0 failed"],
@@ -136,26 +106,25 @@ describe("closing line", () => {
     expect(closingLine(outcomes)).toBe(expected);
   });
 
-  it("counts a failure if vitest fails, writes no summary or runs too few tests", () => {
-    expect(evaluateRun(summary, info).outcome).toEqual({ name: "tests", passed: 5, failed: 0, skipped: 1, seconds: 1 });
-    expect(evaluateRun(summary, { ...info, succeeded: false }).outcome.failed).toBe(1);
-    expect(evaluateRun(null, info).outcome.failed).toBe(1);
-    expect(evaluateRun({ ...summary, passed: 0, skipped: [] }, info).outcome.failed).toBe(1);
-    expect(evaluateRun(summary, { ...info, minTests: 6 }).outcome.failed).toBe(0);
-    expect(evaluateRun(summary, { ...info, minTests: 7 }).outcome.failed, "fewer tests than the minimum").toBe(1);
-    expect(evaluateRun({ ...summary, failed: 2 }, { ...info, succeeded: false }).outcome.failed).toBe(2);
+  it("counts a failure if vitest fails, writes no summary or runs no test", () => {
+    expect(judge(summary, info).outcome).toEqual({ name: "tests", passed: 5, failed: 0, skipped: 1, seconds: 1 });
+    expect(judge(summary, { ...info, succeeded: false }).outcome.failed).toBe(1);
+    expect(judge(null, info).outcome.failed).toBe(1);
+    expect(judge({ ...summary, passed: 0, skipped: [] }, info).outcome.failed).toBe(1);
+    const failures = [failure(""), failure("")];
+    expect(judge({ ...summary, failures }, { ...info, succeeded: false }).outcome.failed).toBe(2);
   });
 
   it("does not count tests that a name pattern excluded as skipped", () => {
-    expect(evaluateRun(summary, { ...info, byName: true }).outcome.skipped).toBe(0);
+    expect(judge(summary, { ...info, byName: true }).outcome.skipped).toBe(0);
   });
 });
 
 describe("the end of the output", () => {
   it("names each failure with its message", () => {
     const failures = [
-      { project: "fast", file: "a.test.ts", title: ["a pod", "holds"], messages: ["expected 1\nreceived 2"] },
-      { project: "", file: "", title: null, messages: ["socket hang up"] },
+      { ...failure("a.test.ts", "expected 1\nreceived 2"), title: ["a pod", "holds"] },
+      failure("", "socket hang up"),
     ];
     expect(failureLines(failures)).toEqual([
       "\nFAILED: a.test.ts > a pod > holds",
@@ -167,8 +136,24 @@ describe("the end of the output", () => {
 
   it("keeps the cause that follows a long command line or a long output", () => {
     const messages = [`Command failed: ${"x".repeat(5_000)}\nError: not ready`, `${"ok\n".repeat(5_000)}1 failed`];
-    const [, command, output] = failureLines([{ project: "", file: "", title: null, messages }]);
+    const [, command, output] = failureLines([failure("", ...messages)]);
     expect(command).toMatch(/^ {2}Command failed: .{0,400}\n {2}Error: not ready$/u);
     expect(output).toMatch(/^.{0,6000}1 failed$/su);
+  });
+
+  it("reports the elapsed time and the ten slowest files of each part", () => {
+    const overlapping = Array.from({ length: 12 }, (_, index) => ({
+      project: "cluster",
+      file: `${index}.test.ts`,
+      startMs: 5_000,
+      endMs: 5_000 + index * 1_000,
+    }));
+    const later = { project: "nodes", file: "later.test.ts", startMs: 16_000, endMs: 17_000 };
+    expect(timeLines([...overlapping, later]).map((line) => line.trim())).toEqual([
+      "cluster took 11 s; its slowest files:",
+      ...[11, 10, 9, 8, 7, 6, 5, 4, 3, 2].map((index) => `${index} s  ${index}.test.ts`),
+      "nodes took 1 s; its slowest files:",
+      "1 s  later.test.ts",
+    ]);
   });
 });

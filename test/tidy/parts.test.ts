@@ -1,11 +1,14 @@
-/** Tests that CI runs every test file exactly once, whether it runs as a whole or in parts. */
+/** Tests which files the gate, the full run, the parts and the run for a change select. */
 import { execFileSync, spawnSync } from "node:child_process";
-import { globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { beforeAll, describe, expect, it } from "vitest";
-import { parse } from "yaml";
-import { PARTS, stagesOf, timeLines } from "../../scripts/test/main.ts";
-import { ROOT } from "./support/tree.ts";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { pathsChangedSince, testsFor } from "../../scripts/test/areas.ts";
+import { planOf } from "../../scripts/test/plan.ts";
+import { readKillers } from "../mutants/killers.ts";
+import { filesOf, GATE, PARTS } from "../parts.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { readTree, ROOT } from "./support/tree.ts";
 
 interface ListedFile {
   readonly file: string;
@@ -20,12 +23,10 @@ describe("the test files", () => {
     listed = JSON.parse(execFileSync(process.execPath, list, { cwd: ROOT, encoding: "utf8" })) as ListedFile[];
   });
 
-  function filesOf(option: string): readonly string[] {
-    const selections = stagesOf([option])
-      .flat(2)
-      .flatMap(({ args }) => args);
-    return selections
-      .flatMap((selection) => listed.filter(({ projectName }) => selection === `--project=${projectName}`))
+  function selectedBy(...options: readonly string[]): readonly string[] {
+    return planOf(options)
+      .stages.flat()
+      .flatMap(({ args }) => listed.filter(({ projectName }) => args.includes(`--project=${projectName}`)))
       .map(({ file }) => relative(ROOT, file));
   }
 
@@ -37,35 +38,88 @@ describe("the test files", () => {
     const contracts = globSync("test/contract/**/*.contract.ts", { cwd: ROOT }).filter(
       (file) => !tests.includes(file.replace(".contract.ts", ".test.ts")),
     );
-    expect(options.flatMap(filesOf).toSorted()).toEqual([...tests, ...contracts].toSorted());
+    expect(options.flatMap((option) => selectedBy(option)).toSorted()).toEqual([...tests, ...contracts].toSorted());
+  });
+
+  it("of the gate include those of `npm test`, and its static checks", () => {
+    expect(selectedBy("--gate").toSorted()).toEqual(GATE.flatMap(filesOf).toSorted());
+    expect(selectedBy("--gate")).toEqual(expect.arrayContaining([...selectedBy()]));
+    expect(planOf(["--gate"]).hasStaticChecks).toBe(true);
+  });
+
+  it("of the gate kill every mutant but one, which needs real sockets", () => {
+    const gate = selectedBy("--gate");
+    const files = [...readKillers().values()].map((killer) => ("seed" in killer ? `seed ${killer.seed}` : killer.file));
+    expect(files.filter((file) => file !== "seed 1" && !gate.includes(file))).toEqual([
+      "test/unit/adapters/transport/backpressure.test.ts",
+    ]);
   });
 });
 
-it("the test workflow runs every part", () => {
-  const workflow: unknown = parse(readFileSync(join(ROOT, ".github", "workflows", "test.yml"), "utf8"));
-  expect(workflow).toHaveProperty("jobs.part.strategy.matrix.part", PARTS);
+describe("the run for a change", () => {
+  it.each([
+    ["src/adapters/transport/acceptor.ts", "test/unit/adapters/transport/keepalive.test.ts"],
+    ["src/features/rollouts/trials.ts", "test/simulation/rollouts/random.test.ts"],
+    ["src/main.ts", "test/process/configuration.test.ts"],
+    ["charts/tenure/values.yaml", "test/chart/api-server-singleton.test.ts"],
+    ["Dockerfile", "test/cluster/reboot.test.ts"],
+    ["clients/go/cmd/tenure-run/main.go", "test/process/tenure-run-stopping.test.ts"],
+    ["clients/java/client/src/main/java/tenure/Fence.java", "test/bank/bank.test.ts"],
+    ["test/process/drain.test.ts", "test/process/drain.test.ts"],
+    ["test/cluster/support/group.ts", "test/cluster/install.test.ts"],
+  ])("of %s includes %s", (path, test) => {
+    expect([...testsFor([path])]).toContain(test);
+  });
+
+  it("has tests for every file of the product", () => {
+    const product = /^(?:src|clients|charts|manifests|sql|examples|demo|playground)\/(?!.*\.md$)/u;
+    const directories = new Map([...readTree().keys()].map((path) => [path.split("/", 2).join("/"), path]));
+    const paths = [...directories.values()].filter((path) => product.test(path));
+    expect(paths.length).toBeGreaterThan(30);
+    expect(paths.filter((path) => testsFor([path]).size === 0)).toEqual([]);
+  });
+
+  it("repeats nothing of the gate", () => {
+    expect([...testsFor(["README.md", "test/bank/gate.test.ts", "test/unit/deleted.test.ts"])]).toEqual([]);
+  });
+
+  it("covers committed, uncommitted, untracked and renamed files", async () => {
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const git = (...args: readonly string[]): unknown =>
+      execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], {
+        cwd: directory.path,
+      });
+    const write = (name: string, text = name): void => writeFileSync(join(directory.path, name), text);
+    const commit = (): unknown => [git("add", "."), git("commit", "--quiet", "--no-gpg-sign", "--message=test")];
+    git("init", "--quiet");
+    for (const name of ["same", "edited", "old"]) write(name);
+    commit();
+    renameSync(join(directory.path, "old"), join(directory.path, "new"));
+    commit();
+    write("edited", "changed");
+    write("größe");
+    expect(pathsChangedSince("HEAD~", directory.path)).toEqual(["edited", "new", "old", "größe"]);
+    expect(() => pathsChangedSince("typo", directory.path)).toThrow("typo");
+  });
 });
 
-it.for([["unit"], ["fast process"], ["fast", "process"]])(".ci/run lists the parts for bad arguments %#", (args) => {
-  // Without any programs on PATH, a script that accepts the arguments cannot start a second CI run.
-  const env = { PATH: "/nonexistent" };
-  const { status, stderr } = spawnSync("/bin/bash", [join(ROOT, ".ci", "run"), ...args], { env, encoding: "utf8" });
-  expect(stderr).toBe(`unknown part: ${args.join(" ")}; expected no argument, or one of: ${PARTS.join(" ")}\n`);
-  expect(status).toBe(2);
+describe("invalid arguments", () => {
+  it.for([["--part=unit"], ["--changed"], ["--gate", "--all"], ["drain", "--all"]])("of npm test: %s", (options) => {
+    expect(() => planOf(options)).toThrow("usage: npm test");
+  });
+
+  it.for([["unit"], ["fast building"], ["fast", "process"], ["changed"], [""]])("of .ci/run: %s", (args) => {
+    // Without any programs on PATH, a script that accepts the arguments cannot start a second CI run.
+    const env = { PATH: "/nonexistent" };
+    const { status, stderr } = spawnSync("/bin/bash", [join(ROOT, ".ci", "run"), ...args], { env, encoding: "utf8" });
+    expect(stderr).toBe(
+      `unknown arguments: ${args.join(" ")}; expected none, 'changed COMMIT', 'full', or one of: ${PARTS.join(" ")}\n`,
+    );
+    expect(status).toBe(2);
+  });
 });
 
-it("a run reports the elapsed time and the ten slowest files of each part", () => {
-  const overlapping = Array.from({ length: 12 }, (_, index) => ({
-    project: "cluster",
-    file: `${index}.test.ts`,
-    startMs: 5_000,
-    endMs: 5_000 + index * 1_000,
-  }));
-  const later = { project: "nodes", file: "later.test.ts", startMs: 16_000, endMs: 17_000 };
-  expect(timeLines([...overlapping, later]).map((line) => line.trim())).toEqual([
-    "cluster took 11 s; its slowest files:",
-    ...[11, 10, 9, 8, 7, 6, 5, 4, 3, 2].map((index) => `${index} s  ${index}.test.ts`),
-    "nodes took 1 s; its slowest files:",
-    "1 s  later.test.ts",
-  ]);
+it(".ci/run installs the tools of the gate for the gate's parts", () => {
+  expect(readFileSync(join(ROOT, ".ci", "run"), "utf8")).toContain(`\ngate=(${GATE.join(" ")})\n`);
 });

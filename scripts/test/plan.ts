@@ -1,0 +1,72 @@
+/** Translates the arguments of `npm test` into the vitest runs that they request. */
+import { filesOf, GATE, isPart, type Part, PARTS } from "../../test/parts.ts";
+import { pathsChangedSince, testsFor } from "./areas.ts";
+import { ROOT } from "./spawn.ts";
+
+/** One vitest process. */
+export interface Tests {
+  readonly name: string;
+  /** The arguments for vitest. */
+  readonly args: readonly string[];
+  readonly needsCluster?: boolean;
+}
+
+export interface Plan {
+  readonly hasStaticChecks: boolean;
+  /** Stages run in order, and the vitest processes of a stage run concurrently. */
+  readonly stages: readonly (readonly Tests[])[];
+  readonly hasFreshSeeds?: true;
+  /** Whether .ci/run has installed the tools for this run, so that no test may be skipped for lack of one. */
+  readonly hasTools?: true;
+}
+
+const USAGE = `usage: npm test -- [FILTER... | --gate | --all | --changed=COMMIT | --part=<${PARTS.join("|")}>]`;
+
+/** The parts that measure real time have the machine to themselves. Those in one row can share its workers. */
+const AFTER_GATE: readonly (readonly Part[])[] = [
+  ["sockets"],
+  ["process", "clients"],
+  ["cluster", "nodes"],
+  ["extended"],
+  ["capacity"],
+  ["simulation"],
+];
+
+function testsOf(parts: readonly Part[], files: readonly string[] = []): Tests {
+  return {
+    name: parts.join("+"),
+    args: [...parts.map((part) => `--project=${part}`), ...files],
+    needsCluster: parts.includes("cluster") || parts.includes("nodes"),
+  };
+}
+
+/** The tests on real databases mostly wait, so they run beside the others. */
+const GATE_STAGE = [testsOf(GATE.filter((part) => part !== "fence")), testsOf(["fence"])];
+
+function stagesFor(files: ReadonlySet<string>): Plan["stages"] {
+  return AFTER_GATE.flatMap((parts) => {
+    const own = parts.flatMap(filesOf).filter((file) => files.has(file));
+    return own.length === 0 ? [] : [[testsOf(parts, own)]];
+  });
+}
+
+/** Throws if the arguments are invalid. */
+export function planOf(options: readonly string[]): Plan {
+  const [first = "", ...others] = options;
+  if (options.length === 0) return { hasStaticChecks: true, stages: [[testsOf(["fast"])]] };
+  if (!options.some((option) => /^--(?:gate|all|changed|part)\b/u.test(option))) {
+    return { hasStaticChecks: false, stages: [[{ name: "tests", args: options }]] };
+  }
+  if (others.length > 0) throw new Error(USAGE);
+  if (first === "--gate") return { hasStaticChecks: true, stages: [GATE_STAGE], hasTools: true };
+  if (first === "--all") {
+    const stages = [GATE_STAGE, ...AFTER_GATE.map((parts) => [testsOf(parts)])];
+    return { hasStaticChecks: true, stages, hasFreshSeeds: true, hasTools: true };
+  }
+  const [, name, value = ""] = /^--(changed|part)=(.+)$/u.exec(first) ?? [];
+  if (name === "changed") {
+    return { hasStaticChecks: false, stages: stagesFor(testsFor(pathsChangedSince(value, ROOT))), hasTools: true };
+  }
+  if (!isPart(value)) throw new Error(USAGE);
+  return { hasStaticChecks: value === "fast", stages: [[testsOf([value])]], hasTools: true };
+}
