@@ -11,7 +11,7 @@ concurrency: release-${{ github.ref }}
 
 jobs:
   test:
-    uses: ./.github/workflows/test.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
+    uses: ./.github/workflows/full.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
 
   # Runs the compilers and their dependencies, and therefore has no credentials. It uses no cache, which another
   # workflow could have written.

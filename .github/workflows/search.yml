@@ -1,4 +1,4 @@
-# Searches for faults that the fixed seeds of the test workflow miss. A failure prints the seed or the mutant; see
+# Searches for faults that the samples of the test suite miss. A failure prints the seed or the mutant; see
 # docs/internals/verification.md.
 name: search
 on:
@@ -78,21 +78,6 @@ jobs:
           LEASE_MS=1500 "$RUNNER_TEMP/maelstrom/maelstrom" test -w ${{ matrix.workload }}
           --bin "$PWD/test/maelstrom/node" --node-count 3 --concurrency 6n --rate 20 --time-limit 100
           --latency 10 --latency-dist exponential --nemesis partition --nemesis-interval 5
-
-  # The test workflow again, with every released version and every seed of the samples.
-  full-size:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 180
-    steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: { node-version: 24, cache: npm }
-      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
-        with: { go-version: "1.26", cache: false }
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
-        with: { init-shell: none }
-      - run: sudo env "PATH=$PATH" TEST_FULL_SIZE=true .ci/run
 
   mutants:
     runs-on: ubuntu-24.04
