@@ -8,12 +8,14 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
+import { waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
 import { FEWER_COLLECTIONS } from "./support/go-runtime.ts";
 import { at, type KubeObject, needs, podSpecOf, ROOT, sidecarOf } from "./support/helm.ts";
 import { installCommand, recipe } from "./support/recipes.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const SERVER = ["etcd", "kube-apiserver"] as const;
 const POLL_MS = 200;
@@ -42,11 +44,13 @@ const POLICY = {
   ],
 };
 
+const defer = cleanUpAfterAll();
 let api: ApiServer;
 
 beforeAll(async () => {
   if (toolSkipReason(...SERVER) !== null) return;
   api = await ApiServer.start(["--disable-admission-plugins=ServiceAccount"]);
+  defer(() => api.stop());
   const specs = {
     ValidatingAdmissionPolicy: POLICY,
     ValidatingAdmissionPolicyBinding: { policyName: "strict", validationActions: ["Deny"] },
@@ -55,10 +59,6 @@ beforeAll(async () => {
     const object = { apiVersion: "admissionregistration.k8s.io/v1", kind, metadata: { name: "strict" }, spec };
     expect(await api.create(object, "", { dryRun: false })).toMatchObject({ status: 201 });
   }
-});
-
-afterAll(async () => {
-  if (toolSkipReason(...SERVER) === null) await api.stop();
 });
 
 async function read(path: string): Promise<KubeObject> {
@@ -115,7 +115,7 @@ class Shell {
         const { body } = await api.create(probe, this.#namespace, { dryRun: true });
         expect(body.includes(REJECTION), body).toBe(probe.kind === kind);
       };
-      await vi.waitFor(expectVerdict, { timeout: 30_000, interval: POLL_MS });
+      await waitFor(expectVerdict);
     }
   }
 

@@ -4,12 +4,14 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
+import { waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
 import { at, CHART, podOf, render, Rendering, ROOT } from "./support/helm.ts";
 import { AWKWARD_TEXT, optionsOf } from "./support/run-options.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const NAMESPACE = "shop";
 const FLAGS = [
@@ -135,6 +137,7 @@ const skipReason = toolSkipReason("helm", "etcd", "kube-apiserver");
 describe.skipIf(skipReason !== null)(
   `the chart, the policy and the command${skipReason ? ` (${skipReason})` : ""}`,
   () => {
+    const defer = cleanUpAfterAll();
     let server: ApiServer;
 
     async function admit(template: unknown): Promise<object> {
@@ -174,6 +177,7 @@ describe.skipIf(skipReason !== null)(
 
     beforeAll(async () => {
       server = await ApiServer.start(FLAGS);
+      defer(() => server.stop());
       await server.request("POST", "/api/v1/namespaces", { metadata: { name: NAMESPACE } });
       await server.request("POST", `/api/v1/namespaces/${NAMESPACE}/serviceaccounts`, {
         metadata: { name: "default" },
@@ -192,10 +196,8 @@ describe.skipIf(skipReason !== null)(
         );
       }
       // The API server loads policies and their parameters asynchronously.
-      await vi.waitFor(() => admit(forPolicy({ group: "tuned" })), { timeout: 50_000, interval: 250 });
-    }, 240_000);
-
-    afterAll(() => server.stop());
+      await waitFor(() => admit(forPolicy({ group: "tuned" })));
+    });
 
     it.each(PROGRAMS)("agree on %s", async (_, program) => {
       const pod = await admit(podOf((await fromCommand(program)).get("Deployment")));

@@ -1,23 +1,24 @@
 /** Runs the Kubernetes recipe of docs/guides/fencing-tokens.md against a real kube-apiserver. */
 import { randomUUID } from "node:crypto";
-import { afterAll, beforeAll, describe } from "vitest";
+import { beforeAll, describe } from "vitest";
 import { claim, type Send, write } from "../../examples/store/kubernetes-store.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { conditionalWriteContract, fencingContract, type Recipe } from "../support/fencing-contract.ts";
 import { ApiServer } from "./support/api-server.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const noApiServer = toolSkipReason("etcd", "kube-apiserver");
 
 describe.skipIf(noApiServer !== null)(`the Kubernetes recipe${noApiServer === null ? "" : ` (${noApiServer})`}`, () => {
   const CONFIG_MAPS = "/api/v1/namespaces/store/configmaps";
+  const defer = cleanUpAfterAll();
   let server: ApiServer;
 
   beforeAll(async () => {
     server = await ApiServer.start();
+    defer(() => server.stop());
     await server.request("POST", "/api/v1/namespaces", { metadata: { name: "store" } });
-  }, 180_000);
-
-  afterAll(() => server.stop());
+  });
 
   async function create(beforePut?: () => Promise<void>): Promise<Recipe> {
     const send: Send = async (method, path, body) => {

@@ -6,7 +6,7 @@
  */
 import { copyFile, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it, vi } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { openKubernetesGroupLease } from "../../src/adapters/group-lease-store/kubernetes.ts";
 import { connectToKubernetes } from "../../src/adapters/kubernetes/api.ts";
@@ -16,7 +16,9 @@ import { updateLeaderService } from "../../src/adapters/kubernetes/leader-servic
 import { groupLeaseContract } from "../contract/group-lease.contract.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const NAME = "app-tenure";
 const NAMESPACE = "test";
@@ -61,11 +63,13 @@ const OBJECTS = [
 const missingTools = toolSkipReason("etcd", "kube-apiserver");
 
 describe.skipIf(missingTools !== null)(`a real API server${missingTools === null ? "" : ` (${missingTools})`}`, () => {
+  const defer = cleanUpAfterAll();
   let server: ApiServer;
   let pod: TemporaryDirectory;
 
   beforeAll(async () => {
     server = await ApiServer.start();
+    defer(() => server.stop());
     for (const object of OBJECTS) {
       expect(await server.create(object, NAMESPACE, { dryRun: false })).toMatchObject({ status: 201 });
     }
@@ -73,6 +77,8 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     const { body } = await server.request("POST", `${account}/token`, { spec: {} });
     const { status } = JSON.parse(body) as { readonly status: { readonly token: string } };
     pod = await createTemporaryDirectory();
+    defer(() => pod.remove());
+    defer(() => vi.unstubAllEnvs());
     const directory = join(pod.path, "var/run/secrets/kubernetes.io/serviceaccount");
     await mkdir(directory, { recursive: true });
     await writeFile(join(directory, "token"), status.token);
@@ -80,12 +86,6 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     await copyFile(join(server.directory, "certificates", "apiserver.crt"), join(directory, "ca.crt"));
     vi.stubEnv("KUBERNETES_SERVICE_HOST", "127.0.0.1");
     vi.stubEnv("KUBERNETES_SERVICE_PORT", String(server.port));
-  }, 180_000);
-
-  afterAll(async () => {
-    vi.unstubAllEnvs();
-    await server.stop();
-    await pod.remove();
   });
 
   groupLeaseContract("with the sidecar's permissions", async () => {
@@ -109,7 +109,7 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
   });
 
   it("lets the leader label its pod and point the Service at it", async () => {
-    const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
+    const connected = connectToKubernetes({ timeoutMs: WAIT_TIMEOUT_MS, root: pod.path });
     const update = (name: string, token: number | null): Promise<void> =>
       updateLeaderService({ api: () => connected, name: "app-leader", pod: name, token: () => token });
     const read = async (path: string): Promise<unknown> =>
@@ -126,7 +126,7 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
   });
 
   it("lets the leader mark and unmark its pod, but not another pod with the same name", async () => {
-    const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
+    const connected = connectToKubernetes({ timeoutMs: WAIT_TIMEOUT_MS, root: pod.path });
     const read = async (): Promise<{ readonly uid: string }> => {
       const { body } = await server.request("GET", `/api/v1/namespaces/${NAMESPACE}/pods/${DEPLOYMENT_POD}`);
       return (JSON.parse(body) as { readonly metadata: { readonly uid: string } }).metadata;
@@ -160,15 +160,15 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
       const role = `/apis/${RBAC}/v1/namespaces/${NAMESPACE}/roles/${NAME}`;
       expect(await server.request("PUT", role, { metadata: { name: NAME }, rules })).toMatchObject({ status: 200 });
     };
-    const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
+    const connected = connectToKubernetes({ timeoutMs: WAIT_TIMEOUT_MS, root: pod.path });
     const options = { api: () => connected, name: "app-leader", pod: name };
     let token = 100;
     const update = (): Promise<void> => updateLeaderService({ ...options, token: () => ++token });
     // The API server applies RBAC changes asynchronously.
     await grant("pods/log");
-    await vi.waitFor(() => expect(update()).rejects.toThrow("pods/status"), 30_000);
+    await waitFor(() => expect(update()).rejects.toThrow("pods/status"));
     await grant("pods");
-    await vi.waitFor(update, 30_000);
+    await waitFor(update);
     const labeled: unknown = JSON.parse((await server.request("GET", `${pods}/${name}`)).body);
     expect(labeled).toHaveProperty("metadata.labels", { "tenure/member": name });
   });
@@ -177,7 +177,7 @@ describe.skipIf(missingTools !== null)(`a real API server${missingTools === null
     const lease = await openKubernetesGroupLease({ name: NAME, group: "app", root: pod.path });
     const record = { groupId: "0".repeat(32), tokenBase: 0, isReleased: false, durationMs: 15_000 };
     await lease.write({ ...record, leader: null, holder: null }, null);
-    const connected = connectToKubernetes({ timeoutMs: 10_000, root: pod.path });
+    const connected = connectToKubernetes({ timeoutMs: WAIT_TIMEOUT_MS, root: pod.path });
     const options = { api: () => connected, lease: NAME, pod: "app-0", isVacant: () => true };
     vi.useFakeTimers({ toFake: ["Date"], now: Date.now() });
     await new ElectionEvents({ ...options, token: () => 5 }).update();

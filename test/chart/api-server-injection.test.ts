@@ -4,11 +4,13 @@
  * `npm run test:apiserver` installs the API server and runs these tests. CI always runs them.
  */
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
+import { waitFor } from "../support/timeout.ts";
 import { type ApiResponse, ApiServer } from "./support/api-server.ts";
 import { at, CHART, environmentOf, type KubeObject, ROOT } from "./support/helm.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const NAMESPACE = "shop";
 const RBAC = "rbac.authorization.k8s.io";
@@ -18,8 +20,6 @@ const FLAGS = [
   "--feature-gates=MutatingAdmissionPolicy=true",
   "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
 ];
-/** The API server loads policies, their parameters and RBAC changes asynchronously. */
-const EVENTUALLY = { timeout: 50_000, interval: 250 };
 const NEGATIVES = ["false", "False", "no", "off", "0"];
 
 interface PodOptions {
@@ -56,6 +56,7 @@ const parse = ({ body }: ApiResponse): unknown => JSON.parse(body);
 const skipReason = toolSkipReason("helm", "etcd", "kube-apiserver");
 
 describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReason ? ` (${skipReason})` : ""}`, () => {
+  const defer = cleanUpAfterAll();
   let server: ApiServer;
 
   const create = async (object: KubeObject & Readonly<Record<string, unknown>>): Promise<void> => {
@@ -68,18 +69,18 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
 
   beforeAll(async () => {
     server = await ApiServer.start(FLAGS);
+    defer(() => server.stop());
     await create({ apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } });
     await create({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "default" } });
     server.helm(NAMESPACE, "install", "tenure-inject", join(ROOT, "charts", "tenure-inject"));
     server.helm(NAMESPACE, "install", "lock", CHART, "--set=inject=true");
-    await vi.waitFor(async () => {
+    // The API server loads policies, their parameters and RBAC changes asynchronously.
+    await waitFor(async () => {
       expect((await admitPod({})).body).toContain("tenure-data");
       expect((await admitPod({ group: "unknown" })).status).toBe(422);
       expect((await admitDeployment({ group: "unknown" })).status).toBe(422);
-    }, EVENTUALLY);
-  }, 240_000);
-
-  afterAll(() => server.stop());
+    });
+  });
 
   describe("tenure/singleton", () => {
     it.each(["true", "True", "yes", ""])("wraps the command and removes the probes if it is %j", async (singleton) => {
@@ -145,12 +146,12 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
     await expect(follow("install", "web.v2")).rejects.toThrow("still in use");
     await follow("upgrade", "web.v2");
     await follow("upgrade", "123");
-    await vi.waitFor(async () => {
+    await waitFor(async () => {
       for (const account of ["123", "web.v2", "default"]) {
         expect(await admitDeployment({ group, account })).toMatchObject({ status: 201 });
       }
       expect((await admitPod({ group })).body).toContain("registry.example.org/tenure:");
-    }, EVENTUALLY);
+    });
   });
 
   it("verifies rollouts by the pod's label or the group's value, unless the image is too old", async () => {
@@ -163,9 +164,9 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
       expect(response).toMatchObject({ status: 201 });
       return environmentOf(parse(response) as KubeObject, "web")["TENURE_VERIFY_ROLLOUTS"];
     };
-    await vi.waitFor(async () => {
+    await waitFor(async () => {
       expect([await switchOf("verified"), await switchOf("older")]).toEqual(["true", undefined]);
-    }, EVENTUALLY);
+    });
     expect([await switchOf("lock"), await switchOf("lock", "yes")]).toEqual([undefined, "yes"]);
     expect(await switchOf("verified", "false")).toBe("false");
     expect((await admit("older", "true")).body).toContain("the group does not support it");
@@ -233,13 +234,13 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
   it("allows a workload to be scaled and deleted in the foreground after its group is gone", async () => {
     const [path, group] = [`${DEPLOYMENTS}/web`, "removed"];
     server.helm(NAMESPACE, "install", group, CHART, "--set=inject=true");
-    await vi.waitFor(async () => {
+    await waitFor(async () => {
       expect(await server.request("POST", DEPLOYMENTS, deployment({ group }))).toMatchObject({ status: 201 });
-    }, EVENTUALLY);
+    });
     server.helm(NAMESPACE, "uninstall", group);
     // Helm keeps the RBAC objects, so remove the binding as a user or a GitOps tool would.
     await server.request("DELETE", `/apis/${RBAC}/v1/namespaces/${NAMESPACE}/rolebindings/${group}`);
-    await vi.waitFor(async () => expect((await admitDeployment({ group })).status).toBe(422), EVENTUALLY);
+    await waitFor(async () => expect((await admitDeployment({ group })).status).toBe(422));
 
     const update = async (field: "metadata" | "spec", changes: object): Promise<number> => {
       const current = parse(await server.request("GET", path)) as Readonly<Record<typeof field, object>>;

@@ -2,11 +2,13 @@
 import { spawnSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
+import { waitFor } from "../support/timeout.ts";
 import { type ApiResponse, ApiServer } from "./support/api-server.ts";
 import { at, CHART, ROOT } from "./support/helm.ts";
 import { AWKWARD_TEXT, optionsOf, probesOf } from "./support/run-options.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const NAMESPACE = "shop";
 const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`;
@@ -15,8 +17,6 @@ const FLAGS = [
   "--feature-gates=MutatingAdmissionPolicy=true,ContainerStopSignals=true",
   "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
 ];
-/** The API server loads policies and their parameters asynchronously. */
-const EVENTUALLY = { timeout: 50_000, interval: 250 };
 const PORTS = [
   { name: "http", containerPort: 8080, protocol: "TCP" },
   { name: "metrics", containerPort: 9090, protocol: "TCP" },
@@ -59,6 +59,7 @@ const messageOf = ({ body }: ApiResponse): unknown => at(JSON.parse(body), "mess
 const skipReason = toolSkipReason("helm", "etcd", "kube-apiserver");
 
 describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${skipReason})` : ""}`, () => {
+  const defer = cleanUpAfterAll();
   let server: ApiServer;
   let releasedChart: string;
 
@@ -77,11 +78,12 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     const marker = `revision-${++revision}`;
     const all = `--set=inject=true,image.pullSecrets[0].name=${marker},${values}`;
     server.helm(NAMESPACE, "upgrade", "--install", "--reuse-values", "--no-hooks", group, chart, all);
-    await vi.waitFor(async () => expect((await submit({ group })).body).toContain(marker), EVENTUALLY);
+    await waitFor(async () => expect((await submit({ group })).body).toContain(marker));
   };
 
   beforeAll(async () => {
     server = await ApiServer.start(FLAGS);
+    defer(() => server.stop());
     await server.request("POST", "/api/v1/namespaces", { metadata: { name: NAMESPACE } });
     await server.request("POST", `/api/v1/namespaces/${NAMESPACE}/serviceaccounts`, { metadata: { name: "default" } });
     const [archive = ""] = globSync(join(ROOT, "test/compat/released/0.6.0*/chart.tar.gz"));
@@ -90,12 +92,10 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     server.helm(NAMESPACE, "install", "tenure-inject", POLICIES, "--set=extensionServers={metrics/server}");
     server.helm(NAMESPACE, "install", "--no-hooks", "other", CHART, "--set=inject=true");
     await deploy("lock", CHART, "replicas=3");
-    await vi.waitFor(async () => {
+    await waitFor(async () => {
       for (const send of [submit, submitDeployment]) expect((await send(relay("unknown"))).status).toBe(422);
-    }, EVENTUALLY);
-  }, 240_000);
-
-  afterAll(() => server.stop());
+    });
+  });
 
   describe("probes", () => {
     const get = { path: "/$(A)?a=1&b=2", httpHeaders: [{ name: "A", value: AWKWARD_TEXT }], scheme: "HTTPS" };
@@ -430,7 +430,7 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
   // This test is last, because it removes some of the policies for a while.
   it("is still injected after an uninstall, and follows its group after a reinstall", async () => {
     server.helm(NAMESPACE, "uninstall", "tenure-inject");
-    await vi.waitFor(async () => expect((await submitDeployment({ group: "unknown" })).status).toBe(201), EVENTUALLY);
+    await waitFor(async () => expect((await submitDeployment({ group: "unknown" })).status).toBe(201));
     expect(optionsOf(containerOf(await admit({ container: LIVENESS })))).toHaveLength(1);
     expect(await submit({ group: "unknown" })).toMatchObject({ status: 422 });
     for (const verb of ["list", "watch"]) {

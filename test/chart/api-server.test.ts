@@ -17,11 +17,11 @@ import {
   type PeerSecretOptions,
   rotatePeerSecret,
 } from "../../src/adapters/kubernetes/peer-secret.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
 import { type RenderOptions, at, CHART, type KubeObject, needs, render, Rendering, ROOT } from "./support/helm.ts";
 
 const TOOLS_NEEDED = ["helm", "kustomize", "schemas", "etcd", "kube-apiserver"] as const;
-const START_TIMEOUT_MS = 180_000;
 const NAMESPACE = "restricted";
 const LEVELS = {
   "pod-security.kubernetes.io/enforce": "restricted",
@@ -82,7 +82,7 @@ describe("an API server", () => {
     ]) {
       expect(await api().create(object, NAMESPACE, { dryRun: false })).toMatchObject({ status: 201 });
     }
-  }, START_TIMEOUT_MS);
+  });
 
   afterAll(async () => {
     vi.unstubAllEnvs();
@@ -126,7 +126,7 @@ describe("an API server", () => {
       cpSync(join(api().directory, "certificates", "apiserver.crt"), join(directory, "ca.crt"));
       vi.stubEnv("KUBERNETES_SERVICE_HOST", "127.0.0.1");
       vi.stubEnv("KUBERNETES_SERVICE_PORT", String(api().port));
-      const kubernetes = await connectToKubernetes({ timeoutMs: 10_000, root: api().directory });
+      const kubernetes = await connectToKubernetes({ timeoutMs: WAIT_TIMEOUT_MS, root: api().directory });
       const service = `app-peers.${NAMESPACE}.svc.cluster.local`;
       options = { api: kubernetes, name: tls, service, log: () => undefined };
     });
@@ -175,15 +175,12 @@ describe("an API server", () => {
       }
       // New CRDs are served after a short delay.
       for (const path of ["cert-manager.io/v1", "monitoring.coreos.com/v1"]) {
-        await vi.waitFor(
-          async () => {
-            const { body } = await api().request("GET", `/apis/${path}`);
-            expect(body).toMatch(/"kind":"(?:Certificate|PrometheusRule)"/u);
-          },
-          { timeout: 30_000 },
-        );
+        await waitFor(async () => {
+          const { body } = await api().request("GET", `/apis/${path}`);
+          expect(body).toMatch(/"kind":"(?:Certificate|PrometheusRule)"/u);
+        });
       }
-    }, START_TIMEOUT_MS);
+    });
 
     it.each(Object.entries(CASES).map(([name, input]) => ({ name, input })))(
       "admits the chart: $name",

@@ -4,17 +4,17 @@
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { runInject } from "../support/inject.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { checkSafety } from "../support/safety.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { waitFor } from "../support/timeout.ts";
-import { CODE, faultSkipReason, IMAGE, Namespace } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, CODE, faultSkipReason, IMAGE, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const USER = "--as=namespace-administrator";
-const TIMEOUT_MS = 180_000;
 const POLL_MS = 1_000;
 
 /** The manifests of a program that is unaware of tenure. It acknowledges each write with its revision. */
@@ -72,6 +72,7 @@ interface Outcome {
 }
 
 describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let namespace: Namespace;
   let directory: TemporaryDirectory;
   let address = "";
@@ -92,7 +93,7 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
       .map((line) => JSON.parse(line) as Outcome);
 
   async function waitUntilServing(revision: number, replicas: number): Promise<void> {
-    await kubectl("rollout", "status", "deployment/store", "--timeout=3m");
+    await kubectl("rollout", "status", "deployment/store", TIMEOUT_FLAG);
     await waitFor(
       async () => {
         expect((await kubectl("get", "pods", "--selector=app=store", "-o=name")).trim().split("\n")).toHaveLength(
@@ -100,7 +101,7 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
         );
         expect((await readOutcomes()).filter(({ token }) => token === revision).length).toBeGreaterThan(10);
       },
-      TIMEOUT_MS,
+      CLUSTER_TIMEOUT_MS,
       POLL_MS,
     );
   }
@@ -108,7 +109,7 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
   async function findViolations(): Promise<string[]> {
     const acknowledged = [...previous, ...(await readOutcomes())].filter(({ kind }) => kind === "acknowledged");
     const read = `fetch("http://${address}/state").then((response) => response.text()).then(console.log)`;
-    const state = await waitFor(() => kubectl("exec", "writer", "--", "node", "-e", read), TIMEOUT_MS, POLL_MS);
+    const state = await waitFor(() => kubectl("exec", "writer", "--", "node", "-e", read), CLUSTER_TIMEOUT_MS, POLL_MS);
     const { items, beats } = JSON.parse(state) as { items: string[]; beats: string };
     // Each writer starts with the same IDs, so every write needs an item of its own.
     const stored = Map.groupBy(items, (id) => id);
@@ -124,17 +125,16 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
   }
 
   beforeAll(async () => {
-    [namespace, directory] = await Promise.all([Namespace.create("tenure-adoption"), createTemporaryDirectory()]);
+    directory = await createTemporaryDirectory();
+    defer(() => directory.remove());
+    namespace = await Namespace.create("tenure-adoption");
+    defer(() => namespace.remove());
     await namespace.kubectl("create", "rolebinding", "admin", "--clusterrole=admin", "--user=namespace-administrator");
     await apply(plain(1));
     address = await kubectl("get", "service/store", "-o=jsonpath={.spec.clusterIP}");
     await namespace.start("writer", [address, "2"]);
+    defer(() => checkSafety(findViolations));
     await waitUntilServing(1, 1);
-  });
-
-  afterAll(async () => {
-    await checkSafety(findViolations);
-    await Promise.all([namespace.remove(), directory.remove()]);
   });
 
   it("adopts the program only after its pod has stopped", async () => {
@@ -166,6 +166,6 @@ describe.skipIf(reason !== null)(`adoption with tenure inject${reason === null ?
     await kubectl("delete", kinds, group);
     await waitUntilServing(4, 1);
     expect(await kubectl("get", kinds, "-o=name")).not.toContain("store-lock");
-    expect(await findViolations()).toEqual([]);
+    await checkSafety(findViolations);
   });
 });

@@ -2,11 +2,20 @@
  * Compares a singleton with the same program in a plain pod, under a real kubelet.
  * test/process/tenure-run-differential.test.ts covers more programs with a simulated container runtime.
  */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
 import { singletonLease } from "../chart/support/recipes.ts";
 import { waitFor } from "../support/timeout.ts";
-import { CODE, faultSkipReason, IMAGE, machine, Namespace } from "./support/kubernetes.ts";
+import {
+  CLUSTER_TIMEOUT_MS,
+  CODE,
+  faultSkipReason,
+  IMAGE,
+  machine,
+  Namespace,
+  TIMEOUT_FLAG,
+} from "./support/kubernetes.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const recorder = (...args: readonly string[]): readonly string[] => ["node", `${CODE}/recorder.mjs`, ...args];
@@ -29,11 +38,13 @@ const VOLUMES = [
 const PODS = ["app-0", "app-1", "app-2"];
 
 describe.skipIf(reason !== null)(`a singleton beside a plain pod${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let namespace: Namespace;
   let directory: string;
 
   beforeAll(async () => {
     namespace = await Namespace.create("tenure-differential");
+    defer(() => namespace.remove());
     const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
     await namespace.create({
       apiVersion: "v1",
@@ -47,11 +58,10 @@ describe.skipIf(reason !== null)(`a singleton beside a plain pod${reason === nul
     const workload = { ...CONTAINER, volumes: VOLUMES, singleton: true, stopSignal: "SIGTERM", hooks: "program" };
     const values = `image=${JSON.stringify({ repository, tag })},workload=${JSON.stringify(workload)}`;
     await namespace.helm("install", "app", CHART, "--set-json", values, "--set", `lease.duration=${singletonLease()}`);
-    await namespace.kubectl("rollout", "status", "statefulset/app", "--timeout=3m");
+    await namespace.kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
     const volume = await namespace.kubectl("get", "pvc", "journal", "-o", "jsonpath={.spec.volumeName}");
     directory = await namespace.kubectl("get", "pv", volume, "-o", "jsonpath={.spec.hostPath.path}");
   });
-  afterAll(() => namespace.remove());
 
   const eventsOf = async (pod: string): Promise<readonly string[]> => {
     const text = await machine("in", "control", "sh", "-c", 'test ! -e "$0" || cat "$0"', `${directory}/${pod}`);
@@ -64,7 +74,7 @@ describe.skipIf(reason !== null)(`a singleton beside a plain pod${reason === nul
         for (const pod of pods) if ((await eventsOf(pod)).toSorted().join(",") === "child,postStart") return pod;
         throw new Error("no program has started");
       },
-      120_000,
+      CLUSTER_TIMEOUT_MS,
       500,
     );
   const stopOf = async (pod: string): Promise<readonly string[]> => (await eventsOf(pod)).slice(2, 5);

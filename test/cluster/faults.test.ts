@@ -3,16 +3,17 @@
  * Lease for a failover. An application in each pod polls its sidecar.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import type { Claim } from "../support/oracle.ts";
 import { Group } from "./support/group.ts";
-import { machine, faultSkipReason } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, machine, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
-import { expectWithin, waitFor } from "../support/timeout.ts";
+import { waitFor } from "../support/timeout.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
-/** Far shorter than the group lease. A failover takes 2 s on an idle machine. */
-const TIMEOUT_MS = 20_000;
+/** The bound for the group of two. A failover takes 2 s on an idle machine. */
+const FAILOVER_MS = 10_000;
 const OUTAGE_MS = 15_000;
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
@@ -29,11 +30,16 @@ const TWO_NODES = {
 };
 
 describe.skipIf(reason !== null)(`node and API server failures${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let three: Group;
   let two: Group;
 
   beforeAll(async () => {
-    [three, two] = await Promise.all([Group.prepare("tenure-three"), Group.prepare("tenure-two")]);
+    three = await Group.prepare("tenure-three");
+    defer(() => three.checkAndRemove());
+    two = await Group.prepare("tenure-two");
+    defer(() => two.checkAndRemove());
+    defer(() => machine("up"));
     const apart = ["--wait", "--set=workload.whenUnsatisfiable=DoNotSchedule"];
     const affinity = `--set-json=workload.affinity=${JSON.stringify(TWO_NODES)}`;
     await Promise.all([
@@ -42,17 +48,12 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
     ]);
   });
 
-  afterAll(async () => {
-    await machine("up");
-    await Promise.all([three.checkAndRemove(), two.checkAndRemove()]);
-  });
-
   /**
    * Waits until all pods are running, and the Lease of the two-pod group has the tickets of both voters.
    */
   async function healthy(): Promise<void> {
     for (const { namespace } of [three, two]) {
-      await namespace.kubectl("rollout", "status", "statefulset/app", "--timeout=3m");
+      await namespace.kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
     }
     await waitFor(
       async () => {
@@ -60,7 +61,7 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
         const tickets = await two.namespace.kubectl("get", "lease", "app-peers", "-o", path);
         expect(tickets).toMatch(/^\S+ \S+$/u);
       },
-      120_000,
+      CLUSTER_TIMEOUT_MS,
       500,
     );
   }
@@ -78,25 +79,16 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
         await namespace.kubectl("exec", holder.name, "-c", "tenure", "--", ...transfer);
         throw new Error(`the leader was ${holder.name}, not ${pod}`);
       },
-      120_000,
+      CLUSTER_TIMEOUT_MS,
       1_000,
     );
-  }
-
-  /** Checks the time during which neither application of the two-pod group could act. */
-  async function expectSuccessor(before: Claim): Promise<void> {
-    const next = await two.nextHolder(before, TIMEOUT_MS);
-    const last = (await two.claims()).find(({ token }) => token === before.token);
-    const ms = next.fromMs - (last?.untilMs ?? 0);
-    console.log(`${next.name} became the leader ${Math.round(ms)} ms after the last deadline of ${before.name}`);
-    expectWithin("the failover", ms, 10_000);
   }
 
   it("fails over promptly when the leader's node is powered off, and recovers when it returns", async () => {
     await healthy();
     const [ofThree, ofTwo] = await Promise.all([holdOn(SECOND, three), holdOn(SECOND, two)]);
     await machine("halt", SECOND);
-    await Promise.all([three.nextHolder(ofThree, TIMEOUT_MS), expectSuccessor(ofTwo)]);
+    await Promise.all([three.expectSuccessor(ofThree, 2 * FAILOVER_MS), two.expectSuccessor(ofTwo, FAILOVER_MS)]);
     await machine("up");
     await healthy();
   });
@@ -104,7 +96,7 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
   it("fails over promptly when the leader of a two-pod group is force-deleted", async () => {
     const holder = await two.nextHolder(null);
     await two.namespace.kubectl("delete", "pod", holder.name, "--force", "--grace-period=0");
-    await expectSuccessor(holder);
+    await two.expectSuccessor(holder, FAILOVER_MS);
     await healthy();
   });
 
@@ -131,8 +123,8 @@ describe.skipIf(reason !== null)(`node and API server failures${reason === null 
 
   it("never has two holders", async () => {
     for (const group of [three, two]) {
-      expect((await group.claims()).length).toBeGreaterThan(2);
       expectNoViolation(await group.violations());
+      expect((await group.claims()).length).toBeGreaterThan(2);
     }
   });
 });

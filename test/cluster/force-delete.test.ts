@@ -5,11 +5,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Group } from "./support/group.ts";
-import { clusterSkipReason } from "./support/kubernetes.ts";
+import { clusterSkipReason, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 
 const reason = clusterSkipReason();
 const FORCE_DELETE = ["delete", "pod", "--selector=tenure/group=app", "--force", "--grace-period=0"];
-const ROLLOUT = ["rollout", "status", "statefulset/app", "--timeout=2m"];
+const ROLLOUT = ["rollout", "status", "statefulset/app", TIMEOUT_FLAG];
 const STARTUP_MS = 60_000;
 /** Longer than the 10 s for which the API server caches a verified token. */
 const TOKEN_CACHE_MS = 11_000;
@@ -23,7 +23,7 @@ const TOKEN_SECRET = {
 /** Each test has its own group, whose whole history is checked for two holders and for tokens that do not rise. */
 async function prepare(name: string): Promise<Group> {
   const group = await Group.prepare(name);
-  onTestFinished(() => group.checkAndRemove(), STARTUP_MS);
+  onTestFinished(() => group.checkAndRemove());
   return group;
 }
 

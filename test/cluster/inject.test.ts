@@ -5,12 +5,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
 import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { installInjection } from "./support/injection.ts";
-import { before, CODE, IMAGE, Namespace, faultSkipReason } from "./support/kubernetes.ts";
+import { before, CODE, faultSkipReason, IMAGE, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { waitFor } from "../support/timeout.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason() ?? before(34);
 const VOLUMES = [{ name: "code", configMap: { name: "code" } }, HeartbeatJournal.volume];
@@ -18,6 +19,7 @@ const VOLUMES = [{ name: "code", configMap: { name: "code" } }, HeartbeatJournal
 describe.skipIf(reason !== null)(
   `sidecar injection into a third-party chart${reason === null ? "" : ` (${reason})`}`,
   () => {
+    const defer = cleanUpAfterAll();
     const directory = mkdtempSync(join(tmpdir(), "tenure-vendor-"));
     const vendor = join(directory, "shop");
     let namespace: Namespace;
@@ -36,16 +38,13 @@ describe.skipIf(reason !== null)(
       namespace.helm("upgrade", "--install", name, vendor, "--set=replicaCount=3", ...values);
 
     beforeAll(async () => {
+      defer(() => rmSync(directory, { recursive: true }));
       namespace = await Namespace.create("tenure-inject");
+      defer(() => namespace.remove());
       await namespace.helm("create", vendor);
       installInjection();
       heartbeats = await HeartbeatJournal.prepare(namespace);
-    });
-
-    afterAll(async () => {
-      await heartbeats.checkAndRemove();
-      await namespace.remove();
-      rmSync(directory, { recursive: true });
+      defer(() => heartbeats.checkAndRemove());
     });
 
     it("runs the program in one pod at a time when the singleton label is set", async () => {
@@ -60,7 +59,7 @@ describe.skipIf(reason !== null)(
         `--set-json=volumes=${JSON.stringify(VOLUMES)}`,
         `--set-json=volumeMounts=${JSON.stringify([{ name: "code", mountPath: CODE }, HeartbeatJournal.mount])}`,
       );
-      await namespace.kubectl("rollout", "status", "deployment/web-shop", "--timeout=3m");
+      await namespace.kubectl("rollout", "status", "deployment/web-shop", TIMEOUT_FLAG);
       const { pod } = await heartbeats.next();
       // The program ignores SIGTERM, so it uses the whole grace period.
       await namespace.kubectl("delete", "pod", pod, "--wait=false", "--grace-period=5");
@@ -70,12 +69,12 @@ describe.skipIf(reason !== null)(
     it("injects a sidecar with the settings of the group that the label names", async () => {
       await group("slow", "--set=serviceAccount.name=other-shop,lease.duration=9s");
       const image = "image.repository=pause,image.tag=1,livenessProbe=null,readinessProbe=null";
-      await release("other", `--set=${image},podLabels.tenure/inject=slow`, "--wait", "--timeout=3m");
+      await release("other", `--set=${image},podLabels.tenure/inject=slow`, "--wait", TIMEOUT_FLAG);
       const holder = await waitFor(async () => {
         const name = await namespace.kubectl("get", "lease/slow-peers", "-o", "jsonpath={.spec.holderIdentity}");
         expect(name).toContain("other-shop-");
         return name;
-      }, 60_000);
+      });
       const status = await namespace.kubectl("exec", holder, "-c", "tenure", "--", "node", "dist/main.js", "status");
       expect(status).toContain("group     slow");
       const settings = await namespace.kubectl("get", "pod", holder, "-o", "jsonpath={.spec.initContainers[0].env}");

@@ -1,16 +1,15 @@
 /** Tests the chart on a real cluster from installation to removal, including how the leader is published. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { recipe } from "../chart/support/recipes.ts";
 import { Group } from "./support/group.ts";
-import { clusterSkipReason, type Namespace } from "./support/kubernetes.ts";
+import { clusterSkipReason, type Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = clusterSkipReason();
-/** On a busy machine, one call of kubectl can take 10 s. */
-const TIMEOUT_MS = 60_000;
 /** The two workload kinds run concurrently, but the tests of each run in sequence. */
 const SEQUENTIAL = { concurrent: false };
 
@@ -31,25 +30,23 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
   `the chart as a %s${reason === null ? "" : ` (${reason})`}`,
   { concurrent: true },
   (kind) => {
+    const defer = cleanUpAfterAll();
     let group: Group;
 
     beforeAll(async () => {
       group = await Group.prepare(`tenure-${kind.toLowerCase()}`);
-    });
-
-    afterAll(async () => {
-      await group.checkAndRemove();
+      defer(() => group.checkAndRemove());
     });
 
     const field = (object: string, path: string): Promise<string> =>
       group.namespace.kubectl("get", object, "-o", `jsonpath={${path}}`);
 
     it("installs and elects one leader", SEQUENTIAL, async () => {
-      await group.install(kind, "--wait", "--timeout=3m");
+      await group.install(kind, "--wait", TIMEOUT_FLAG);
       const holder = await group.nextHolder(null);
       await waitFor(async () => {
         expect(await field("lease/app-peers", ".spec.holderIdentity")).toBe(holder.name);
-      }, TIMEOUT_MS);
+      });
       expect(await group.namespace.helm("test", "app", "--logs")).toContain("leaders: 1 of 3 responding pods");
     });
 
@@ -64,23 +61,23 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
             ".items[?(@.metadata.labels.kubernetes\\.io/service-name=='app-leader')].endpoints[*].targetRef.name",
           ),
         ).toBe(holder.name);
-      }, TIMEOUT_MS);
+      });
     });
 
     it("has a leader and no violation after a rollout", SEQUENTIAL, async () => {
       await group.namespace.kubectl("rollout", "restart", `${kind}/app`);
-      await group.namespace.kubectl("rollout", "status", `${kind}/app`, "--timeout=4m");
+      await group.namespace.kubectl("rollout", "status", `${kind}/app`, TIMEOUT_FLAG);
       await group.nextHolder(null);
       expectNoViolation(await group.violations());
     });
 
-    it("elects a leader promptly when it is reinstalled", SEQUENTIAL, async () => {
+    it("elects a leader without waiting for the group lease when it is reinstalled", SEQUENTIAL, async () => {
       const last = await group.nextHolder(null);
       if (kind === "StatefulSet") await removeWithKubectl(group.namespace);
       await group.namespace.helm("uninstall", "app", "--wait");
-      await group.namespace.kubectl("wait", "--for=delete", "pod", "-l", "tenure/group=app", "--timeout=90s");
+      await group.namespace.kubectl("wait", "--for=delete", "pod", "-l", "tenure/group=app", TIMEOUT_FLAG);
       await group.install(kind);
-      await group.nextHolder(last, 30_000);
+      await group.nextHolder(last);
       expectNoViolation(await group.violations());
     });
   },

@@ -3,22 +3,22 @@
  * and a client sends continuous requests to the program's own Service.
  */
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { checkSafety } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
 import { installInjection } from "./support/injection.ts";
-import { before, faultSkipReason, IMAGE, Namespace } from "./support/kubernetes.ts";
+import { before, CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { loadNodeRed } from "./support/node-red.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason() ?? before(34) ?? toolSkipReason("node-red");
 const EXAMPLE = join(ROOT, "examples", "kubernetes", "node-red.yaml");
 const WRITERS = 2;
 /** The number of writes that a program must acknowledge before it counts as serving. */
 const WRITES = 10;
-const TIMEOUT_MS = 180_000;
 const POLL_MS = 1_000;
 /** Sends a signal to Node-RED, from within its container. */
 const SEND_SIGNAL = `
@@ -34,9 +34,9 @@ const writesOf = (outcomes: readonly Outcome[]) => outcomes.filter((outcome) => 
 const lastTokenOf = (outcomes: readonly Outcome[]): number => Math.max(0, ...writesOf(outcomes).map((w) => w.token));
 
 describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let namespace: Namespace;
   let address = "";
-  let isWriting = false;
 
   const readOutcomes = async (): Promise<readonly Outcome[]> =>
     // The last line is empty or incomplete.
@@ -46,7 +46,7 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
       .map((line) => JSON.parse(line) as Outcome);
   const readLogs = (): Promise<string> =>
     namespace.kubectl("logs", "--selector=app=node-red", "--container=node-red", "--prefix", "--tail=-1");
-  const rollout = (): Promise<string> => namespace.kubectl("rollout", "status", "deployment/node-red", "--timeout=3m");
+  const rollout = (): Promise<string> => namespace.kubectl("rollout", "status", "deployment/node-red", TIMEOUT_FLAG);
 
   /** Waits until a program with a token above `token` has acknowledged further writes, and returns all outcomes. */
   async function servedAfter(token: number): Promise<readonly Outcome[]> {
@@ -58,7 +58,7 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
         expect(writes.length, JSON.stringify(outcomes.slice(-5))).toBeGreaterThanOrEqual(WRITES);
         return outcomes;
       },
-      TIMEOUT_MS,
+      CLUSTER_TIMEOUT_MS,
       POLL_MS,
     );
   }
@@ -71,8 +71,22 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     return pod;
   }
 
+  /**
+   * A writer sends one request at a time, so it must never see an older program after a newer one. The position of a
+   * write serves as its time.
+   */
+  async function findViolations(): Promise<readonly string[]> {
+    const writers = Map.groupBy(writesOf(await readOutcomes()), ({ id }) => id.split("_")[0]);
+    return [...writers].flatMap(([writer, writes]) =>
+      violationsOf(
+        claimsOf(writes.map(({ token }, atMs) => ({ name: `the server of writer ${writer}`, token, atMs }))),
+      ),
+    );
+  }
+
   beforeAll(async () => {
     namespace = await Namespace.create("tenure-node-red");
+    defer(() => namespace.remove());
     installInjection();
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const values = `inject=true,image.repository=${repository},image.tag=${tag},lease.duration=10s`;
@@ -84,29 +98,15 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     const trial = ["run", "trial", "--image=pause:1", "--labels=tenure/inject=node-red-lock", "--dry-run=server"];
     await waitFor(
       async () => expect(await namespace.kubectl(...trial, "-o=json")).toContain("tenure-data"),
-      TIMEOUT_MS,
+      CLUSTER_TIMEOUT_MS,
     );
     await namespace.kubectl("apply", "--filename", EXAMPLE);
     await rollout();
     address = await namespace.kubectl("get", "service/node-red", "-o=jsonpath={.spec.clusterIP}");
     // Held connections would suspend the liveness probe, and thereby lengthen the first test.
-    await waitFor(async () => expect(await readLogs()).toContain("Started flows"), TIMEOUT_MS, POLL_MS);
+    await waitFor(async () => expect(await readLogs()).toContain("Started flows"), CLUSTER_TIMEOUT_MS, POLL_MS);
     await namespace.start("writer", [address, String(WRITERS)]);
-    isWriting = true;
-  });
-
-  afterAll(async () => {
-    // A writer sends one request at a time, so it must never see an older program after a newer one. The
-    // position of a write serves as its time.
-    await checkSafety(async () => {
-      const writers = Map.groupBy(writesOf(isWriting ? await readOutcomes() : []), ({ id }) => id.split("_")[0]);
-      return [...writers].flatMap(([writer, writes]) =>
-        violationsOf(
-          claimsOf(writes.map(({ token }, atMs) => ({ name: `the server of writer ${writer}`, token, atMs }))),
-        ),
-      );
-    });
-    await namespace.remove();
+    defer(() => checkSafety(findViolations));
   });
 
   it.each([
@@ -120,8 +120,8 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     const count = await restarts();
     await namespace.kubectl("exec", pod, "--container=node-red", "--", "node", "-e", SEND_SIGNAL, signal);
     await servedAfter(token);
-    await waitFor(async () => expect(await restarts()).toBeGreaterThan(count), TIMEOUT_MS, POLL_MS);
-    await namespace.kubectl("wait", "--for=condition=Ready", `pod/${pod}`, "--timeout=3m");
+    await waitFor(async () => expect(await restarts()).toBeGreaterThan(count), CLUSTER_TIMEOUT_MS, POLL_MS);
+    await namespace.kubectl("wait", "--for=condition=Ready", `pod/${pod}`, TIMEOUT_FLAG);
     expect(await namespace.kubectl("logs", pod, "--container=node-red", "--previous")).toContain(message);
   });
 
@@ -131,7 +131,7 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     const old = await namespace.kubectl("get", "pods", "--selector=app=node-red", "-o=name");
     await namespace.kubectl("set", "env", "deployment/node-red", "REVISION=2");
     await rollout();
-    await namespace.kubectl("wait", "--for=delete", ...old.trim().split("\n"), "--timeout=3m");
+    await namespace.kubectl("wait", "--for=delete", ...old.trim().split("\n"), TIMEOUT_FLAG);
   }
 
   it.each([
@@ -145,7 +145,8 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     const writes = writesOf(outcomes);
 
     expect(outcomes.filter(({ kind }) => kind === "refused")).toEqual([]);
-    // Node-RED keeps these writes in a cache, which it saves only every 30 s and when it is stopped.
+    // Node-RED keeps these writes in a cache, which it saves only every 30 s and when it is stopped. A stall
+    // can end its tenure before it has saved them, so their loss is not a Violation.
     const list = `fetch("http://${address}/items").then((response) => response.text()).then(console.log)`;
     const stored = new Set(JSON.parse(await namespace.kubectl("exec", "writer", "--", "node", "-e", list)) as string[]);
     const acknowledged = [...writesOf(earlier).filter((write) => write.token === token), ...writes];

@@ -3,12 +3,13 @@
  * follower, and the third its only pod. So does the fourth, which has a witness on another node.
  */
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import type { Claim } from "../support/oracle.ts";
 import { Group } from "./support/group.ts";
-import { faultSkipReason, machine } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, machine } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const [STABLE, FAILING] = ["node-1", "node-3"] as const;
@@ -16,9 +17,12 @@ const [STABLE, FAILING] = ["node-1", "node-3"] as const;
 const RECOVERY_MS = 30_000;
 const PLUGIN = join(import.meta.dirname, "../../clients/kubectl/kubectl-tenure");
 
+const defer = cleanUpAfterAll();
+
 /** Installs a group whose pod i runs on `nodes[i]`. Pod 0 starts first and so becomes the leader. */
 async function installOn(name: string, nodes: readonly string[], ...args: readonly string[]): Promise<Group> {
   const group = await Group.prepare(name);
+  defer(() => group.checkAndRemove());
   const { namespace } = group;
   await group.install("StatefulSet", "--set=replicas=0", ...args);
   const spec = { replicas: nodes.length, template: { spec: { schedulerName: "manual" } } };
@@ -50,7 +54,7 @@ async function waitForTickets({ namespace }: Group, count: number): Promise<void
   const check = async (): Promise<void> => {
     expect((await namespace.kubectl("get", "lease", "app-peers", "-o", path)).split(" ")).toHaveLength(count);
   };
-  await waitFor(check, 120_000, 500);
+  await waitFor(check, CLUSTER_TIMEOUT_MS, 500);
 }
 
 describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reason})`}`, () => {
@@ -70,22 +74,16 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
     await Promise.all(groups.map((group) => waitForTickets(group, 3)));
     holders = await Promise.all(groups.map((group) => group.nextHolder(null)));
     lostHolder = await lost.nextHolder(null);
+    defer(() => machine("up"));
     await machine("halt", FAILING);
     // The new pod takes half a minute to find that its group is lost. The first tests run in the meantime.
     await replaceOnlyPod(lost);
   });
 
-  afterAll(async () => {
-    await machine("up");
-    await Promise.all([lost, witnessed, ...groups].map((group) => group.checkAndRemove()));
-  });
-
   it("recovers long before the group lease expires, whether the survivor was the leader or a follower", async () => {
     expect(holders.map(({ name }) => name)).toEqual(["app-0", "app-0"]);
     const successors = groups.map(async (group, index) => {
-      const next = await group.nextHolder(holders[index] ?? null);
-      const last = (await group.claims()).findLast(({ token }) => token < next.token);
-      expectWithin("the recovery", next.fromMs - (last?.untilMs ?? 0), RECOVERY_MS);
+      const next = await group.expectSuccessor(holders[index] ?? expect.fail("no holder"), RECOVERY_MS);
       expectNoViolation(await group.violations());
       return next.name;
     });

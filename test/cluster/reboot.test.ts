@@ -2,17 +2,17 @@
  * The whole cluster reboots, and the pods return with their disks and new addresses. Groups of one, two and three pods
  * with the default settings go through the same reboots.
  */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { Group } from "./support/group.ts";
-import { faultSkipReason, machine } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, machine, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const SIZES = [1, 2, 3];
 /** From the time at which the sidecars and DNS are up. A kubelet starts neither before the API server is up. */
 const RECOVERY_MS = 15_000;
-const BOOT_MS = 120_000;
 const POLL_MS = 1_000;
 
 interface PodStatus {
@@ -50,8 +50,11 @@ async function firstClaimMs(group: Group, bootMs: number): Promise<number> {
   return first.fromMs + offsetMs;
 }
 
+const defer = cleanUpAfterAll();
+
 async function install(size: number): Promise<Group> {
   const group = await Group.prepare(`tenure-reboot-${size}`);
+  defer(() => group.checkAndRemove());
   await group.install("StatefulSet", `--set=replicas=${size}`);
   return group;
 }
@@ -61,11 +64,7 @@ describe.skipIf(reason !== null)(`a reboot of the cluster${reason === null ? "" 
 
   beforeAll(async () => {
     groups = await Promise.all(SIZES.map(install));
-  });
-
-  afterAll(async () => {
-    await machine("up");
-    await Promise.all(groups.map((group) => group.checkAndRemove()));
+    defer(() => machine("up"));
   });
 
   it.each([
@@ -73,15 +72,15 @@ describe.skipIf(reason !== null)(`a reboot of the cluster${reason === null ? "" 
     ["an orderly shutdown", "shut-down"],
   ])("has a leader soon after %s", async (_, command) => {
     await Promise.all(
-      groups.map(({ namespace }) => namespace.kubectl("rollout", "status", "statefulset/app", "--timeout=2m")),
+      groups.map(({ namespace }) => namespace.kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG)),
     );
     await Promise.all(groups.map((group) => group.nextHolder(null)));
     await machine(command);
     const bootMs = Date.now();
     await machine("up");
     const recoveries = groups.map(async (group, index) => {
-      const leadsAtMs = await waitFor(() => firstClaimMs(group, bootMs), BOOT_MS, POLL_MS);
-      const elapsedMs = leadsAtMs - (await waitFor(() => upAtMs(group, bootMs), BOOT_MS, POLL_MS));
+      const leadsAtMs = await waitFor(() => firstClaimMs(group, bootMs), CLUSTER_TIMEOUT_MS, POLL_MS);
+      const elapsedMs = leadsAtMs - (await waitFor(() => upAtMs(group, bootMs), CLUSTER_TIMEOUT_MS, POLL_MS));
       expectNoViolation(await group.violations());
       expectWithin(`the recovery of ${SIZES[index]} pods`, elapsedMs, RECOVERY_MS);
     });

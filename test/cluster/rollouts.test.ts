@@ -1,14 +1,14 @@
 /** Rolls out good and broken releases of a singleton with `verifyRollouts`, while clients send requests to it. */
 import { hash } from "node:crypto";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse, HistoryResponse } from "../../src/ports/application.ts";
 import { CHART } from "../chart/support/helm.ts";
-import { expectWithin, Timeout, waitFor } from "../support/timeout.ts";
-import { clusterSkipReason, CODE, IMAGE, Namespace } from "./support/kubernetes.ts";
+import { expectWithin, waitFor } from "../support/timeout.ts";
+import { CLUSTER_TIMEOUT_MS, clusterSkipReason, CODE, IMAGE, Namespace } from "./support/kubernetes.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = clusterSkipReason();
 const SETTINGS = "{}";
-const TIMEOUT_MS = 120_000;
 const POLL_MS = 1_000;
 const CLIENT_INTERVAL_MS = 250;
 const TRIAL_MS = 4_000;
@@ -98,7 +98,7 @@ class Installation {
       seen.push(...ready);
       expect(ready).toEqual(expected);
     };
-    await waitFor(hasSettled, TIMEOUT_MS, POLL_MS);
+    await waitFor(hasSettled, CLUSTER_TIMEOUT_MS, POLL_MS);
     expect(Math.max(...seen)).toBe(release);
   }
 
@@ -117,7 +117,7 @@ class Installation {
       const text = await this.namespace.kubectl("exec", pod, "-c", "tenure", "--", "node", "-e", request);
       return JSON.parse(text) as ClusterResponse & HistoryResponse;
     };
-    return waitFor(read, TIMEOUT_MS, POLL_MS);
+    return waitFor(read, CLUSTER_TIMEOUT_MS, POLL_MS);
   }
 
   /** The causes of the changes of leader since `before`, oldest first. */
@@ -143,7 +143,7 @@ class Installation {
       if (failed === undefined) throw new Error(`no revision has failed: ${JSON.stringify(revisions)}`);
       return { reason: failed.reason, pod: failed.pods[0] ?? "" };
     };
-    return waitFor(find, TIMEOUT_MS, POLL_MS);
+    return waitFor(find, CLUSTER_TIMEOUT_MS, POLL_MS);
   }
 
   async lines<Line>(pod: string): Promise<Line[]> {
@@ -162,7 +162,7 @@ class Installation {
       );
       return all;
     };
-    const outcomes = (await waitFor(read, TIMEOUT_MS, POLL_MS)).filter(({ atMs }) => atMs >= sinceMs);
+    const outcomes = (await waitFor(read, CLUSTER_TIMEOUT_MS, POLL_MS)).filter(({ atMs }) => atMs >= sinceMs);
     const times = [sinceMs, ...outcomes.map(({ atMs }) => atMs)];
     const longestMs = Math.max(...outcomes.map(({ atMs }, index) => atMs - (times[index] ?? atMs)));
     console.log(`${this.kind}, ${label}: ${longestMs} ms without a response, in ${outcomes.length} requests`);
@@ -171,22 +171,24 @@ class Installation {
 }
 
 describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let installations: Installation[] = [];
-  let failure: { readonly error: unknown } | null = null;
+  let failure: PromiseRejectedResult | null = null;
   /** Each step needs the state that the previous one left, so a failure is repeated instead of causing others. */
   async function forBoth(step: (installation: Installation) => Promise<void>): Promise<void> {
     if (failure === null) {
       const results = await Promise.allSettled(installations.map(step));
-      const errors = results.flatMap((result): unknown[] => (result.status === "rejected" ? [result.reason] : []));
-      // A timeout of one kind must not hide a failed assertion of the other.
-      if (errors.length > 0) failure = { error: errors.find((error) => !(error instanceof Timeout)) ?? errors[0] };
+      failure = results.find((result) => result.status === "rejected") ?? null;
     }
-    if (failure !== null) throw failure.error;
+    if (failure !== null) throw failure.reason;
   }
 
   beforeAll(async () => {
-    const create = async (kind: string): Promise<Installation> =>
-      new Installation(kind, await Namespace.create(`tenure-rollouts-${kind.toLowerCase()}`));
+    const create = async (kind: string): Promise<Installation> => {
+      const namespace = await Namespace.create(`tenure-rollouts-${kind.toLowerCase()}`);
+      defer(() => namespace.remove());
+      return new Installation(kind, namespace);
+    };
     installations = await Promise.all(["Deployment", "StatefulSet"].map(create));
     await forBoth(async (app) => {
       await app.deploy(["1"], SETTINGS, "--wait");
@@ -201,13 +203,11 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       // The first installation has no pod to protect, so its pods are ready before their revision is proven.
       await waitFor(
         async () => expect((await app.state()).revisions).toMatchObject([{ verdict: "proven" }]),
-        TIMEOUT_MS,
+        CLUSTER_TIMEOUT_MS,
         POLL_MS,
       );
     });
   });
-
-  afterAll(() => Promise.all(installations.map(({ namespace }) => namespace.remove())));
 
   it("completes a good release with no more changes of leader than an ordinary rollout", () =>
     forBoth(async (app) => {
@@ -233,7 +233,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
       expect(why).toContain("status 3");
       await waitFor(
         async () => expect(await app.namespace.kubectl("events")).toMatch(/RevisionFailed.*status 3/u),
-        TIMEOUT_MS,
+        CLUSTER_TIMEOUT_MS,
         POLL_MS,
       );
       expect(await app.status(pod)).toContain(`tenure transfer --to ${pod}`);
@@ -277,7 +277,7 @@ describe.skipIf(reason !== null)(`verified rollouts${reason === null ? "" : ` ($
           failedPods,
         );
       };
-      await waitFor(hasReplacements, TIMEOUT_MS, POLL_MS);
+      await waitFor(hasReplacements, CLUSTER_TIMEOUT_MS, POLL_MS);
       expect(await app.causesAfter(stalled)).not.toContain("trial");
     }));
 

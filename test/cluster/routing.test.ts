@@ -2,11 +2,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { toolSkipReason, pathOf } from "../../scripts/tools.ts";
 import { CHART, ROOT } from "../chart/support/helm.ts";
-import { IMAGE, Namespace, clusterSkipReason } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, clusterSkipReason, IMAGE, Namespace } from "./support/kubernetes.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = clusterSkipReason();
 const VALUES = join(ROOT, "examples", "kubernetes", "server-values.yaml");
@@ -22,6 +23,7 @@ interface Change {
 }
 
 describe.skipIf(reason !== null)(`the leader Service${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let namespace: Namespace;
   const kubectl = (...args: readonly string[]): Promise<string> => namespace.kubectl(...args);
   const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
@@ -29,13 +31,10 @@ describe.skipIf(reason !== null)(`the leader Service${reason === null ? "" : ` (
 
   beforeAll(async () => {
     namespace = await Namespace.create("tenure-routing");
+    defer(() => namespace.remove());
     await kubectl("create", "configmap", "server", `--from-file=${join(ROOT, "examples", "typescript", "server.ts")}`);
     await namespace.helm("install", "app", CHART, ...values, "--wait");
     await namespace.start("client", ["http://app-leader:8080/"]);
-  });
-
-  afterAll(async () => {
-    await namespace.remove();
   });
 
   async function changes(): Promise<readonly Change[]> {
@@ -53,7 +52,7 @@ describe.skipIf(reason !== null)(`the leader Service${reason === null ? "" : ` (
         if (pod === before) throw new Error("no other pod has responded");
         return { atMs, pod };
       },
-      60_000,
+      CLUSTER_TIMEOUT_MS,
       200,
     );
   }

@@ -2,21 +2,26 @@
  * `workload.singleton` runs an unmodified program in one pod at a time, even if the sidecar is killed or paused, or the
  * node is partitioned.
  */
-import { afterAll, beforeAll, describe, it } from "vitest";
+import { beforeAll, describe, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
 import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
-import { CODE, IMAGE, machine, Namespace, faultSkipReason } from "./support/kubernetes.ts";
+import { CODE, faultSkipReason, IMAGE, machine, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const SIDECAR = "/app/dist/main.js";
 
 describe.skipIf(reason !== null)(`workload.singleton${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let namespace: Namespace;
   let heartbeats: HeartbeatJournal;
 
   beforeAll(async () => {
     namespace = await Namespace.create("tenure-singleton");
+    defer(() => namespace.remove());
     heartbeats = await HeartbeatJournal.prepare(namespace);
+    defer(() => heartbeats.checkAndRemove());
+    defer(() => machine("up"));
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const workload = {
       singleton: true,
@@ -32,13 +37,7 @@ describe.skipIf(reason !== null)(`workload.singleton${reason === null ? "" : ` (
     await healthy();
   });
 
-  afterAll(async () => {
-    await machine("up");
-    await heartbeats.checkAndRemove();
-    await namespace.remove();
-  });
-
-  const healthy = (): Promise<string> => namespace.kubectl("rollout", "status", "statefulset/app", "--timeout=3m");
+  const healthy = (): Promise<string> => namespace.kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
 
   it("restarts the program after each failure, and never runs two instances", async () => {
     const killed = await heartbeats.next();

@@ -5,14 +5,15 @@
  * release with local processes.
  */
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../chart/support/helm.ts";
 import type { Claim } from "../support/oracle.ts";
 import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
 import { Group } from "./support/group.ts";
-import { IMAGE, loadReleased, faultSkipReason } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, loadReleased, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
@@ -28,6 +29,7 @@ describe.skipIf(reason !== null).each([
   `an upgrade from $version${reason === null ? "" : ` (${reason})`}`,
   { concurrent: true },
   ({ version, name, reuseFlag, keepsGroup }) => {
+    const defer = cleanUpAfterAll();
     let group: Group;
     const pods = `--selector=tenure/group=${name}`;
     const kubectl = (...args: readonly string[]): Promise<string> => group.namespace.kubectl(...args);
@@ -36,7 +38,7 @@ describe.skipIf(reason !== null).each([
 
     const upgrade = async (reuse: string): Promise<void> => {
       const tag = IMAGE.split(":").at(-1) ?? "";
-      await group.namespace.helm("upgrade", "app", CHART, reuse, `--set=image.tag=${tag}`, "--wait", "--timeout=4m");
+      await group.namespace.helm("upgrade", "app", CHART, reuse, `--set=image.tag=${tag}`, "--wait", TIMEOUT_FLAG);
     };
 
     /**
@@ -55,7 +57,7 @@ describe.skipIf(reason !== null).each([
           if (claim === undefined) throw new Error("there is no holder");
           return claim;
         },
-        60_000,
+        CLUSTER_TIMEOUT_MS,
         500,
       );
 
@@ -70,14 +72,11 @@ describe.skipIf(reason !== null).each([
 
     beforeAll(async () => {
       group = await Group.prepare(`tenure-from-${version.split("-").at(-1)?.replaceAll(".", "-")}`);
+      defer(() => group.checkAndRemove());
       const tag = await loadReleased(version);
       const chart = join(RELEASED, version, "chart.tar.gz");
-      await group.installChart(chart, "StatefulSet", `--set=image.tag=${tag}`, "--wait", "--timeout=4m");
+      await group.installChart(chart, "StatefulSet", `--set=image.tag=${tag}`, "--wait", TIMEOUT_FLAG);
       await group.nextHolder(null);
-    });
-
-    afterAll(async () => {
-      await group.checkAndRemove();
     });
 
     it("preserves the existing objects, and has a leader soon after the last pod is replaced", SEQUENTIAL, async () => {
@@ -89,9 +88,9 @@ describe.skipIf(reason !== null).each([
 
     it("can be rolled back", SEQUENTIAL, async () => {
       const last = await group.nextHolder(null);
-      await group.namespace.helm("rollback", "app", "1", ...(keepsGroup ? ["--wait", "--timeout=4m"] : []));
+      await group.namespace.helm("rollback", "app", "1", ...(keepsGroup ? ["--wait", TIMEOUT_FLAG] : []));
       if (!keepsGroup) await kubectl("delete", "pods", pods);
-      await group.nextHolder(last, 120_000);
+      await group.nextHolder(last, CLUSTER_TIMEOUT_MS);
     });
 
     it("succeeds again after the rollback", SEQUENTIAL, async () => {

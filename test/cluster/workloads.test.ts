@@ -2,14 +2,14 @@
  * Tests docs/guides/multiple-workloads.md with the chart in examples/shop: web pods, workers, a CronJob and a migration
  * share one group. All but the workers compete for one named lock, whose history is checked at the end.
  */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { checkSafety } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";
-import { CODE, faultSkipReason } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, CODE, faultSkipReason, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { MUTEX_LOAD, SELECTOR, Shop } from "./support/shop.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
-const TIMEOUT_MS = 90_000;
 const LOCK = "orders/42";
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 const task = (name: string): object => ({
@@ -33,6 +33,7 @@ interface Run {
 }
 
 describe.skipIf(reason !== null)(`several workloads in one group${reason === null ? "" : ` (${reason})`}`, () => {
+  const defer = cleanUpAfterAll();
   let shop: Shop;
   const kubectl = (...args: readonly string[]): Promise<string> => shop.group.namespace.kubectl(...args);
   const runsOf = async (name: string, prefix: string): Promise<readonly Run[]> =>
@@ -53,23 +54,17 @@ describe.skipIf(reason !== null)(`several workloads in one group${reason === nul
         expect((await kubectl("get", "pods", "--selector=tenure/leader=true", "-o=name")).trim()).toBe(`pod/${leader}`);
         return leader;
       },
-      TIMEOUT_MS,
+      CLUSTER_TIMEOUT_MS,
       1_000,
     );
   }
 
   beforeAll(async () => {
-    shop = await Shop.prepare("tenure-shop", TIMEOUT_MS);
-  });
-
-  afterAll(async () => {
-    await kubectl("uncordon", "node-2", "node-3");
-    shop.removeFiles();
-    try {
-      await checkSafety(() => shop.violations());
-    } finally {
-      await shop.group.checkAndRemove();
-    }
+    shop = await Shop.prepare("tenure-shop", CLUSTER_TIMEOUT_MS);
+    defer(() => shop.group.checkAndRemove());
+    defer(() => checkSafety(() => shop.violations()));
+    defer(() => shop.removeFiles());
+    defer(() => kubectl("uncordon", "node-2", "node-3"));
   });
 
   it("runs the migration as a pre-install hook, whose group makes way for the application's", async () => {
@@ -80,14 +75,14 @@ describe.skipIf(reason !== null)(`several workloads in one group${reason === nul
 
   it("completes the CronJob's pod as a lock user", async () => {
     await kubectl("create", "job", "report", "--from=cronjob/shop-report");
-    await kubectl("wait", "--for=condition=Complete", "job/report", "--timeout=2m");
+    await kubectl("wait", "--for=condition=Complete", "job/report", TIMEOUT_FLAG);
     const run = await waitFor(
       async () => {
         const [first] = await runsOf("report", "report-");
         if (first === undefined) throw new Error("the journal has no run of the report");
         return first;
       },
-      TIMEOUT_MS,
+      CLUSTER_TIMEOUT_MS,
       500,
     );
     expect(run.reason).toBe("locks-only");
@@ -105,10 +100,10 @@ describe.skipIf(reason !== null)(`several workloads in one group${reason === nul
 
   it("drains a worker's node although completed Job pods exist", async () => {
     expect(await kubectl("get", "pods", SELECTOR, "--field-selector=status.phase=Succeeded")).toContain("report-");
-    await kubectl("wait", "--for=jsonpath={.status.disruptionsAllowed}=1", "pdb/shop-tenure", "--timeout=1m");
+    await kubectl("wait", "--for=jsonpath={.status.disruptionsAllowed}=1", "pdb/shop-tenure", TIMEOUT_FLAG);
     const nodes = await kubectl("get", "pods", "-l=app=shop-worker", "-o=jsonpath={.items[*].spec.nodeName}");
     const node = nodes.includes("node-2") ? "node-2" : "node-3";
-    await kubectl("drain", node, "--pod-selector=tenure/group=shop-tenure", "--delete-emptydir-data", "--timeout=4m");
+    await kubectl("drain", node, "--pod-selector=tenure/group=shop-tenure", "--delete-emptydir-data", TIMEOUT_FLAG);
     expect(await kubectl("get", "pods", SELECTOR, `--field-selector=spec.nodeName=${node}`, "-o=name")).toBe("");
     await expectService();
   });

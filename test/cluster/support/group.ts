@@ -6,9 +6,7 @@ import { type Claim, violationsOf } from "../../support/oracle.ts";
 import type { Report } from "../../chaos/witness-protocol.ts";
 import { CODE, IMAGE, MACHINE, machine, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
-import { waitFor } from "../../support/timeout.ts";
-
-const SHORT_MS = 60_000;
+import { expectWithin, WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
 
 export class Group {
   readonly namespace: Namespace;
@@ -93,7 +91,7 @@ export class Group {
   }
 
   /** Waits for a claim with a higher token than `before`, and returns it. */
-  async nextHolder(before: Claim | null, timeoutMs = SHORT_MS): Promise<Claim> {
+  async nextHolder(before: Claim | null, timeoutMs = WAIT_TIMEOUT_MS): Promise<Claim> {
     return waitFor(
       async () => {
         const last = (await this.claims()).at(-1);
@@ -103,6 +101,16 @@ export class Group {
       timeoutMs,
       500,
     );
+  }
+
+  /** Waits for the next holder, and checks the time during which no application could act. */
+  async expectSuccessor(before: Claim, limitMs: number): Promise<Claim> {
+    const next = await this.nextHolder(before);
+    const last = (await this.claims()).findLast(({ token }) => token < next.token);
+    const vacantMs = next.fromMs - (last?.untilMs ?? 0);
+    console.log(`${next.name} became the leader ${Math.round(vacantMs)} ms after the tenure of ${last?.name}`);
+    expectWithin("the change of leader", vacantMs, limitMs);
+    return next;
   }
 
   /**

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { overlapsOf, workIntervalsOf } from "../../support/singletons.ts";
-import { machine, type Namespace } from "./kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, machine, type Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { expectNoViolation } from "../../support/violation.ts";
 import { waitFor } from "../../support/timeout.ts";
@@ -51,7 +51,7 @@ export class HeartbeatJournal {
         if (span === undefined) throw new Error("no program is running with a new token");
         this.#last = span.token;
       },
-      120_000,
+      CLUSTER_TIMEOUT_MS,
       500,
     );
     expectNoViolation(overlapsOf(journal));

@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { render, ROOT } from "../../chart/support/helm.ts";
-import { before } from "./kubernetes.ts";
+import { before, CLUSTER_TIMEOUT_MS } from "./kubernetes.ts";
 
 export function installInjection(): void {
   const { text } = render({
@@ -14,6 +14,6 @@ export function installInjection(): void {
     args: ["--api-versions=admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy"],
   });
   const args = ["apply", "--server-side", "--filename=-"];
-  const { status, stderr } = spawnSync("kubectl", args, { input: text, encoding: "utf8", timeout: 120_000 });
+  const { status, stderr } = spawnSync("kubectl", args, { input: text, encoding: "utf8", timeout: CLUSTER_TIMEOUT_MS });
   if (status !== 0) throw new Error(`could not install tenure-inject: ${stderr}`);
 }

@@ -15,6 +15,10 @@ import { waitFor } from "../../support/timeout.ts";
 const run = promisify(execFile);
 /** The timeout of a single command. It is longer than the timeouts passed to the commands. */
 const TIMEOUT_MS = 300_000;
+/** The limit of a wait for Kubernetes, such as for a pod to start. It only guards against a hang. */
+export const CLUSTER_TIMEOUT_MS = 240_000;
+/** The same limit, as an option of kubectl and Helm. */
+export const TIMEOUT_FLAG = `--timeout=${CLUSTER_TIMEOUT_MS}ms`;
 
 /** The mount path of the ConfigMap `code`, which contains the programs in this directory. */
 export const CODE = "/opt/code";
@@ -49,7 +53,7 @@ export function clusterSkipReason(): string | null {
   const helm = toolSkipReason("helm");
   if (helm !== null) return helm;
   const boots = ["get", "nodes", "-o", "jsonpath={range .items[*]}{.status.nodeInfo.bootID}{'\\n'}{end}"];
-  const { status, stdout, stderr, error } = spawnSync("kubectl", boots, { encoding: "utf8", timeout: 60_000 });
+  const { status, stdout, stderr, error } = spawnSync("kubectl", boots, { encoding: "utf8", timeout: TIMEOUT_MS });
   if (status !== 0)
     throw new Error(`TEST_CLUSTER_IMAGE is set, but no cluster is reachable: ${error?.message ?? stderr}`);
   // The tests compare deadlines of different pods.
@@ -64,7 +68,7 @@ export function faultSkipReason(): string | null {
 
 /** Returns a skip reason if the cluster is older than Kubernetes 1.<minor>, or null otherwise. */
 export function before(minor: number): string | null {
-  const { stdout } = spawnSync("kubectl", ["get", "--raw", "/version"], { encoding: "utf8", timeout: 60_000 });
+  const { stdout } = spawnSync("kubectl", ["get", "--raw", "/version"], { encoding: "utf8", timeout: TIMEOUT_MS });
   const actual = /"minor": "(?<minor>\d+)/u.exec(stdout)?.groups?.["minor"] ?? "0";
   return Number(actual) < minor ? `needs Kubernetes 1.${minor}, and this is 1.${actual}` : null;
 }
@@ -126,7 +130,7 @@ export class Namespace {
     const volumes = [{ name: "code", configMap: { name: "code" } }];
     const spec = { nodeName, containers: [container], volumes, terminationGracePeriodSeconds: 0 };
     await this.kubectl("run", program, `--image=${IMAGE}`, `--overrides=${JSON.stringify({ spec })}`);
-    await this.kubectl("wait", "--for=condition=Ready", `pod/${program}`, "--timeout=120s");
+    await this.kubectl("wait", "--for=condition=Ready", `pod/${program}`, TIMEOUT_FLAG);
     return this.kubectl("get", "pod", program, "-o", "jsonpath={.status.podIP}");
   }
 
@@ -139,7 +143,7 @@ export class Namespace {
   /** Assigns a pod that no scheduler is responsible for to a node. */
   async bind(pod: string, node: string): Promise<void> {
     // Poll, because `kubectl wait --for=create` requires kubectl 1.31.
-    await waitFor(() => this.kubectl("get", "pod", pod), 120_000, 200);
+    await waitFor(() => this.kubectl("get", "pod", pod), CLUSTER_TIMEOUT_MS, 200);
     await this.create({ apiVersion: "v1", kind: "Binding", metadata: { name: pod }, target: { name: node } });
   }
 

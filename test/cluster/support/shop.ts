@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { CHART, ROOT } from "../../chart/support/helm.ts";
 import { Group } from "./group.ts";
-import { CODE, IMAGE } from "./kubernetes.ts";
+import { CODE, IMAGE, TIMEOUT_FLAG } from "./kubernetes.ts";
 import type { MutexCall } from "./mutex-load.ts";
 import { violationsByLock } from "../../support/oracle.ts";
 
@@ -66,9 +66,9 @@ export class Shop {
     const old = await this.pods();
     await namespace.helm("upgrade", "--install", "shop", join(this.#directory, "shop"), ...files, ...args);
     for (const name of ["web", "worker"]) {
-      await namespace.kubectl("rollout", "status", `deployment/shop-${name}`, "--timeout=4m");
+      await namespace.kubectl("rollout", "status", `deployment/shop-${name}`, TIMEOUT_FLAG);
     }
-    if (old.length > 0) await namespace.kubectl("wait", "--for=delete", "--timeout=4m", "pod", ...old);
+    if (old.length > 0) await namespace.kubectl("wait", "--for=delete", TIMEOUT_FLAG, "pod", ...old);
   }
 
   /** Returns the names of the web and worker pods. */
