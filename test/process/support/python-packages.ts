@@ -28,7 +28,6 @@ export const WORKER_PACKAGES = [
   "time-machine==3.6.0",
   "setuptools==84.2.1",
 ];
-export const INSTALL_TIMEOUT_MS = HANG_TIMEOUT_MS;
 const run = promisify(execFile);
 
 /** Links the interpreter's own pip into the environment, because installing another copy takes several seconds. */
