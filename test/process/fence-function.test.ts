@@ -18,6 +18,10 @@ const TIMEOUTS =
   "SELECT concat_ws(' ', current_setting('idle_in_transaction_session_timeout'), " +
   "current_setting('tcp_user_timeout'), current_setting('lock_timeout'))";
 const LARGE_RESULT = "SELECT repeat('x', 1000000) FROM generate_series(1, 50)";
+/** True once a claim has waited for its idle timeout, has examined the former holders, and is waiting again. */
+const IS_POLLING =
+  "EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ExclusiveLock' " +
+  "GROUP BY pid HAVING bool_or(granted) AND NOT bool_and(granted))";
 const SUPERSEDED = { code: "TN001" };
 const UNFENCED = { code: "TN002" };
 const UNCLAIMED = { code: "TN003" };
@@ -25,8 +29,12 @@ const UNCLAIMED = { code: "TN003" };
 /** Runs the statements one by one, and returns the first value of the last result. */
 type Session = (...statements: readonly string[]) => Promise<unknown>;
 
-const fence = (token: number, resource = "a"): string => `SELECT tenure_fence('bank', '${resource}', ${token})`;
-/** Has a short idle timeout, after which it ends the sessions of former holders. */
+/** Has an idle timeout that outlasts the test, so that no stall ends its transaction or that of a former holder. */
+const fence = (token: number, resource = "a"): string => `SELECT tenure_fence('bank', '${resource}', ${token}, '1 h')`;
+/**
+ * Has a short idle timeout, after which it ends the sessions of former holders. The timeout also applies to its own
+ * transaction, which must therefore not need another request.
+ */
 const claim = (token: number, resource = "a"): string =>
   `SELECT tenure_fence('bank', '${resource}', ${token}, '0.3 s')`;
 const codeOf = (error: unknown): string | undefined => (error as { code?: string }).code;
@@ -45,7 +53,10 @@ async function connect(url?: string): Promise<Session> {
   const client = await open(url);
   return async (...statements) => {
     let value: unknown;
-    for (const text of statements) value = (await client.query({ text, rowMode: "array" })).rows[0]?.[0];
+    for (const text of statements) {
+      // A text with several statements has an array of results.
+      value = [await client.query({ text, rowMode: "array" })].flat().at(-1)?.rows[0]?.[0];
+    }
     return value;
   };
 }
@@ -64,7 +75,7 @@ async function freeze(call: string, statement = LARGE_RESULT, url?: string): Pro
       () => "closed",
     );
   const stalled = "SELECT count(*)::int FROM pg_stat_activity WHERE state = 'active' AND wait_event_type = 'Client'";
-  await expect.poll(() => admin(stalled), { timeout: 10_000 }).toBe(1);
+  await expect.poll(() => admin(stalled)).toBe(1);
   return () => {
     holder.connection.stream.resume();
     return outcome;
@@ -233,14 +244,15 @@ describe("tenure_fence", () => {
   ])("limits an idle timeout of %s to %s, for one transaction", async ([setting, expected]) => {
     await admin(`SET idle_in_transaction_session_timeout = '${setting}'`);
     const before = await admin(TIMEOUTS);
-    expect(await admin("BEGIN", fence(1), TIMEOUTS)).toBe(`${expected} 0 0`);
-    expect(await admin("COMMIT", TIMEOUTS)).toBe(before);
+    // The statements of one request share a transaction, which is never idle.
+    expect(await admin(`SELECT tenure_fence('bank', 'a', 1); ${TIMEOUTS}`)).toBe(`${expected} 0 0`);
+    expect(await admin(TIMEOUTS)).toBe(before);
   });
 
   it("applies an idle timeout above the default even if the connection has a stricter one", async () => {
-    await admin("SET idle_in_transaction_session_timeout = '30s'");
-    expect(await admin("BEGIN", "SELECT tenure_fence('bank', 'a', 1, '1 min')", TIMEOUTS)).toBe("1min 0 0");
-    expect(await admin(fence(1, "b"), TIMEOUTS)).toBe("1min 0 0");
+    await admin("SET idle_in_transaction_session_timeout = '30min'");
+    expect(await admin("BEGIN", fence(1), TIMEOUTS)).toBe("1h 0 0");
+    expect(await admin("SELECT tenure_fence('bank', 'b', 1)", TIMEOUTS)).toBe("1h 0 0");
   });
 
   it("ends the transaction of a holder that is idle", async () => {
@@ -254,7 +266,7 @@ describe("tenure_fence", () => {
     const all = "SELECT count(tenure_fence('bank', n::text, 2, '0.3 s')) FROM generate_series(1, 20000) AS n";
     expect(await admin(all)).toBe("20000");
     expect(await resume()).toBe("closed");
-  }, 60_000);
+  });
 
   it("works through PgBouncer, and leaves nothing on the server's connection", async () => {
     const pgBouncer = await startPgBouncer(postgres, { resets: false });
@@ -279,8 +291,8 @@ describe("a successor", () => {
     { during: "the first claim of a resource", call: fence(2, "b"), statement: LARGE_RESULT, resource: "b" },
   ])("ends a holder that freezes during $during", async ({ call, statement, resource }) => {
     const resume = await freeze(call, statement);
-    expect(await admin("BEGIN", claim(3, resource), TIMEOUTS)).toBe("300ms 0 0");
-    expect([await admin("COMMIT", BALANCE), await resume()]).toEqual([0, "closed"]);
+    expect(await admin(`${claim(3, resource)}; ${TIMEOUTS}`)).toBe("300ms 0 0");
+    expect([await admin(BALANCE), await resume()]).toEqual([0, "closed"]);
   });
 
   it("ends a frozen holder through PgBouncer", async () => {
@@ -298,18 +310,25 @@ describe("a successor", () => {
   ] as const)("spares a slow reader with %s", async ([, call, expected]) => {
     const resume = await freeze(call);
     const successor = await connect();
-    const outcome = successor(claim(3)).catch(codeOf);
-    await admin("SELECT pg_sleep(0.6)");
+    let hasEnded = false;
+    const outcome = successor(claim(3))
+      .catch(codeOf)
+      .finally(() => (hasEnded = true));
+    await expect.poll(() => hasEnded || admin(`SELECT ${IS_POLLING}`)).toBe(true);
     expect([await resume(), await outcome]).toEqual(["committed", expected]);
   });
 
   it("lets a running statement finish, but not a transaction that continues", async () => {
     const holder = await connect();
     await holder("BEGIN", fence(1));
-    const running = holder("SELECT 'finished' FROM pg_sleep(1)");
-    const next = running.then(() => holder("SELECT pg_sleep(60)")).catch(codeOf);
+    const outlastTimeout = `DO $$BEGIN WHILE NOT ${IS_POLLING} LOOP PERFORM pg_sleep(0.01); END LOOP; END$$`;
+    const running = holder(`${outlastTimeout}; SELECT 'finished'`);
+    const next = running.then(() => holder("SELECT pg_sleep_for('1 h')")).catch(String);
+    await expect.poll(() => admin("SELECT count(*)::int FROM pg_stat_activity WHERE wait_event = 'PgSleep'")).toBe(1);
     await admin(claim(2));
-    expect([await running, await next]).toEqual(["finished", "57P01"]);
+    expect(await running).toBe("finished");
+    // The session may also end between the two statements.
+    expect(await next).toMatch(/connection|ECONNRESET|EPIPE/iu);
   });
 
   it("gets past the workers of a former holder that ignore every error", async () => {
@@ -325,7 +344,7 @@ describe("a successor", () => {
       }
     };
     const workers = Array.from({ length: 8 }, work);
-    await admin("SET lock_timeout = '4s'", claim(2)).finally(() => claimed.abort());
+    await admin(claim(2)).finally(() => claimed.abort());
     await Promise.all(workers);
     expect(await resume()).toBe("closed");
   });
@@ -342,7 +361,7 @@ describe("a successor", () => {
   it("keeps its lock timeout, and ends a frozen holder in a later attempt", async () => {
     const resume = await freeze(fence(1));
     await expect(admin("SET lock_timeout = '50ms'", fence(2))).rejects.toMatchObject({ code: "55P03" });
-    await expect.poll(() => admin(claim(2)).catch(codeOf), { timeout: 4_000 }).toBe("2");
+    await expect.poll(() => admin(claim(2)).catch(codeOf)).toBe("2");
     expect(await resume()).toBe("closed");
   });
 
@@ -407,7 +426,7 @@ describe("tenure_guard", () => {
     const client = await open();
     const writeWith = (token: number): Promise<unknown> => {
       const hold = { token, lost: AbortSignal.abort() } as Hold;
-      return new Fence("bank").transaction(client, hold, () => client.query(WRITE));
+      return new Fence("bank", { idleTimeoutMs: 3_600_000 }).transaction(client, hold, () => client.query(WRITE));
     };
     await admin("BEGIN", fence(1, ""), WRITE, "COMMIT");
     await writeWith(2);

@@ -26,7 +26,7 @@ const SECOND = "UPDATE endings SET amount = amount + 10 WHERE id = 2";
 /** The victim of a deadlock is the transaction that checks for one first. */
 const POSTGRES = {
   rival:
-    "DO $$BEGIN SET LOCAL deadlock_timeout = '1min'; " +
+    "DO $$BEGIN SET LOCAL deadlock_timeout = '1h'; " +
     "PERFORM FROM endings WHERE id = 2 FOR UPDATE; PERFORM FROM endings WHERE id = 1 FOR UPDATE; END$$",
   awaitRival:
     "DO $$BEGIN SET LOCAL deadlock_timeout = '10ms'; " +

@@ -6,10 +6,11 @@ import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { missingProgram } from "../../support/example-worker.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { prepareEndings } from "./endings.ts";
 
-/** Allows for the first compilation of the drivers with the race detector. */
-const TIMEOUT_MS = 600_000;
+/** Compiling the standard library and the drivers costs far more than the tests. go-static.test.ts runs `go vet`. */
+const BUILD_FLAGS = ["-race", "-vet=off", "-gcflags=all=-N -l -dwarf=false"];
 const PASSED = /^ok\s+\S+\s+[\d.]+s$/mu;
 
 function missingGo(): string | null {
@@ -25,7 +26,7 @@ async function testWith(server: Postgres | MariaDb, driver: string, dsn: string,
   return new Promise((resolve) => {
     execFile(
       "go",
-      ["test", "-race", "-count=1", "-failfast", "-run", tests, "."],
+      ["test", ...BUILD_FLAGS, `-timeout=${HANG_TIMEOUT_MS}ms`, "-count=1", "-failfast", "-run", tests, "."],
       options,
       (_error, stdout, stderr) => {
         resolve(`${stdout}${stderr}`);
@@ -40,7 +41,7 @@ async function startPostgres(): Promise<Postgres> {
   return postgres;
 }
 
-describe("the Go client's fence", { timeout: TIMEOUT_MS }, () => {
+describe("the Go client's fence", () => {
   it("works on PostgreSQL", async (context) => {
     const missing = missingGo() ?? missingPostgres();
     context.skip(missing !== null, missing ?? "");

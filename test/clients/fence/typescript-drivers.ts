@@ -2,6 +2,7 @@
 import mysql from "mysql2/promise";
 import pg from "pg";
 import type { Fence, Hold, TransactionOptions } from "../../../clients/typescript/src/index.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 
 /** Resolves with the first column of the first row, as text. */
 export type Query = (sql: string) => Promise<string | undefined>;
@@ -69,7 +70,7 @@ export const OLDER_PG: Driver = postgresDriver((client) => Object.assign(client,
 
 export const MYSQL2: Driver = {
   pool(uri, connectionLimit) {
-    const pool = mysql.createPool({ uri, connectionLimit });
+    const pool = mysql.createPool({ uri, connectionLimit, connectTimeout: HANG_TIMEOUT_MS });
     return {
       query: queryMySql(pool),
       transaction: (fence, hold, work, options) =>
@@ -78,7 +79,12 @@ export const MYSQL2: Driver = {
     };
   },
   async connect(uri) {
-    const single = await mysql.createConnection({ uri, namedPlaceholders: true, bigNumberStrings: true });
+    const single = await mysql.createConnection({
+      uri,
+      connectTimeout: HANG_TIMEOUT_MS,
+      namedPlaceholders: true,
+      bigNumberStrings: true,
+    });
     return {
       query: queryMySql(single),
       transaction: (fence, hold, work, options) =>

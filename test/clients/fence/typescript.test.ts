@@ -27,8 +27,11 @@ const CONCURRENCY = 8;
 const BALANCE = "SELECT balance FROM accounts WHERE id = 0";
 const DEPOSIT = "UPDATE accounts SET balance = balance + 1 WHERE id = 0";
 const TOKEN = "SELECT token FROM tenure_fence";
+const CLOSED = /\bconn|closed|timeout|ECONNRESET|EPIPE/iu;
+/** This timeout outlasts a test, so that no stall ends a transaction, and no successor ends a former holder. */
+const PATIENT = { idleTimeoutMs: 3_600_000 };
 
-const fence = new Fence("billing");
+const fence = new Fence("billing", PATIENT);
 const deposit = (query: Query): Promise<unknown> => query(DEPOSIT);
 let sidecar: FakeSidecar;
 
@@ -91,6 +94,20 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     await pool.query(/^FenceError: .*(?<sql>CREATE TABLE.*)/u.exec(String(error))?.groups?.["sql"] ?? String(error));
   }
 
+  /** Takes the lock over with a short idle timeout, and returns the balance after the claim. */
+  async function takeOver(database: Handle, idleTimeoutMs: number): Promise<string | undefined> {
+    sidecar.revoke("account");
+    const hold = await acquire();
+    try {
+      return await database.transaction(new Fence("billing", { idleTimeoutMs }), hold, (query) => query(BALANCE));
+    } catch (error) {
+      // After a stall, the timeout also ends the successor's own transaction. Its claim is committed by then.
+      expect(String(error)).toMatch(CLOSED);
+      expect(await pool.query(TOKEN)).toBe(String(hold.token));
+      return pool.query(BALANCE);
+    }
+  }
+
   beforeAll(async () => {
     if (missing !== null) return;
     server = await start();
@@ -138,7 +155,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
         ? "SELECT CONCAT(@@wait_timeout, 's', @@autocommit)"
         : "SHOW idle_in_transaction_session_timeout";
       const before = await database.query(sql);
-      expect(await database.transaction(fence, hold, (query) => query(sql))).toMatch(/^10s/u);
+      expect(await database.transaction(fence, hold, (query) => query(sql))).toMatch(isMySql ? /^3600s/u : /^1h$/u);
       expect(await database.query(sql)).toBe(before);
       await expect(database.transaction(fence, hold, (query) => query("nonsense"))).rejects.toThrow("syntax");
       expect(await database.query(sql)).toBe(before);
@@ -153,13 +170,13 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
         await started();
         await resumed();
       });
-      await started();
+      // After a stall, the timeout ends the transaction before the deposit, with the same outcome.
+      await Promise.race([started(), frozen.catch(() => {})]);
       sidecar.revoke("account");
       expect(await pool.transaction(fence, await acquire(), (query) => query(BALANCE))).toBe("0");
       expect(performance.now() - startMs).toBeGreaterThan(900);
-      expect(performance.now() - startMs).toBeLessThan(9_000);
-      await resumed();
-      await expect(frozen).rejects.toThrow(/connection|closed|timeout|ECONNRESET|EPIPE/iu);
+      void resumed();
+      await expect(frozen).rejects.toThrow(CLOSED);
       // A pool replaces the closed connection.
       expect(await (kind === "pool" ? database : pool).query(BALANCE)).toBe("0");
     });
@@ -202,7 +219,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
 
   it("keeps scopes apart", async () => {
     const [first, second] = [await acquire("first"), await acquire("second")];
-    await pool.transaction(new Fence("Billing"), second, deposit, { resource: "ledger" });
+    await pool.transaction(new Fence("Billing", PATIENT), second, deposit, { resource: "ledger" });
     await pool.transaction(fence, first, deposit, { resource: "ledger" });
     expect(await pool.query(BALANCE)).toBe("2");
   });
@@ -216,7 +233,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     const [database, hold] = [await connect(), await acquire()];
     const hex = isMySql ? "LOWER(HEX(resource))" : "encode(convert_to(resource, 'UTF8'), 'hex')";
     for (const resource of ["'; DROP TABLE accounts; --", "\\' ? $1 :a %s ", "é🔒", "é".repeat(512)]) {
-      await database.transaction(new Fence("o'brien\\"), hold, deposit, { resource });
+      await database.transaction(new Fence("o'brien\\", PATIENT), hold, deposit, { resource });
       expect(await pool.query(`SELECT ${hex} FROM tenure_fence`)).toBe(Buffer.from(resource).toString("hex"));
       await pool.query("DELETE FROM tenure_fence");
     }
@@ -284,18 +301,19 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     const sql = isMySql
       ? "SELECT CONCAT(@@wait_timeout, ' ', @@net_write_timeout)"
       : `SELECT concat_ws(' ', current_setting('${idle}'), current_setting('tcp_user_timeout'))`;
-    // Each message is logged only once, so the targets need different timeouts.
-    const seconds = 4 + TARGETS.findIndex((target) => target.start === start);
+    // The timeout is just below the default, so that it outlasts a stall. Each message is logged only once, so the
+    // targets need different timeouts.
+    const seconds = isMySql ? 9 : (91 + TARGETS.findIndex((target) => target.start === start)) / 10;
     await database.query(isMySql ? `SET wait_timeout = ${seconds}` : `SET ${idle} = '${seconds}s'`);
     const before = await database.query(sql);
     const within = (each: Fence): Promise<unknown> => database.transaction(each, hold, (query) => query(sql));
     const logged = vi.spyOn(console, "error").mockImplementation(() => {});
     onTestFinished(() => logged.mockRestore());
-    const seen = [await within(new Fence("billing", { idleTimeoutMs: 8_000 }))];
+    const seen = [await within(fence)];
     expect(logged).not.toHaveBeenCalled();
-    seen.push(await within(fence));
+    seen.push(await within(new Fence("billing")));
     expect(await database.query(sql)).toBe(before);
-    expect(seen).toEqual(isMySql ? ["8 60", "10 60"] : ["8s 0", "10s 0"]);
+    expect(seen).toEqual(isMySql ? ["3600 60", "10 60"] : ["1h 0", "10s 0"]);
     expect(logged.mock.calls.join(" ").includes(`idle timeout of ${seconds} s`)).toBe(hasSessions);
   });
 
@@ -307,10 +325,8 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     });
     const outcome = busy.catch(String);
     await started();
-    sidecar.revoke("account");
-    const impatient = new Fence("billing", { idleTimeoutMs });
-    expect(await pool.transaction(impatient, await acquire(), (query) => query(BALANCE))).toBe("0");
-    expect(await outcome).toMatch(/terminat|connection/iu);
+    expect(await takeOver(pool, idleTimeoutMs)).toBe("0");
+    expect(await outcome).toMatch(CLOSED);
   });
 
   const canSetRole = !isMySql && hasSessions;
@@ -322,9 +338,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     await database.query("SET ROLE pg_monitor");
     const former = pool.transaction(fence, await acquire(), (query) => deposit(query).then(started).then(warned));
     await started();
-    sidecar.revoke("account");
-    const impatient = new Fence("billing", { idleTimeoutMs });
-    expect(await database.transaction(impatient, await acquire(), (query) => query(BALANCE))).toBe("1");
+    expect(await takeOver(database, idleTimeoutMs)).toBe("1");
     expect(logged.mock.calls.join(" ")).toContain("the role pg_monitor may not end the session");
     await former;
   });

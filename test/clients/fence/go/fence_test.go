@@ -106,8 +106,8 @@ func TestACancellationDoesNotHideACommit(t *testing.T) {
 		"'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END'; CREATE CONSTRAINT TRIGGER delay " +
 		"AFTER INSERT ON deposits INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay()")
 	hold, _ := f.holder(1)
-	// cancelInCommit returns while the commit is blocked.
-	cancelInCommit := func(fence *tenure.Fence) (result chan error, unblock func() error) {
+	// cancelInCommit returns while the commit is blocked, unless the transaction fails before it.
+	cancelInCommit := func(fence *tenure.Fence) (result chan error, isBlocked bool, unblock func() error) {
 		gate, err := f.db.Begin()
 		f.expect(err, nil)
 		_, err = gate.Exec("SELECT pg_advisory_xact_lock(1)")
@@ -116,17 +116,20 @@ func TestACancellationDoesNotHideACommit(t *testing.T) {
 		defer cancel()
 		result = make(chan error, 1)
 		go func() { result <- fence.Transaction(ctx, f.db, hold, write) }()
-		f.awaitBlocked()
-		return result, gate.Rollback
+		return result, f.awaitBlocked(result), gate.Rollback
 	}
-	result, unblock := cancelInCommit(f.fence)
-	time.Sleep(100 * time.Millisecond) // The driver needs time to notice a cancellation.
+	result, _, unblock := cancelInCommit(f.fence)
+	time.Sleep(100 * time.Millisecond) // If the cancellation reached the driver, it would abandon the commit meanwhile.
 	f.expect(unblock(), nil)
 	f.expect(<-result, nil)
 	f.expectDeposits("1")
 
-	result, unblock = cancelInCommit(&tenure.Fence{Scope: "billing", IdleTimeout: time.Second})
-	f.expect(<-result, tenure.ErrFence, "may have been stored")
+	result, isBlocked, unblock := cancelInCommit(&tenure.Fence{Scope: "billing", IdleTimeout: time.Second})
+	if isBlocked {
+		f.expect(<-result, tenure.ErrFence, "may have been stored")
+	} else {
+		f.expectClosed(<-result) // After a stall, the idle timeout ends the transaction before its commit.
+	}
 	f.expect(unblock(), nil)
 }
 
@@ -140,19 +143,20 @@ func TestReplacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault(t *testing.T) {
 	log.SetOutput(&logged)
 	f.db.SetMaxOpenConns(1)
 	hold, _ := f.holder(1)
-	f.exec(forDialect("SET idle_in_transaction_session_timeout = '7s'", "SET wait_timeout = 7"))
+	// The timeout is just below the default, so that it outlasts a stall.
+	f.exec(forDialect("SET idle_in_transaction_session_timeout = '9s'", "SET wait_timeout = 9"))
 	query := forDialect(
 		"SELECT concat_ws(' ', current_setting('idle_in_transaction_session_timeout'), "+
 			"current_setting('tcp_user_timeout'), current_setting('tenure.fenced'))",
 		"SELECT concat(@@wait_timeout, ' ', @@net_write_timeout)",
 	)
 	for timeout, want := range map[time.Duration]string{
-		0: forDialect("10s 0 on", "10 60"), 8 * time.Second: forDialect("8s 0 on", "8 60"),
+		0: forDialect("10s 0 on", "10 60"), longTimeout: forDialect("1h 0 on", "3600 60"),
 	} {
 		f.fence = &tenure.Fence{Scope: "billing", IdleTimeout: timeout}
 		var got string
 		f.expect(f.transact(hold, func(tx *sql.Tx) error { return tx.QueryRow(query).Scan(&got) }), nil)
-		if got != want || strings.Contains(logged.String(), "idle timeout of 7 s") != (timeout == 0) {
+		if got != want || strings.Contains(logged.String(), "idle timeout of 9 s") != (timeout == 0) {
 			t.Errorf("got %q and the log %q, want %q", got, logged.String(), want)
 		}
 		logged.Reset()
@@ -186,7 +190,7 @@ func TestRefusesAHoldThatHasEnded(t *testing.T) {
 	revoked, sidecar := f.holder(1)
 	f.expect(f.transact(revoked, write), nil)
 	sidecar.Revoke(lockName)
-	f.await(revoked.Context().Done())
+	<-revoked.Context().Done()
 	f.expect(f.fence.Transaction(revoked.Context(), f.db, revoked, f.mustNotRun), tenure.ErrSuperseded)
 }
 
@@ -197,7 +201,7 @@ func TestRefusesALowerToken(t *testing.T) {
 	f.expect(f.transact(successor, write), nil)
 	f.expect(f.transact(old, f.mustNotRun), tenure.ErrFence, "has the token 2", "lower token 1", "one scope")
 	sidecar.Drain(lockName)
-	f.await(old.Context().Done())
+	<-old.Context().Done()
 	f.expect(f.transact(old, f.mustNotRun), tenure.ErrSuperseded)
 	f.expectValue("SELECT token FROM tenure_fence", "2")
 }
@@ -252,12 +256,8 @@ func TestTransactionsOfOneHoldOverlap(t *testing.T) {
 				if entered.Add(1) == count {
 					close(allEntered)
 				}
-				select {
-				case <-allEntered:
-					return write(tx)
-				case <-f.ctx.Done():
-					return errors.New("the transactions did not overlap")
-				}
+				<-allEntered
+				return write(tx)
 			}
 			for range count {
 				go func() { results <- f.transact(hold, work, tenure.WithIsolation(level), tenure.WithResource(resource)) }()
@@ -299,7 +299,9 @@ func TestASuccessorWaitsAndSeesTheLastWrite(t *testing.T) {
 					return tx.QueryRow("SELECT count(*) FROM deposits").Scan(&seen)
 				}, tenure.WithIsolation(level))
 			}()
-			f.awaitBlocked()
+			if !f.awaitBlocked(result) {
+				t.Error("the successor did not wait")
+			}
 			f.expect(resume(), nil)
 			f.expect(<-result, nil)
 			if seen != 1 {
@@ -333,8 +335,8 @@ func TestASuccessorEndsAFormerHolderAfterItsOwnIdleTimeout(t *testing.T) {
 	f := setUp(t)
 	old, _ := f.holder(1)
 	successor, _ := f.holder(2)
-	resume := f.pause(&tenure.Fence{Scope: "billing", IdleTimeout: time.Hour}, old)
-	f.fence = &tenure.Fence{Scope: "billing", IdleTimeout: 500 * time.Millisecond}
+	resume := f.pause(f.fence, old)
+	f.takeOver(f.db, successor)
 	f.expect(f.transact(successor, write), nil)
 	if resume() == nil {
 		t.Error("the former holder's transaction succeeded")
@@ -347,24 +349,37 @@ func TestLogsWhyASuccessorKeepsWaitingForAnotherRole(t *testing.T) {
 		return
 	}
 	f := setUp(t)
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
 	old, _ := f.holder(1)
 	successor, _ := f.holder(2)
 	f.exec("GRANT ALL ON tenure_fence, deposits TO pg_monitor")
-	defer f.pause(&tenure.Fence{Scope: "billing", IdleTimeout: 2 * time.Second}, old)()
-	impatient := &tenure.Fence{Scope: "billing", IdleTimeout: 500 * time.Millisecond}
-	f.expect(impatient.Transaction(f.ctx, f.open("&role=pg_monitor"), successor, write), nil)
-	if !strings.Contains(logged.String(), "the role pg_monitor may not end the session") {
-		t.Errorf("got the log %q", logged.String())
+	resume := f.pause(f.fence, old)
+	// The former holder commits only after the warning, and once the successor is waiting again.
+	logged, result := make(logEntries, 10), make(chan error, 1)
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(logged)
+	var warning string
+	go func() {
+		warning = <-logged
+		f.awaitBlocked(nil)
+		result <- resume()
+	}()
+	f.takeOver(f.open("&role=pg_monitor"), successor)
+	f.expect(<-result, nil)
+	if !strings.Contains(warning, "the role pg_monitor may not end the session") {
+		t.Errorf("got the log %q", warning)
 	}
+}
+
+type logEntries chan string
+
+func (entries logEntries) Write(entry []byte) (int, error) {
+	entries <- string(entry)
+	return len(entry), nil
 }
 
 func TestRestoresTheSession(t *testing.T) {
 	f := setUp(t)
 	f.db.SetMaxOpenConns(1)
-	f.fence = &tenure.Fence{Scope: "billing"}
 	hold, _ := f.holder(1)
 	query := forDialect(
 		"SHOW idle_in_transaction_session_timeout", "SELECT concat(@@wait_timeout, ' ', @@autocommit, ' ', connection_id())",
@@ -379,7 +394,7 @@ func TestRestoresTheSession(t *testing.T) {
 			f.expect(tx.QueryRow(query).Scan(&during), nil)
 			return result
 		}), result)
-		if !strings.HasPrefix(during, forDialect("10s", "10 ")) {
+		if !strings.HasPrefix(during, forDialect("1h", "3600 ")) {
 			t.Errorf("the timeout was %s", during)
 		}
 		f.expectValue(query, before)
@@ -403,7 +418,7 @@ func TestKeepsScopesAndResourcesApart(t *testing.T) {
 	// Each pair gets a lower token than the one before it, so a collision would fail.
 	token := int64(len(names) * len(names))
 	for _, scope := range names {
-		fence := &tenure.Fence{Scope: scope}
+		fence := &tenure.Fence{Scope: scope, IdleTimeout: longTimeout}
 		for _, resource := range names {
 			hold, _ := f.holder(token)
 			f.expect(fence.Transaction(f.ctx, f.db, hold, write, tenure.WithResource(resource)), nil)

@@ -5,7 +5,9 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -20,12 +22,16 @@ import (
 const (
 	lockName = "accounts/7"
 	deposit  = "INSERT INTO deposits (amount) VALUES (1)"
+	// longTimeout outlasts a test, so that no stall ends a transaction, and no successor ends a former holder.
+	longTimeout = time.Hour
 )
 
 var (
 	isMySQL = os.Getenv("FENCE_DRIVER") == "mysql"
 	// Behind PgBouncer, no setting outlasts a transaction.
 	hasSessions = !strings.Contains(os.Getenv("FENCE_DSN"), "exec_mode")
+	// closedMessage matches the errors with which the drivers report that the server has closed a connection.
+	closedMessage = regexp.MustCompile(`idle-in-transaction|\bconn|EOF|broken pipe`)
 )
 
 func forDialect(postgres, mysql string) string {
@@ -48,11 +54,11 @@ type fixture struct {
 	fence *tenure.Fence
 }
 
-// setUp creates empty tables.
+// setUp creates empty tables. Only the timeout of the whole run limits a wait.
 func setUp(t *testing.T) *fixture {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	f := &fixture{T: t, ctx: ctx, fence: &tenure.Fence{Scope: "billing", IdleTimeout: time.Minute}}
+	f := &fixture{T: t, ctx: ctx, fence: &tenure.Fence{Scope: "billing", IdleTimeout: longTimeout}}
 	f.db = f.open("")
 	f.exec("DROP TABLE IF EXISTS tenure_fence, deposits")
 	f.exec(createTable)
@@ -132,16 +138,27 @@ func (f *fixture) expect(err, want error, parts ...string) {
 	}
 }
 
-func (f *fixture) await(event <-chan struct{}) {
+// expectClosed checks that the server has closed the connection.
+func (f *fixture) expectClosed(err error) {
 	f.Helper()
-	select {
-	case <-event:
-	case <-f.ctx.Done():
-		f.Fatal("timed out")
+	if err == nil || !closedMessage.MatchString(err.Error()) {
+		f.Fatalf("got %v, want a closed connection", err)
 	}
 }
 
-// pause starts a transaction that writes and then stays idle. Resuming it returns its result.
+// takeOver claims the resource with a short idle timeout. After a stall, that timeout also ends the successor's own
+// transaction, but its claim is committed by then.
+func (f *fixture) takeOver(db *sql.DB, successor *tenure.Hold) {
+	f.Helper()
+	impatient := &tenure.Fence{Scope: "billing", IdleTimeout: 500 * time.Millisecond}
+	if err := impatient.Transaction(f.ctx, db, successor, func(*sql.Tx) error { return nil }); err != nil {
+		f.expectClosed(err)
+	}
+	f.expectValue("SELECT token FROM tenure_fence", fmt.Sprint(successor.Token()))
+}
+
+// pause starts a transaction that writes and then stays idle. Resuming it returns its result. After a stall, a short
+// idle timeout may have ended the transaction before the write.
 func (f *fixture) pause(fence *tenure.Fence, hold *tenure.Hold) (resume func() error) {
 	written, resumed, result := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	go func() {
@@ -152,20 +169,29 @@ func (f *fixture) pause(fence *tenure.Fence, hold *tenure.Hold) (resume func() e
 			return err
 		})
 	}()
-	f.await(written)
+	select {
+	case <-written:
+	case err := <-result:
+		f.expectClosed(err)
+		result <- err
+	}
 	return func() error {
 		close(resumed)
 		return <-result
 	}
 }
 
-// awaitBlocked returns once a session is waiting for a row lock.
-func (f *fixture) awaitBlocked() {
+// awaitBlocked returns true once a session is waiting for a lock, or false if its transaction has a result before that.
+func (f *fixture) awaitBlocked(result chan error) bool {
 	query := forDialect(
 		"SELECT count(*) FROM pg_locks WHERE NOT granted",
 		"SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
 	)
 	for f.value(query) == "0" {
+		if len(result) > 0 {
+			return false
+		}
 		time.Sleep(10 * time.Millisecond)
 	}
+	return true
 }
