@@ -62,12 +62,14 @@ export async function downloadJars(artifacts: readonly string[]): Promise<string
   if (!existsSync(entry)) {
     const draft = createDraft(entry);
     writeFileSync(join(draft, "pom.xml"), pom);
-    await promisify(execFile)("mvn", ["-B", "-q", COPY_DEPENDENCIES, "-DoutputDirectory=lib"], { cwd: draft }).catch(
-      (error: unknown) => {
-        // Maven prints its errors to standard output, which the message omits.
-        throw new Error(`Maven could not download the dependencies:\n${(error as { stdout: string }).stdout}`);
-      },
-    );
+    // Maven's local repository is not safe for concurrent downloads, so the processes take turns.
+    const command = [join(CACHE, "maven.lock"), "mvn", "-B", "-q", COPY_DEPENDENCIES, "-DoutputDirectory=lib"];
+    await promisify(execFile)("flock", command, { cwd: draft }).catch((error: unknown) => {
+      rmSync(draft, { recursive: true });
+      // Maven prints its errors to standard output, which the message omits.
+      const { stdout } = error as { stdout: string };
+      throw new Error(`Maven could not download the dependencies:\n${stdout}`, { cause: error });
+    });
     publish(draft, entry);
   }
   return join(entry, "lib", "*");
@@ -78,12 +80,17 @@ export async function downloadJars(artifacts: readonly string[]): Promise<string
  *
  * @param classPath only results of this module, whose paths identify their contents
  */
-function compileSources(paths: readonly string[], classPath: readonly string[] = []): string {
+export function compileSources(
+  paths: readonly string[],
+  classPath: readonly string[] = [],
+  extraOptions: readonly string[] = [],
+): string {
+  const options = [...JAVAC_OPTIONS, ...extraOptions];
   const sources = paths.toSorted().map((path) => [basename(path), readFileSync(path, "utf8")]);
-  const entry = entryFor([JAVAC_OPTIONS, classPath, sources]);
+  const entry = entryFor([options, classPath, sources]);
   if (!existsSync(entry)) {
     const draft = createDraft(entry);
-    execFileSync("javac", [...JAVAC_OPTIONS, "-cp", [draft, ...classPath].join(delimiter), "-d", draft, ...paths]);
+    execFileSync("javac", [...options, "-cp", [draft, ...classPath].join(delimiter), "-d", draft, ...paths]);
     publish(draft, entry);
   }
   return entry;
