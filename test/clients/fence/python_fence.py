@@ -1,11 +1,15 @@
-"""Tests the Python fence with every kind of connection to the database at DATABASE_URL."""
+"""Tests the Python fence with every kind of connection to the database at DATABASE_URL.
+
+No verdict depends on the speed of the machine, except in the tests that TIMED selects instead of the others.
+"""
 
 import os
 import threading
 import time
 import unittest
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import cache
 from unittest import mock
 
 import sqlalchemy
@@ -15,17 +19,22 @@ from django.db.transaction import atomic
 from psycopg import Error as PsycopgError
 from psycopg2.extras import NamedTupleCursor
 from python_connections import AlchemyAccount, DjangoAccount, mysql_kinds, postgres_kinds
-from tenure import _fence, _fence_drivers
+from tenure import _fence, _fence_drivers, _fence_sql
 from tenure.testing import FakeSidecar
 
 URL = os.environ["DATABASE_URL"]
 IS_MYSQL = URL.startswith("mysql")
 HAS_SESSIONS = not os.environ.get("POOLED")
+IS_TIMED = bool(os.environ.get("TIMED"))
 KINDS = mysql_kinds(URL) if IS_MYSQL else postgres_kinds(URL)
 ADMIN = KINDS["PyMySQL autocommit" if IS_MYSQL else "psycopg2 autocommit"]()
 DEPOSIT = "UPDATE account SET balance = balance + 1 WHERE id = 0"
+#: Unlike a deposit, this write locks no row that another transaction needs.
+RECORD = "INSERT INTO journal VALUES (1)"
 ENDINGS = [line.split("\t") for line in os.environ["FENCE_ENDINGS"].splitlines()]
-FENCE = tenure.Fence("billing")
+#: A stall of the machine could exceed the default idle timeout, or the lease of the fake sidecar.
+HOUR = 3600
+FENCE = tenure.Fence("billing", idle_timeout=HOUR)
 
 
 def balance():
@@ -42,7 +51,16 @@ def lock(name="account"):
             stack.close()
 
 
+@contextmanager
+def impatient_fence():
+    """In PostgreSQL, this fence ends a former holder after 0.3 s, but does not limit its own idle time."""
+    dialect = vars(_fence_sql.POSTGRESQL)
+    with mock.patch.dict(dialect, {name: dialect[name].replace("{idle_ms}", "0") for name in ("claim", "check")}):
+        yield FENCE if IS_MYSQL else tenure.Fence("billing", idle_timeout=0.3)
+
+
 def setUpModule():
+    unittest.enterModuleContext(mock.patch("tenure.testing._LEASE", HOUR))
     ADMIN.query("DROP TABLE IF EXISTS tenure_fence, account, journal")
     ADMIN.query("CREATE TABLE journal (amount INT)")
     ADMIN.query("CREATE TABLE account (id INT PRIMARY KEY, balance INT)")
@@ -55,11 +73,12 @@ def setUpModule():
             ADMIN.query(str(error).partition("create it with: ")[2])
 
 
-class Cases:
+class Fixture:
     kind = ""
 
     def setUp(self):
         ADMIN.query("DELETE FROM tenure_fence")
+        ADMIN.query("DELETE FROM journal")
         ADMIN.query("UPDATE account SET balance = 0")
         self.sidecar = self.enterContext(FakeSidecar())
         self.db = KINDS[self.kind]()
@@ -73,6 +92,8 @@ class Cases:
         with self.db.fenced(fence, hold, **options):
             self.db.query(DEPOSIT)
 
+
+class Cases(Fixture):
     def test_commits_and_rolls_back(self):
         with lock() as hold:
             self.deposit(hold)
@@ -106,7 +127,7 @@ class Cases:
         with lock() as hold:
             self.deposit(hold)
             ADMIN.query("UPDATE tenure_fence SET token = token + 1")
-            self.deposit(hold, tenure.Fence("shipping"))
+            self.deposit(hold, tenure.Fence("shipping", idle_timeout=HOUR))
             self.assertRaisesRegex(tenure.FenceError, "two groups use the scope 'billing'", self.deposit, hold)
         self.assertEqual(balance(), 2)
 
@@ -280,67 +301,58 @@ class Cases:
     def test_restores_the_idle_timeout(self):
         read = "SELECT @@session.wait_timeout" if IS_MYSQL else "SHOW idle_in_transaction_session_timeout"
         with lock() as hold, self.db.fenced(FENCE, hold):
-            self.assertIn(self.db.query(read), [10, "10s"])
+            self.assertIn(self.db.query(read), [HOUR, "1h"])
         self.assertEqual(self.db.query(read), ADMIN.query(read))
-
-    def test_replaces_a_shorter_idle_timeout_and_warns_if_its_own_is_the_default(self):
-        if not HAS_SESSIONS:
-            return
-        name = "wait_timeout" if IS_MYSQL else "idle_in_transaction_session_timeout"
-        self.db.query(f"SET {name} = {7 if IS_MYSQL else 7000}")
-        self.db.commit()
-        _fence._warn_of_shorter_timeout.cache_clear()
-        for seconds, logs in (8, self.assertNoLogs), (10, self.assertLogs):
-            fence = tenure.Fence("billing", idle_timeout=seconds)
-            with lock() as hold, logs("tenure"), self.db.fenced(fence, hold):
-                current = self.db.query(f"SELECT @@{name}" if IS_MYSQL else f"SHOW {name}")
-            self.assertIn(current, [seconds, f"{seconds}s"])
 
     def test_ends_the_transaction_of_a_holder_that_freezes_during_a_result(self):
         if self.kind not in ("psycopg", "PyMySQL"):
             return
-        fence, connection = tenure.Fence("billing", idle_timeout=1), self.db.connection
+        connection = self.db.connection
         if IS_MYSQL:
             self.db.query("SET net_write_timeout = 1")
         large = f"SELECT REPEAT('x', 1000) FROM {'seq_1_to_50000' if IS_MYSQL else 'generate_series(1, 50000)'}"
-        waited = None
-        with lock() as frozen, suppress(Exception), self.db.fenced(fence, frozen):
+        with lock() as frozen, suppress(Exception), self.db.fenced(FENCE, frozen):
             # Neither call reads the rows.
             connection.query(large, unbuffered=True) if IS_MYSQL else connection.pgconn.send_query(large.encode())
-            start = time.monotonic()
-            watchdog = threading.Timer(20, connection.close)
-            watchdog.start()
-            self.sidecar.revoke("account")
-            with lock() as successor, ADMIN.fenced(fence, successor):
-                waited = time.monotonic() - start
-            watchdog.cancel()
+            self.succeed(ADMIN)
             connection.close()
-        self.assertLess(waited, 15)
-
-    def succeed_idle_holder(self, seconds):
-        """Makes a deposit with a short idle timeout, behind a holder whose own is `seconds`."""
-        former = self.enterContext(closing(KINDS["psycopg"]()))
-        fence = tenure.Fence("billing", idle_timeout=seconds)
-        with lock() as hold, self.assertRaises(PsycopgError), former.fenced(fence, hold):
-            former.query(DEPOSIT)
-            self.sidecar.revoke("account")
-            with lock() as successor:
-                self.deposit(successor, tenure.Fence("billing", idle_timeout=0.3))
-        self.assertEqual(ADMIN.query("SELECT token FROM tenure_fence"), successor.token)
         self.assertEqual(balance(), 1)
 
+    def succeed(self, db):
+        """Takes the lock over, makes a deposit with the impatient fence, and returns the new token."""
+        self.sidecar.revoke("account")
+        with lock() as successor, impatient_fence() as fence, db.fenced(fence, successor):
+            db.query(DEPOSIT)
+        return successor.token
+
     def test_ends_a_former_holder_after_the_idle_timeout_of_its_successor(self):
-        if not IS_MYSQL:
-            self.succeed_idle_holder(3600)
+        if IS_MYSQL:
+            return
+        former = self.enterContext(closing(KINDS["psycopg"]()))
+        with lock() as hold, self.assertRaises(PsycopgError), former.fenced(FENCE, hold):
+            former.query(RECORD)
+            token = self.succeed(self.db)
+        self.assertEqual(ADMIN.query("SELECT token FROM tenure_fence"), token)
+        self.assertEqual((ADMIN.query("SELECT COUNT(*) FROM journal"), balance()), (0, 1))
 
     def test_logs_why_it_keeps_waiting_for_another_role(self):
         if self.kind != "psycopg2" or not HAS_SESSIONS:
             return
         self.db.query("GRANT ALL ON tenure_fence, account TO pg_monitor; SET ROLE pg_monitor")
         self.db.commit()
-        with self.assertLogs("tenure") as logs:
-            self.succeed_idle_holder(2)
-        self.assertIn("the role pg_monitor may not end the session", str(logs.output))
+        former = self.enterContext(closing(KINDS["psycopg"]()))
+        warning = "the role pg_monitor may not end the session"
+        overdue = "SELECT max(now() - query_start) > '1 s' FROM pg_stat_activity WHERE wait_event = 'advisory'"
+        with self.assertLogs("tenure") as logs, ThreadPoolExecutor(1) as pool:
+            with lock() as hold, former.fenced(FENCE, hold):
+                former.query(RECORD)
+                successor = pool.submit(self.succeed, self.db)
+                while not successor.done() and not (warning in str(logs.output) and ADMIN.query(overdue)):
+                    time.sleep(0.05)
+                self.assertFalse(successor.done() and successor.result(), "the successor did not wait")
+            token = successor.result()
+        self.assertEqual(ADMIN.query("SELECT token FROM tenure_fence"), token)
+        self.assertEqual((ADMIN.query("SELECT COUNT(*) FROM journal"), balance()), (1, 1))
 
     def test_accepts_a_cursor_that_returns_named_tuples(self):
         if self.kind != "psycopg2":
@@ -353,9 +365,12 @@ class Cases:
     def test_overlaps_the_transactions_of_one_holder(self):
         for level in ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] if HAS_SESSIONS else [None]:
             with self.subTest(level), lock() as hold, ThreadPoolExecutor(4) as pool:
-                all_started = threading.Barrier(4, timeout=20)
-                for task in [pool.submit(self.overlap, hold, level, all_started) for _ in range(4)]:
-                    task.result()
+                all_started = threading.Barrier(4)
+                try:
+                    for task in as_completed([pool.submit(self.overlap, hold, level, all_started) for _ in range(4)]):
+                        task.result()
+                finally:
+                    all_started.abort()  # After a failure, the other threads would wait forever.
                 self.assertEqual(ADMIN.query("SELECT COUNT(*) FROM journal"), 4)
                 ADMIN.query("DELETE FROM journal")
 
@@ -367,22 +382,40 @@ class Cases:
             all_started.wait()
             with db.fenced(FENCE, hold):
                 all_started.wait()
-                db.query("INSERT INTO journal VALUES (1)")
+                db.query(RECORD)
 
     def test_ends_the_transaction_of_a_frozen_holder(self):
-        fence = tenure.Fence("billing", idle_timeout=1)
-        with lock() as frozen, self.assertRaises(Exception) as raised, self.db.fenced(fence, frozen):
-            start = time.monotonic()
-            self.db.query(DEPOSIT)
+        fence, start = tenure.Fence("billing", idle_timeout=1), time.monotonic()
+
+        @cache
+        def await_successor():
             self.sidecar.revoke("account")
             with lock() as successor, ADMIN.fenced(FENCE, successor):
-                waited = time.monotonic() - start
-        self.assertNotIsInstance(raised.exception, tenure.TenureError)
-        self.assertGreater(waited, 0.9)
+                return time.monotonic() - start
+
+        with lock() as frozen:
+            with self.assertRaises(Exception) as raised, self.db.fenced(fence, frozen):
+                self.db.query(DEPOSIT)
+                await_successor()
+            self.assertNotIsInstance(raised.exception, tenure.TenureError)
+            # If a stall has ended the transaction before the first call, the successor starts only now.
+            self.assertGreater(await_successor(), 0.9)
         self.assertEqual(balance(), 0)
 
 
-if HAS_SESSIONS and not IS_MYSQL:
+class TimedCases(Fixture):
+    def test_replaces_a_shorter_idle_timeout_and_warns_if_its_own_is_the_default(self):
+        name = "wait_timeout" if IS_MYSQL else "idle_in_transaction_session_timeout"
+        self.db.query(f"SET {name} = {7 if IS_MYSQL else 7000}")
+        self.db.commit()
+        _fence._warn_of_shorter_timeout.cache_clear()
+        for options, seconds, logs in ({"idle_timeout": 8}, 8, self.assertNoLogs), ({}, 10, self.assertLogs):
+            with lock() as hold, logs("tenure"), self.db.fenced(tenure.Fence("billing", **options), hold):
+                current = self.db.query(f"SELECT @@{name}" if IS_MYSQL else f"SHOW {name}")
+            self.assertIn(current, [seconds, f"{seconds}s"])
+
+
+if IS_TIMED and not IS_MYSQL:
 
     class StepTimeout(unittest.TestCase):
         def test_interrupts_a_statement(self):
@@ -400,8 +433,9 @@ if HAS_SESSIONS and not IS_MYSQL:
             tenure.run(work)
 
 
+cases = TimedCases if IS_TIMED else Cases
 for kind in KINDS:
-    globals()[kind] = type(kind.replace(" ", "_"), (Cases, unittest.TestCase), {"kind": kind})
+    globals()[kind] = type(kind.replace(" ", "_"), (cases, unittest.TestCase), {"kind": kind})
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,3 +1,4 @@
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -6,11 +7,12 @@ import java.sql.DriverManager;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import tenure.Fence;
 import tenure.FenceException;
@@ -19,8 +21,12 @@ import tenure.TenureLock;
 import tenure.testing.FakeSidecar;
 
 /** Gives each test a fake sidecar, and empty tables in the database that the property "database" names. */
-@Timeout(value = 90, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 abstract class DatabaseTest {
+    interface FrozenHolder {
+        /** Makes a deposit through the fence, and calls {@code freeze} in the same transaction. */
+        void run(Fence fence, Runnable freeze) throws Exception;
+    }
+
     static final String URL = System.getProperty("database");
     static final boolean IS_POSTGRES = URL.startsWith("jdbc:postgresql:");
     /** Behind PgBouncer, no setting outlasts a transaction. */
@@ -34,11 +40,13 @@ abstract class DatabaseTest {
                     + "PRIMARY KEY (scope, resource)) ENGINE=InnoDB";
     static final String IDLE_TIMEOUT =
             IS_POSTGRES ? "SHOW idle_in_transaction_session_timeout" : "SELECT @@session.wait_timeout";
-    static final String TEN_SECONDS = IS_POSTGRES ? "10s" : "10";
+    /** A stall of the machine could exceed the default idle timeout. */
+    static final Duration HOUR = Duration.ofHours(1);
+    static final String HOUR_AS_SETTING = IS_POSTGRES ? "1h" : "3600";
     static final String DEPOSIT = "INSERT INTO deposits VALUES (1)";
 
     final FakeSidecar sidecar = FakeSidecar.install();
-    final Fence fence = new Fence("billing");
+    final Fence fence = new Fence("billing", HOUR);
     /** Sees only what other connections have committed. */
     Connection observer;
     private final List<Connection> connections = new CopyOnWriteArrayList<>();
@@ -65,6 +73,22 @@ abstract class DatabaseTest {
 
     final int deposits() throws SQLException {
         return Integer.parseInt(query(observer, "SELECT count(*) FROM deposits"));
+    }
+
+    /** Asserts that a successor waits until the database has ended the transaction of the current holder. */
+    final void assertSuccessorOutlasts(Class<? extends Exception> expected, FrozenHolder holder) throws Exception {
+        Connection second = connect();
+        long start = System.nanoTime();
+        FutureTask<Duration> successor = new FutureTask<>(() -> {
+            sidecar.revoke(LOCK);
+            fence.transaction(second, acquire(LOCK), () -> execute(second, DEPOSIT));
+            return Duration.ofNanos(System.nanoTime() - start);
+        });
+        assertThrows(expected, () -> holder.run(new Fence("billing", Duration.ofMillis(1_500)), successor));
+        // If a stall has ended the transaction before the holder froze, the successor starts only now.
+        successor.run();
+        assertTrue(successor.get().toMillis() > 1_400, "the successor waited for only " + successor.get());
+        assertEquals(1, deposits());
     }
 
     static Hold acquire(String name) throws InterruptedException {

@@ -16,10 +16,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionService;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -61,7 +63,7 @@ final class FenceTest extends DatabaseTest {
         assertEquals(Long.toString(hold.token()), query(observer, STORED_TOKEN));
         assertEquals(1, deposit(fence, hold));
         assertEquals(1, deposits());
-        assertEquals(TEN_SECONDS, fence.transaction(connection, hold, () -> query(connection, IDLE_TIMEOUT)));
+        assertEquals(HOUR_AS_SETTING, fence.transaction(connection, hold, () -> query(connection, IDLE_TIMEOUT)));
         assertEquals(autoCommit, connection.getAutoCommit());
         assertEquals(before, query(connection, IDLE_TIMEOUT));
     }
@@ -93,7 +95,7 @@ final class FenceTest extends DatabaseTest {
         assertRefused("has token " + other.token() + ", but the lock is still held with token " + hold.token(),
                 () -> fence.transaction(connection, hold, MUST_NOT_RUN));
         fence.transaction(connection, hold, "another resource", () -> execute(connection, DEPOSIT));
-        deposit(new Fence("another scope"), hold);
+        deposit(new Fence("another scope", HOUR), hold);
         assertEquals(2, deposits());
     }
 
@@ -144,24 +146,6 @@ final class FenceTest extends DatabaseTest {
         assertEquals(fields.get(2), query(observer, "SELECT sum(amount) FROM endings"));
     }
 
-    @Test
-    void replacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault() throws Exception {
-        if (!HAS_SESSIONS) return;
-        execute(connection, IS_POSTGRES ? "SET idle_in_transaction_session_timeout = '7s'" : "SET wait_timeout = 7");
-        String sending = IS_POSTGRES ? "SHOW tcp_user_timeout" : "SELECT @@net_write_timeout";
-        Fence.Body<String, RuntimeException> read =
-                () -> query(connection, IDLE_TIMEOUT) + " " + query(connection, sending);
-        List<String> messages = new ArrayList<>();
-        Logger logger = Logger.getLogger("tenure");
-        logger.setFilter(record -> !messages.add(record.getMessage()));
-        String chosen = new Fence("billing", Duration.ofSeconds(8)).transaction(connection, hold, read);
-        assertEquals(List.of(), messages);
-        String byDefault = fence.transaction(connection, hold, read);
-        logger.setFilter(null);
-        assertEquals(IS_POSTGRES ? "8s 0, 10s 0" : "8 60, 10 60", chosen + ", " + byDefault);
-        assertTrue(messages.toString().contains("idle timeout of 7 s"), messages.toString());
-    }
-
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void doesNotCommitStatementsThatFollowTheEndOfItsTransaction(boolean commits) throws Exception {
@@ -189,15 +173,8 @@ final class FenceTest extends DatabaseTest {
     @Test
     void worksWithAConnectionThatHidesItsDriver() throws Exception {
         Connection driver = connection;
-        InvocationHandler handler = (proxy, method, arguments) -> {
-            try {
-                return method.getName().equals("isWrapperFor") ? false : method.invoke(driver, arguments);
-            } catch (InvocationTargetException error) {
-                throw error.getCause();
-            }
-        };
-        Class<?>[] types = {Connection.class};
-        connection = (Connection) Proxy.newProxyInstance(getClass().getClassLoader(), types, handler);
+        connection = proxyOf((proxy, method, arguments) ->
+                method.getName().equals("isWrapperFor") ? false : method.invoke(driver, arguments));
         connection.setAutoCommit(false);
         deposit(fence, hold);
         assertRefused("failed or ended", () -> fence.transaction(connection, hold, this::spoilTransaction));
@@ -214,45 +191,40 @@ final class FenceTest extends DatabaseTest {
     })
     void overlapsTheTransactionsOfOneHolder(int isolation) throws Exception {
         CyclicBarrier barrier = new CyclicBarrier(8);
-        List<Future<Void>> workers = new ArrayList<>();
+        // The first failure must end the test, because the other workers then wait forever.
+        CompletionService<Void> workers = new ExecutorCompletionService<>(task -> new Thread(task).start());
         for (int i = 0; i < barrier.getParties(); i++) {
             Connection own = connect();
             own.setTransactionIsolation(isolation);
-            workers.add(start(() -> {
+            workers.submit(() -> {
                 for (String resource : List.of("first", "second", "first")) {
-                    barrier.await(30, TimeUnit.SECONDS);
+                    barrier.await();
                     fence.transaction(own, hold, resource, () -> {
                         execute(own, DEPOSIT);
-                        return barrier.await(30, TimeUnit.SECONDS);
+                        return barrier.await();
                     });
                 }
                 return null;
-            }));
+            });
         }
-        for (Future<Void> worker : workers) worker.get();
+        for (int i = 0; i < barrier.getParties(); i++) workers.take().get();
         assertEquals(24, deposits());
     }
 
     @Test
     void makesASuccessorWaitUntilAFrozenHolderHasTimedOut() throws Exception {
-        Connection second = connect();
-        Fence impatient = new Fence("billing", Duration.ofMillis(1_500));
-        assertThrows(SQLException.class, () -> impatient.transaction(connection, hold, () -> {
+        assertSuccessorOutlasts(SQLException.class, (brief, freeze) -> brief.transaction(connection, hold, () -> {
             execute(connection, DEPOSIT);
-            sidecar.revoke(LOCK);
-            Hold successor = acquire(LOCK);
-            return start(() -> fence.transaction(second, successor, () -> execute(second, DEPOSIT)))
-                    .get(30, TimeUnit.SECONDS);
+            freeze.run();
+            return null;
         }));
-        assertEquals(1, deposits());
         assertEquals(Long.toString(hold.token() + 1), query(observer, STORED_TOKEN));
     }
 
     @Test
     void endsAFormerHolderAfterTheIdleTimeoutOfItsSuccessor() throws Exception {
         if (!IS_POSTGRES) return;
-        Fence patient = new Fence("billing", Duration.ofHours(1));
-        assertThrows(SQLException.class, () -> patient.transaction(connection, hold, () -> succeed(connect())));
+        assertThrows(SQLException.class, () -> fence.transaction(connection, hold, () -> succeed(connect()).get()));
         assertEquals(1, deposits());
     }
 
@@ -261,23 +233,39 @@ final class FenceTest extends DatabaseTest {
         if (!IS_POSTGRES || !HAS_SESSIONS) return;
         Connection second = connect();
         execute(second, "GRANT ALL ON tenure_fence, deposits TO pg_monitor; SET ROLE pg_monitor");
-        List<String> messages = new ArrayList<>();
+        List<String> messages = new CopyOnWriteArrayList<>();
         Logger logger = Logger.getLogger("tenure");
         logger.setFilter(record -> !messages.add(record.getMessage()));
-        Fence patient = new Fence("billing", Duration.ofSeconds(3));
-        assertThrows(SQLException.class, () -> patient.transaction(connection, hold, () -> succeed(second)));
+        String warning = "the role pg_monitor may not end the session";
+        String overdue = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'advisory' AND now() - query_start > '1 s'";
+        Future<Integer> successor = fence.transaction(connection, hold, () -> {
+            Future<Integer> waiting = succeed(second);
+            while (!messages.toString().contains(warning) || query(observer, overdue) == null) {
+                if (waiting.isDone()) fail("the successor did not wait, and returned " + waiting.get());
+                Thread.sleep(50);
+            }
+            return waiting;
+        });
         logger.setFilter(null);
+        successor.get();
         assertEquals(1, deposits());
-        assertTrue(messages.toString().contains("the role pg_monitor may not end the session"), messages.toString());
     }
 
-    /** Takes the lock over, and makes a deposit with a short idle timeout. */
-    private int succeed(Connection second) throws Exception {
+    /**
+     * Takes the lock over, and starts a deposit that ends a former holder after 500 ms. The same limit is removed from
+     * the deposit's own transaction, where a stall of the machine would exceed it.
+     */
+    private Future<Integer> succeed(Connection driver) throws Exception {
+        Connection second = proxyOf((proxy, method, arguments) -> {
+            if (method.getName().equals("prepareStatement")) {
+                arguments[0] = arguments[0].toString().replace("session_timeout', '500'", "session_timeout', '0'");
+            }
+            return method.invoke(driver, arguments);
+        });
         sidecar.revoke(LOCK);
         Hold successor = acquire(LOCK);
         Fence impatient = new Fence("billing", Duration.ofMillis(500));
-        return start(() -> impatient.transaction(second, successor, () -> execute(second, DEPOSIT)))
-                .get(30, TimeUnit.SECONDS);
+        return start(() -> impatient.transaction(second, successor, () -> execute(second, DEPOSIT)));
     }
 
     @Test
@@ -294,9 +282,9 @@ final class FenceTest extends DatabaseTest {
         for (String name : names) {
             Hold named = acquire(name);
             deposit(fence, named);
-            deposit(new Fence(name), hold);
+            deposit(new Fence(name, HOUR), hold);
         }
-        new Fence("s".repeat(255)).transaction(connection, hold, "r".repeat(1024), () -> null);
+        new Fence("s".repeat(255), HOUR).transaction(connection, hold, "r".repeat(1024), () -> null);
         assertEquals(Integer.toString(2 * names.size() + 1), query(observer, "SELECT count(*) FROM tenure_fence"));
     }
 
@@ -333,6 +321,17 @@ final class FenceTest extends DatabaseTest {
             execute(connection, DEPOSIT);
         }
         return null;
+    }
+
+    private static Connection proxyOf(InvocationHandler handler) {
+        Class<?>[] types = {Connection.class};
+        return (Connection) Proxy.newProxyInstance(FenceTest.class.getClassLoader(), types, (proxy, method, values) -> {
+            try {
+                return handler.invoke(proxy, method, values);
+            } catch (InvocationTargetException error) {
+                throw error.getCause();
+            }
+        });
     }
 
     private static boolean succeeds(Connection connection, String sql) {

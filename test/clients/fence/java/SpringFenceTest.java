@@ -1,12 +1,9 @@
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.zaxxer.hikari.HikariDataSource;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
-import java.sql.Connection;
-import java.time.Duration;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -36,7 +33,7 @@ final class SpringFenceTest extends DatabaseTest {
     static class Transactions {}
 
     static class Accounts {
-        private final Fence fence = new Fence("billing");
+        private final Fence fence = new Fence("billing", HOUR);
         private final DataSource dataSource;
 
         Accounts(DataSource dataSource) {
@@ -64,6 +61,8 @@ final class SpringFenceTest extends DatabaseTest {
     void configure() throws Exception {
         pool.setJdbcUrl(URL);
         pool.setMaximumPoolSize(1);
+        pool.setConnectionTimeout(HOUR.toMillis());
+        pool.setValidationTimeout(HOUR.toMillis());
         hold = acquire(LOCK);
     }
 
@@ -93,7 +92,7 @@ final class SpringFenceTest extends DatabaseTest {
         String before = idleTimeout();
         template.executeWithoutResult(status -> {
             joinAndDeposit();
-            assertEquals(TEN_SECONDS, idleTimeout());
+            assertEquals(HOUR_AS_SETTING, idleTimeout());
             status.setRollbackOnly();
         });
         assertEquals(0, deposits());
@@ -114,7 +113,7 @@ final class SpringFenceTest extends DatabaseTest {
             inTransaction(this::joinAndDeposit);
             separate.executeWithoutResult(status -> {
                 joinAndDeposit();
-                assertEquals(TEN_SECONDS, idleTimeout());
+                assertEquals(HOUR_AS_SETTING, idleTimeout());
             });
         });
         assertEquals(3, deposits());
@@ -164,15 +163,11 @@ final class SpringFenceTest extends DatabaseTest {
 
     @Test
     void makesASuccessorWaitUntilAFrozenHolderHasTimedOut() throws Exception {
-        Connection second = connect();
-        Fence impatient = new Fence("billing", Duration.ofMillis(1_500));
-        assertThrows(RuntimeException.class, () -> inTransaction(() -> {
+        assertSuccessorOutlasts(RuntimeException.class, (impatient, freeze) -> inTransaction(() -> {
             impatient.join(pool, hold);
             jdbc.update(DEPOSIT);
-            sidecar.revoke(LOCK);
-            assertDoesNotThrow(() -> fence.transaction(second, acquire(LOCK), () -> execute(second, DEPOSIT)));
+            freeze.run();
         }));
-        assertEquals(1, deposits());
     }
 
     @Test
@@ -190,7 +185,8 @@ final class SpringFenceTest extends DatabaseTest {
                 template.executeWithoutResult(status -> {
                     fence.join(pool, hold);
                     entities.createNativeQuery(DEPOSIT).executeUpdate();
-                    assertEquals(TEN_SECONDS, entities.createNativeQuery(IDLE_TIMEOUT).getSingleResult().toString());
+                    Object timeout = entities.createNativeQuery(IDLE_TIMEOUT).getSingleResult();
+                    assertEquals(HOUR_AS_SETTING, timeout.toString());
                     if (!commits) status.setRollbackOnly();
                 });
                 assertEquals(1, deposits());

@@ -1,0 +1,62 @@
+/** Compiles and runs the JUnit tests in the directory `java`. */
+import { execFile } from "node:child_process";
+import { globSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { promisify } from "node:util";
+import { expect } from "vitest";
+import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
+import { missingPgBouncer, type PgBouncer } from "../../process/support/pgbouncer.ts";
+import { missingPostgres, type Postgres } from "../../process/support/postgres.ts";
+import { missingProgram } from "../../support/example-worker.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
+import { compileSources, downloadJars, JUNIT, JVM_OPTIONS } from "../java.ts";
+import { prepareEndings } from "./endings.ts";
+
+const ROOT = join(import.meta.dirname, "..", "..", "..");
+const DEPENDENCIES = [
+  "org.postgresql:postgresql:42.7.7",
+  "org.mariadb.jdbc:mariadb-java-client:3.5.3",
+  "com.zaxxer:HikariCP:6.3.0",
+  "org.springframework:spring-context:7.0.8",
+  "org.springframework:spring-orm:7.0.8",
+  "org.hibernate.orm:hibernate-core:7.1.8.Final",
+  JUNIT,
+];
+const SOURCES = ["clients/java/client/src/main/**/*.java", "test/clients/fence/java/*.java"];
+const LAUNCHER = [
+  "org.junit.platform.console.ConsoleLauncher",
+  "execute",
+  "--fail-if-no-tests",
+  "--disable-ansi-colors",
+  "--disable-banner",
+  // After a hang, this output ends with the name of the test.
+  "--details=testfeed",
+];
+
+export const missing = missingProgram(["javac", "mvn"]) ?? missingPostgres() ?? missingPgBouncer() ?? missingMariaDb();
+
+/** The options remove the drivers' limits on connecting, such as 5 s for PostgreSQL's response to a request for TLS. */
+function urlOf(server: Postgres | MariaDb, pooler?: PgBouncer): string {
+  if (server instanceof MariaDb) {
+    return `jdbc:mariadb://${server.host}:${server.port}/${server.database}?user=${server.user}&connectTimeout=0`;
+  }
+  const options = `user=postgres&sslmode=disable&connectTimeout=0${pooler === undefined ? "" : "&prepareThreshold=0"}`;
+  return `jdbc:postgresql://127.0.0.1:${(pooler ?? server).port}/postgres?${options}`;
+}
+
+export async function expectTestsToPass(
+  classes: readonly string[],
+  server: Postgres | MariaDb,
+  pooler?: PgBouncer,
+): Promise<void> {
+  const jars = await downloadJars(DEPENDENCIES);
+  const sources = globSync(SOURCES.map((pattern) => join(ROOT, pattern)));
+  const classPath = [compileSources(sources, [jars], ["-Xlint:all,-path", "-Werror"]), jars].join(delimiter);
+  const selection = classes.map((name) => `--select-class=${name}`);
+  const args = [...JVM_OPTIONS, "-cp", classPath, `-Ddatabase=${urlOf(server, pooler)}`, ...LAUNCHER, ...selection];
+  const env = { ...process.env, ...(await prepareEndings(server)) };
+  const options = { env, timeout: HANG_TIMEOUT_MS, killSignal: "SIGKILL" } as const;
+  const result = await promisify(execFile)("java", args, options).catch((error: unknown) => error);
+  const { stdout, stderr } = result as { stdout: string; stderr: string };
+  expect(result instanceof Error, stdout + stderr).toBe(false);
+}
