@@ -1,13 +1,17 @@
 /** The HTTP API of named locks and shares: responses, long polls, cancellation and validation. */
 import { connect } from "node:net";
-import { describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
 import { json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
+import { suspendTimers } from "../support/suspend-timers.ts";
 
 const asJson = { "content-type": "application/json" };
 const put = (path: string) => ({ method: "PUT", path });
+
+// A poll that must end for another reason would otherwise pass when its wait expires.
+beforeEach(() => suspendTimers(30_000));
 
 describe("requesting a named lock", () => {
   it("responds like /leader, with the token and the remaining time as headers", async () => {
@@ -97,7 +101,7 @@ describe("requesting a named lock", () => {
     locks.assignTo("report", "app-2");
     const { index } = json(await send(put("/locks/report/leader"))) as { index: number };
     const waiting = send(put(`/locks/report/leader?index=${index}&wait=1m`));
-    await expect.poll(() => locks.calls.length).toBe(2);
+    await expect.poll(() => locks.calls.length).toBeGreaterThan(1);
     await api.close();
     expect((await waiting).status).toBe(503);
   });
@@ -165,9 +169,12 @@ describe("a client that stops waiting", () => {
     locks.setUnknown("no-quorum");
     const socket = connect(api.port, "127.0.0.1");
     socket.write(`PUT /locks/report/leader?client=a&${query} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
-    await expect.poll(() => locks.calls).toEqual(["a requests report"]);
+    // A long poll repeats its request after WAITER_NOTIFY_DELAY_MS.
+    const reports = (): string[] => locks.calls.filter((call) => call !== "a requests report");
+    await expect.poll(() => locks.calls).toContain("a requests report");
+    expect(reports()).toEqual([]);
     socket.destroy();
-    await expect.poll(() => locks.calls).toEqual(["a requests report", report]);
+    await expect.poll(reports).toEqual([report]);
   });
 
   it("because its long poll has timed out is suspended, unless it holds the lock", async () => {
@@ -191,7 +198,7 @@ describe("pending requests for named locks", () => {
     const { request: send, locks } = await startApiFixture({ maxWaiters: 1, maxLockWaiters: 1 });
     locks.assignTo("report", "app-2");
     const pending = send(put("/locks/report/leader?client=a&index=2&wait=5m"));
-    await expect.poll(() => locks.calls).toHaveLength(1);
+    await expect.poll(() => locks.calls).toContain("a requests report");
     const refused = await send(put("/locks/report/leader?client=b&index=2&wait=10ms"));
     expect(json(refused)).toMatchObject({ error: { code: "too_many_waiters" } });
     expect(json(await send("/leader?index=999999&wait=10ms"))).toMatchObject({ isLeader: false });
@@ -281,7 +288,7 @@ describe("requesting a share", () => {
     const { request: send, locks } = await startApiFixture();
     const { index } = json(await send(putJson("/shares/orders?client=a", '{"of":64}'))) as { index: number };
     const waiting = send(putJson(`/shares/orders?client=a&index=${index}&wait=1m`, '{"of":64}'));
-    await expect.poll(() => locks.calls.length).toBe(2);
+    await expect.poll(() => locks.calls.length).toBeGreaterThan(1);
     locks.assignTo("orders", "app-2");
     expect((await waiting).status).toBe(503);
   });

@@ -41,7 +41,7 @@ describe("a client with an ID", () => {
 
   it("reports that it resigns because its deadline was not renewed", async () => {
     const { application, request } = await startApiFixture();
-    application.hold(7, 5_000);
+    application.hold(7);
     expect((await request({ path: "/resign?expiring=true", method: "POST" })).status).toBe(200);
     expect(application.calls).toEqual(["resigns an expiring lock"]);
   });

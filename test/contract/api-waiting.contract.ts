@@ -1,8 +1,9 @@
 /** Waiting for a change with a long poll or a watch. */
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { MAX_PIPELINED_REQUESTS } from "../../src/base/limits.ts";
 import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
+import { suspendTimers } from "../support/suspend-timers.ts";
 
 const WATCH = "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -11,6 +12,9 @@ function eventsOf(text: string): { readonly id: string; readonly data: Record<st
   const events = text.matchAll(/event: leadership\nid: (\d+)\ndata: (\{.*\})\n\n/g);
   return [...events].map(([, id = "", data = ""]) => ({ id, data: JSON.parse(data) as Record<string, unknown> }));
 }
+
+// A poll that must end for another reason would otherwise pass when its wait expires.
+beforeEach(() => suspendTimers(30_000));
 
 describe("long poll", () => {
   it("responds immediately when the client's index is behind", async () => {
@@ -149,7 +153,7 @@ describe("GET /holder", () => {
   it("waits for a change without reporting any activity", async () => {
     const { application, request: send } = await startApiFixture();
     const response = send("/holder?index=0&wait=30s&client=a");
-    await expect.poll(() => application.listeners(), { timeout: 20_000 }).toBe(1);
+    await expect.poll(() => application.listeners()).toBe(1);
     application.follow("app-2");
     expect(json(await response)).toMatchObject({ name: "app-2", address: "10.0.0.3", self: "app-1", index: 1 });
     expect(application.calls).toEqual([]);

@@ -1,5 +1,5 @@
 /** Black-box tests of the lock API's responses over real HTTP. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
@@ -20,6 +20,12 @@ const FIELDS = [
   "leaseMs",
   "address",
 ];
+
+/** Stops the clock of the fake application until the test ends. `vi.advanceTimersByTime` moves it. */
+function stopClock(): void {
+  vi.useFakeTimers({ toFake: ["performance", "hrtime"] });
+  onTestFinished(() => void vi.useRealTimers());
+}
 
 describe("GET /leader", () => {
   it("is 503 with every field while another pod holds the lock", async () => {
@@ -50,18 +56,18 @@ describe("GET /leader", () => {
 
   it("is 200 with the token, the remaining time and the deadline while this pod holds the lock", async () => {
     const { application, request: send } = await startApiFixture();
+    stopClock();
     application.hold(TOKEN, 5_000);
-    const beforeNs = process.hrtime.bigint();
+    const deadlineMonotonicNs = String(process.hrtime.bigint() + 5_000_000_000n);
+    vi.advanceTimersByTime(1_000);
     const response = await send("/leader");
     expect(response.status).toBe(200);
     expect(response.headers["fencing-token"]).toBe(String(TOKEN));
     expect(response.headers["cache-control"]).toBe("no-store");
     expect(Object.keys(json(response) as object)).toEqual(FIELDS);
-    const body = json(response) as { remainingMs: number; deadlineMonotonicNs: string };
+    const body = json(response);
     expect(body).toMatchObject({ isLeader: true, name: "app-1", token: TOKEN, reason: "holder", index: 1 });
-    expect(body.remainingMs).toBeGreaterThan(4_000);
-    expect(body.remainingMs).toBeLessThanOrEqual(5_000);
-    expect(Number(BigInt(body.deadlineMonotonicNs) - beforeNs) / 1e6).toBeGreaterThan(4_900);
+    expect(body).toMatchObject({ remainingMs: 4_000, deadlineMonotonicNs });
   });
 
   it("computes a fresh response for every request, even on the same connection", async () => {
@@ -70,11 +76,12 @@ describe("GET /leader", () => {
     const get = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
     client.socket.write(get);
     await client.until(/503 Service Unavailable.*"index":0,"client":null,"leaseMs":1636,"address":[^}]+\}$/s);
+    stopClock();
     application.hold(TOKEN, 40);
     client.socket.write(get);
     await client.until(/200 OK.*"isLeader":true.*"index":1,"client":null,"leaseMs":1636,"address":[^}]+\}$/s);
     // The lease expires without an event; only the clock changes the response.
-    await eventually(() => !application.leader().isLeader);
+    vi.advanceTimersByTime(40);
     client.socket.write(get);
     await client.until(
       /200 OK.*503 Service Unavailable.*"isLeader":false[^}]*"index":1,"client":null,[^}]*"address":[^}]+\}$/s,

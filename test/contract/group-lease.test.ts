@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { vi } from "vitest";
 import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
 import { openKubernetesGroupLease } from "../../src/adapters/group-lease-store/kubernetes.ts";
+import { KUBERNETES_HEDGE_DELAY_MS } from "../../src/base/limits.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
+import { suspendTimers } from "../support/suspend-timers.ts";
 import { UNREACHABLE, MemoryGroupLease, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { groupLeaseContract } from "./group-lease.contract.ts";
@@ -44,6 +46,8 @@ groupLeaseContract("in a directory", async () => {
 });
 
 groupLeaseContract("at the Kubernetes API server", async () => {
+  // A hedged write can conflict with its own first attempt.
+  suspendTimers(KUBERNETES_HEDGE_DELAY_MS);
   const directory = await createTemporaryDirectory();
   const server = await startKubernetesServer(directory.path);
   for (const [name, value] of Object.entries(server.env)) vi.stubEnv(name, value);

@@ -15,10 +15,11 @@ import type {
 } from "../../src/ports/application.ts";
 import type { ProgramReports } from "../../src/features/programs/api.ts";
 import type { JobListResponse } from "../../src/features/jobs/api.ts";
+import { HANG_TIMEOUT_MS } from "./timeout.ts";
 
 export interface FakeApplication extends Application, Overview, ProgramReports {
   jobs(): JobListResponse;
-  /** Becomes the holder for `remainingMs`, by default one minute, and increments the index. */
+  /** Becomes the holder for `remainingMs`, by default longer than a test takes, and increments the index. */
   hold(token: number, remainingMs?: number): void;
   /** Becomes a follower of `holder` and increments the index. */
   follow(holder: string | null, reason?: Reason): void;
@@ -201,7 +202,7 @@ export function createFakeApplication(): FakeApplication {
       ];
       return { group: "app", self: SELF, now, jobs };
     },
-    hold: (newToken, remainingMs = 60_000) =>
+    hold: (newToken, remainingMs = HANG_TIMEOUT_MS) =>
       change(() => {
         token = newToken;
         deadlineMs = performance.now() + remainingMs;

@@ -10,6 +10,7 @@ import { createFakeLocks, type FakeLocks } from "./fake-locks.ts";
 import { sendRequest, type TestResponse, type TestRequest } from "./http.ts";
 import type { LockRouteLimits } from "../../src/features/locks/routes.ts";
 import { fakeRoutes } from "./fake-routes.ts";
+import { HANG_TIMEOUT_MS } from "./timeout.ts";
 
 export interface ApiFixture {
   readonly application: FakeApplication;
@@ -18,6 +19,9 @@ export interface ApiFixture {
   readonly faults: { readonly code: ErrorCode; readonly where: string; readonly message: string }[];
   request(what: TestRequest | string): Promise<TestResponse>;
 }
+
+/** A slow machine must not trigger the server's timeouts. A test of those timeouts passes its own settings. */
+const settings = { connectionsCheckingInterval: HANG_TIMEOUT_MS, keepAliveTimeout: HANG_TIMEOUT_MS };
 
 const open = new Set<LockApi>();
 
@@ -40,7 +44,7 @@ export async function startApiFixture(
     port: 0,
     socketPath,
     onFault: (code, where, message) => faults.push({ code, where, message }),
-    limits,
+    limits: { settings, ...limits },
   });
   open.add(api);
   return {

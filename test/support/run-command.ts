@@ -5,6 +5,7 @@
 import { runCommand } from "../../src/cli/run-command.ts";
 import { captureConsole } from "./console.ts";
 import { type ApiFixture, startApiFixture } from "./lock-api.ts";
+import { suspendTimers } from "./suspend-timers.ts";
 
 export const TOKEN = 251_301_442_093_057;
 
@@ -12,6 +13,11 @@ export interface Outcome {
   readonly status: number;
   readonly out: string;
   readonly err: string;
+}
+
+/** Suspends the commands' progress messages, which appear after 500 ms, and their timeouts, until the test ends. */
+export function suspendCommandTimers(): void {
+  suspendTimers(500);
 }
 
 export function runAt(port: number, ...argv: readonly string[]): Promise<Outcome> {

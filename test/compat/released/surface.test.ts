@@ -2,12 +2,13 @@
  * Checks that the public interface of each released version still works: routes and fields, settings, flags, commands
  * and exit statuses, metrics and labels, error codes, chart values and templates, and client functions.
  */
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { recordedSurface } from "../../../scripts/release/history.ts";
 import { brokenFacts, type Surface, surfaceOf } from "../../../scripts/release/surface.ts";
 import { legacyMetrics } from "../../../src/compat/metrics.ts";
 import { EVENTS } from "../../../src/compat/deprecations.ts";
 import { nodeSample } from "../../support/node-sample.ts";
+import { suspendCommandTimers } from "../../support/run-command.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 import { readTree } from "../../tidy/support/tree.ts";
 import { CORRECTIONS } from "./support/corrections.ts";
@@ -47,6 +48,8 @@ async function brokenOf(version: string, now: Surface): Promise<readonly string[
 describe("the released interface", () => {
   const now = currentSurface();
 
+  beforeEach(suspendCommandTimers);
+
   it.each(VERSIONS)("of %s is still supported", async (version) => {
     const broken = await brokenOf(version, now);
     expect(broken.filter((fact) => !CORRECTIONS.some(({ facts }) => facts.test(fact)))).toEqual([]);
@@ -59,7 +62,9 @@ describe("the released interface", () => {
   });
 
   it("has no unused entry in the list of corrections", async () => {
-    const broken = (await Promise.all(VERSIONS.map((version) => brokenOf(version, now)))).flat();
+    const broken: string[] = [];
+    // The commands share the console, so they must not overlap.
+    for (const version of VERSIONS) broken.push(...(await brokenOf(version, now)));
     expect(CORRECTIONS.filter(({ facts }) => !broken.some((fact) => facts.test(fact)))).toEqual([]);
   });
 });

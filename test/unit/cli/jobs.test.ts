@@ -1,7 +1,9 @@
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { forgetWarning, jobRows, renderJobs } from "../../../src/cli/jobs.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
-import { runAt } from "../../support/run-command.ts";
+import { runAt, suspendCommandTimers } from "../../support/run-command.ts";
+
+beforeEach(suspendCommandTimers);
 
 describe("the jobs command", () => {
   it("shows the last run of each job", async () => {

@@ -1,11 +1,13 @@
 /** The commands against a fake lock API: standard output, standard error and exit status. */
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
+import { COMMAND_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
 import { reserveDeadPort } from "../../support/dead-port.ts";
-import { holding, run, runAt, TOKEN } from "../../support/run-command.ts";
+import { holding, run, runAt, suspendCommandTimers, TOKEN } from "../../support/run-command.ts";
+import { suspendTimers } from "../../support/suspend-timers.ts";
 
 /** Starts an HTTP server that is not a sidecar. */
 const otherServer = (respond: (end: (text: string) => void) => void): Promise<number> =>
@@ -36,6 +38,8 @@ async function serve(listener: RequestListener): Promise<number> {
 }
 
 describe("status", () => {
+  beforeEach(suspendCommandTimers);
+
   it("exits with 0 if any pod holds the lock", async () => {
     const { api, application } = await holding();
     const own = await runAt(api.port, "status");
@@ -87,6 +91,8 @@ describe("status", () => {
 });
 
 describe("transfer and resign", () => {
+  beforeEach(suspendCommandTimers);
+
   it.each(["transfer", "resign"])("%s passes the target through and prints the new holder", async (command) => {
     const { api } = await holding();
     const out = "app-1 released the lock; app-2 holds it now\n";
@@ -109,21 +115,6 @@ describe("transfer and resign", () => {
     application.onResign(async () => application.follow("app-0"));
     const { status, err } = await runAt(api.port, command, "--to", "app-2");
     expect([status, err]).toEqual([0, expect.stringContaining("warning: app-2 is not the leader")]);
-  });
-
-  it("wait for the application to stop and for a delayed successor", async () => {
-    const { api, application } = await holding();
-    application.onResign(async (to) => {
-      expect(to).toBeNull();
-      await new Promise((resolve) => void setTimeout(resolve, 700));
-      application.follow(null);
-      setTimeout(() => application.follow("app-0"), 50);
-    });
-    expect(await runAt(api.port, "transfer")).toEqual({
-      status: 0,
-      out: "app-1 released the lock; app-0 holds it now\n",
-      err: "waiting for the application to stop\n",
-    });
   });
 
   it.each([
@@ -190,16 +181,13 @@ describe("transfer and resign", () => {
 });
 
 describe("connecting to the sidecar", () => {
+  beforeEach(suspendCommandTimers);
+
   it("exits with 1 and a hint if the sidecar is unreachable", async () => {
     const port = await reserveDeadPort();
     const { status, out, err } = await runAt(port, "status");
     expect([status, out]).toEqual([1, ""]);
     expect(err).toMatch(new RegExp(`sidecar_unreachable: .*, port ${port}: .*hang up.* TENURE_HTTP_PORT`, "u"));
-  });
-
-  it("times out if the server does not respond", async () => {
-    const { status, err } = await runAt(await otherServer(() => undefined), "status");
-    expect([status, err]).toEqual([1, expect.stringContaining("the request timed out")]);
   });
 
   it("detects a server that is not a sidecar", async () => {
@@ -227,6 +215,32 @@ describe("connecting to the sidecar", () => {
     const { api } = await holding();
     const env = { TENURE_HTTP_PORT: String(api.port), TENURE_ODD: "1", TENURE_HTTP_HOST: "localhost" };
     expect((await run(env, "status")).status).toBe(0);
+  });
+});
+
+describe("a command whose sidecar is slow", () => {
+  it("waits for the application to stop and for a delayed successor", async () => {
+    suspendTimers(COMMAND_TIMEOUT_MS);
+    // The wait for a successor ends by this clock.
+    vi.useFakeTimers({ toFake: ["performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { api, application } = await holding();
+    application.onResign(async (to) => {
+      expect(to).toBeNull();
+      await new Promise((resolve) => void setTimeout(resolve, 700));
+      application.follow(null);
+      setTimeout(() => application.follow("app-0"), 50);
+    });
+    expect(await runAt(api.port, "transfer")).toEqual({
+      status: 0,
+      out: "app-1 released the lock; app-0 holds it now\n",
+      err: "waiting for the application to stop\n",
+    });
+  });
+
+  it("times out if the server does not respond", async () => {
+    const { status, err } = await runAt(await otherServer(() => undefined), "status");
+    expect([status, err]).toEqual([1, expect.stringContaining("the request timed out")]);
   });
 });
 

@@ -1,11 +1,11 @@
 /** Legacy commands against a fake lock API: standard output, standard error and exit status. */
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { isCommand } from "../../../src/cli/run-command.ts";
 import { runLegacyCommand } from "../../../src/compat/commands.ts";
 import { captureConsole } from "../../support/console.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
-import { holding, type Outcome, TOKEN } from "../../support/run-command.ts";
+import { holding, type Outcome, suspendCommandTimers, TOKEN } from "../../support/run-command.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 async function run(line: string, env: Readonly<Record<string, string>> = {}): Promise<Outcome> {
@@ -13,6 +13,8 @@ async function run(line: string, env: Readonly<Record<string, string>> = {}): Pr
   const { result: status, out, err } = await captureConsole(() => runLegacyCommand(line.split(" "), env, "0.1.0"));
   return { status, out, err };
 }
+
+beforeEach(suspendCommandTimers);
 
 describe("legacy commands", () => {
   it.each(["status --json", "transfer --to app-1", "jobs forget a --confirm a", "help", "--version"])(

@@ -1,11 +1,12 @@
 /** Tests how the group lease maps to a Lease object, and how external changes to that object are handled. */
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { messageOf } from "../../../../src/base/errors.ts";
-import { MAX_LOG_TEXT_LENGTH } from "../../../../src/base/limits.ts";
+import { KUBERNETES_HEDGE_DELAY_MS, MAX_LOG_TEXT_LENGTH } from "../../../../src/base/limits.ts";
 import { openKubernetesGroupLease } from "../../../../src/adapters/group-lease-store/kubernetes.ts";
 import type { GroupLeaseStore, GroupRecord } from "../../../../src/ports/group-lease.ts";
 import type { Observer } from "../../../../src/ports/observer.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../../support/kubernetes-server.ts";
+import { suspendTimers } from "../../../support/suspend-timers.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../../support/temporary-directory.ts";
 
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/test/leases";
@@ -33,6 +34,7 @@ describe("KubernetesGroupLease", () => {
   };
 
   beforeEach(async () => {
+    suspendTimers(KUBERNETES_HEDGE_DELAY_MS);
     directory = await createTemporaryDirectory();
     server = await startKubernetesServer(directory.path);
     for (const [name, value] of Object.entries(server.env)) vi.stubEnv(name, value);
