@@ -1,7 +1,6 @@
 /** Checks that every mutant still applies and compiles. */
 import { describe, expect, it } from "vitest";
 import { RULES } from "../simulation/violation.ts";
-import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 import { failsWith, HarnessError, ROOT, testsOf } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";
 import { compileErrors } from "./compile.ts";
@@ -33,7 +32,7 @@ describe("the mutants", () => {
     expect(mutant.patches.map((patch) => faultOf(ROOT, patch)).filter((fault) => fault !== null)).toEqual([]);
   });
 
-  it("are valid programs", { timeout: HANG_TIMEOUT_MS }, () => {
+  it("are valid programs", () => {
     const invalid = [
       "renamedFunction();",
       "Math.renamedMethod();",

@@ -14,7 +14,7 @@ async function leading(snapshot: Partial<Snapshot> = {}): Promise<ReplicaFixture
   const fixture = replicaFixture({ snapshot: { ...baseOf(configurationOf([0])), ...snapshot } });
   fixture.clock.nowMs += 5_000;
   fixture.replica.offer({ kind: "tick" });
-  await vi.waitFor(() => expect(fixture.replica.core.mayChange(fixture.clock.now())).toBe(true), 30_000);
+  await expect.poll(() => fixture.replica.core.mayChange(fixture.clock.now())).toBe(true);
   return fixture;
 }
 
@@ -38,14 +38,14 @@ describe("Replica", () => {
     const { replica, saved } = replicaFixture({ state: { hardState: hardStateOf(1), entries: logOf(1) } });
     const snapshot = { ...baseOf(votersOf(3), 9, 1), lock: LOCK, removed: [] };
     replica.offer({ kind: "message", from: memberOf(1), message: installSnapshot(1, snapshot) });
-    await vi.waitFor(() => expect(saved).toHaveLength(1), 30_000);
+    await expect.poll(() => saved).toHaveLength(1);
     expect(saved).toEqual([{ ...snapshot, groupId: GROUP_ID, tokenBase: TOKEN_BASE }]);
   });
 
   it("replies to a peer through the transport", async () => {
     const { replica, sent } = replicaFixture();
     replica.offer({ kind: "message", from: memberOf(1), message: voteRequest(5) });
-    await vi.waitFor(() => expect(sent).toHaveLength(1), 30_000);
+    await expect.poll(() => sent).toHaveLength(1);
     expect(sent).toMatchObject([{ to: "m1", message: { kind: "voteReply", term: 5, granted: true } }]);
   });
 });
@@ -56,7 +56,7 @@ describe("Replica as the Raft leader", () => {
     replica.joinRequests.onRequest(memberOf(3), clock.now(), true);
     expect(replica.core.configuration, "a request alone changes nothing").toEqual(configurationOf([0]));
     replica.reconcileMembership(clock.now());
-    await vi.waitFor(() => expect(replica.core.committedConfiguration).toEqual(configurationOf([0], [3])), 30_000);
+    await expect.poll(() => replica.core.committedConfiguration).toEqual(configurationOf([0], [3]));
     replica.joinRequests.onRequest(memberOf(3), clock.now());
     const acceptance = sent.find(({ message }) => message.kind === "joinAccepted");
     const snapshot = { ...replica.core.snapshot(), groupId: GROUP_ID, tokenBase: TOKEN_BASE };

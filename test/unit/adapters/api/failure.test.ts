@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { present } from "../../../../src/base/assert.ts";
 import { sendRequest } from "../../../support/http.ts";
+import { HANG_TIMEOUT_MS } from "../../../support/timeout.ts";
 
 const MODULES = [
   "../../../../src/adapters/api/server.ts",
@@ -26,6 +27,7 @@ async function runUntilExit(
     application.hold(7);
     const api = await startLockApi({
       application, overview: application, features: [], host: "127.0.0.1", port: 0, socketPath: null,
+      limits: { settings: { connectionsCheckingInterval: ${HANG_TIMEOUT_MS} } },
       onFault: (code, where) => process.stderr.write("fault " + code + " " + where + "\\n"),
     });
     application.failWith(new ${error});
@@ -42,7 +44,8 @@ async function runUntilExit(
   const closed = once(child, "close") as Promise<[number | null]>;
   const [port] = (await once(child, "message")) as [number];
   const { status: httpStatus } = await sendRequest({ port, path });
-  if (child.connected) child.send("exit");
+  // The callback ignores the error from a child that has already exited.
+  child.send("exit", () => undefined);
   const [status] = await closed;
   return { status, httpStatus, stderr };
 }

@@ -34,12 +34,13 @@ describe("SystemClock", () => {
     const path = join(directory, "uptime");
     writeFileSync(path, "1000.00 4000.00\n");
     const clock = new SystemClock(path);
+    vi.spyOn(process.hrtime, "bigint").mockReturnValue(5_000_000n);
     const before = clock.now();
     writeFileSync(path, "1060.00 4000.00\n");
     const after = clock.now();
     clock.close();
     rmSync(directory, { recursive: true });
-    expect(after.monotonicMs - before.monotonicMs).toBeLessThan(30_000);
+    expect(after.monotonicMs).toBe(before.monotonicMs);
     expect(after.holderMs - before.holderMs).toBeGreaterThanOrEqual(60_000);
   });
 

@@ -1,5 +1,5 @@
 /** Tests what the file store adds to the group lease contract: handling manual edits and foreign files. */
-import { copyFile, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FileGroupLease } from "../../../../src/adapters/group-lease-store/file.ts";
@@ -51,6 +51,9 @@ describe("FileGroupLease", () => {
 
   it("changes the version when the file is edited or restored from a copy", async () => {
     const version = await lease.write(RECORD, null);
+    // Before Linux 6.13, a file's ctime advances only with the kernel's tick, which takes up to 10 ms.
+    const { ctimeMs } = await stat(first);
+    await expect.poll(() => Date.now()).toBeGreaterThan(ctimeMs + 20);
     const copy = join(directory.path, "copy");
     await copyFile(first, copy);
     const edited = (await readFile(first, "utf8")).replace('"isReleased": false', '"isReleased": true');

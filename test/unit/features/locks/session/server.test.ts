@@ -1,7 +1,7 @@
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { Duplex } from "node:stream";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { SessionServer } from "../../../../../src/features/locks/session/server.ts";
 import { MAX_SESSION_MESSAGES_PER_TURN as TURN } from "../../../../../src/base/limits.ts";
 import type { Sessions } from "../../../../../src/features/locks/session/api.ts";
@@ -35,7 +35,7 @@ it("serves a renewal within two turns, however many other sessions have a backlo
   onTestFinished(() => server.close());
   for (let at = 0; at < 32; at += 1) connect(server, `busy-${at}`)(RELEASE.repeat(2 * TURN));
   connect(server, "holder")(RENEW);
-  await vi.waitUntil(() => senders.includes("holder"), 30_000);
+  await expect.poll(() => senders).toContain("holder");
   expect(senders.indexOf("holder")).toBeLessThanOrEqual(3 * TURN);
 });
 
