@@ -1,6 +1,6 @@
 /**
- * The contract of src/ports/transport.ts, run against real sockets and the simulated network.
- * test/unit/adapters/transport covers behavior that is specific to sockets.
+ * The contract of src/ports/transport.ts, run against the simulated network and, in test/unit/adapters/transport,
+ * against real sockets.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
@@ -67,12 +67,13 @@ const MEMBERSHIP_MESSAGES: readonly MembershipMessage[] = [
 
 const isAgreed = (seen: Recorder): boolean => seen.of("connected").at(-1)?.groupId === GROUP_ID;
 
-export function transportContract(name: string, makeWorld: () => Promise<TransportWorld>): void {
+/** @param timeoutMs the limit of each wait, in real time */
+export function transportContract(name: string, makeWorld: () => Promise<TransportWorld>, timeoutMs: number): void {
   describe(`transport: ${name}`, () => {
     let world: TransportWorld;
 
     async function node(local: LocalPeer, peers: readonly Member[]): Promise<Node> {
-      const seen = new Recorder();
+      const seen = new Recorder(timeoutMs);
       const transport = await world.start(local, seen);
       transport.setPeers(peers);
       return { local, self: { ...local.self, address: transport.address }, transport, seen };

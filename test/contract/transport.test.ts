@@ -1,22 +1,18 @@
-/** Runs the transport contract against each implementation. */
+/** Runs the transport contract against the simulated network. */
 import { present } from "../../src/base/assert.ts";
 import { faultless } from "../simulation/faultless.ts";
 import { NodeProcess } from "../simulation/node-process.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { checkOnly } from "../simulation/violation.ts";
 import { World } from "../simulation/world.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 import { TIMING } from "../support/timing.ts";
-import { TransportFixture, tlsFixture } from "../support/transport-fixture.ts";
-import { transportContract } from "./transport.contract.ts";
+import { transportContract, type TransportWorld } from "./transport.contract.ts";
 
 const MACHINES = 8;
 const STEP_MS = 5;
 
-transportContract("TCP", () => Promise.resolve(new TransportFixture(null)));
-
-transportContract("mutual TLS", tlsFixture);
-
-transportContract("simulated", () => {
+function simulatedWorld(): Promise<TransportWorld> {
   // No nodes run behind these transports, so the test messages would violate the simulator's other invariants.
   checkOnly("connections");
   const nodes = Array.from({ length: MACHINES }, () => ({ timing: TIMING, priority: 0 }));
@@ -40,4 +36,6 @@ transportContract("simulated", () => {
       return stopped;
     },
   });
-});
+}
+
+transportContract("simulated", simulatedWorld, HANG_TIMEOUT_MS);

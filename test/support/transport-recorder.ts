@@ -6,6 +6,7 @@ import type { ErrorCode } from "../../src/base/errors.ts";
 import { type MemberId, memberId } from "../../src/base/types.ts";
 import type { LocalPeer, PeerMessage, TransportHandlers } from "../../src/ports/transport.ts";
 import type { Member } from "../../src/core/raft/entry.ts";
+import { WAIT_TIMEOUT_MS } from "./timeout.ts";
 
 export type SeenEvent =
   | { readonly kind: "message"; readonly from: Member; readonly message: PeerMessage; readonly groupId: string | null }
@@ -14,11 +15,14 @@ export type SeenEvent =
   | { readonly kind: "fault"; readonly code: ErrorCode; readonly peer: string; readonly message: string }
   | { readonly kind: "roundTrip"; readonly name: string; readonly durationMs: number };
 
-const WAIT_TIMEOUT_MS = 10_000;
-
 export class Recorder implements TransportHandlers {
   readonly events: SeenEvent[] = [];
+  readonly #timeoutMs: number;
   #waiting: (() => void)[] = [];
+
+  constructor(timeoutMs = WAIT_TIMEOUT_MS) {
+    this.#timeoutMs = timeoutMs;
+  }
 
   message(from: Member, message: PeerMessage, groupId: string | null): void {
     this.#add({ kind: "message", from, message, groupId });
@@ -59,11 +63,11 @@ export class Recorder implements TransportHandlers {
 
   /** Resolves once `condition` holds. It is evaluated now and after each event. */
   async until(condition: () => boolean, what = condition.toString()): Promise<void> {
-    const endMs = performance.now() + WAIT_TIMEOUT_MS;
+    const endMs = performance.now() + this.#timeoutMs;
     while (!condition()) {
       const leftMs = endMs - performance.now();
       if (leftMs <= 0)
-        throw new Error(`not seen within ${WAIT_TIMEOUT_MS} ms: ${what}\n${JSON.stringify(this.events)}`);
+        throw new Error(`not seen within ${this.#timeoutMs} ms: ${what}\n${JSON.stringify(this.events)}`);
       await this.#next(leftMs);
     }
   }
