@@ -1,9 +1,10 @@
-/** The static checks of Python files, and the unit tests of the Python client. */
+/** The static checks of Python files, and the Python client's unit tests that do not depend on real time. */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../process/support/python-packages.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const CONFIG = "clients/python/pyproject.toml";
@@ -16,7 +17,8 @@ const PACKAGES = [
   "freezegun==1.5.5",
   "time-machine==3.6.0",
 ];
-const TIMEOUT_MS = 240_000;
+/** python-unit.test.ts runs these modules too. */
+const REAL_TIME_TESTS = ["**/test_checks.py", "**/test_timing.py"];
 
 /** The files that predate the static checks. Do not add to this list. */
 const exempt = readFileSync(join(import.meta.dirname, "python-exempt.txt"), "utf8")
@@ -32,16 +34,16 @@ function checkedFiles(): readonly string[] {
 /** Runs a Python module. Returns its output if it fails, or null on success. */
 function failureOf(module: string, ...args: readonly string[]): string | null {
   const env = { ...process.env, PYTHONPATH: join(ROOT, SOURCES) };
-  const options = { cwd: ROOT, env, encoding: "utf8", timeout: TIMEOUT_MS } as const;
+  const options = { cwd: ROOT, env, encoding: "utf8", timeout: HANG_TIMEOUT_MS } as const;
   const { status, stdout, stderr } = spawnSync(pythonWith(PACKAGES), ["-m", module, ...args], options);
   return status === 0 ? null : `exit status ${status}\n${stdout}${stderr}`;
 }
 
-describe("Python", { timeout: TIMEOUT_MS }, () => {
+describe("Python", () => {
   let skipReason: string | null = null;
   beforeAll(async () => {
     skipReason = await installPython(PACKAGES);
-  }, 2 * INSTALL_TIMEOUT_MS);
+  });
   beforeEach((context) => context.skip(skipReason !== null, skipReason ?? ""));
 
   it("exempts only files that exist", () => {
@@ -60,6 +62,8 @@ describe("Python", { timeout: TIMEOUT_MS }, () => {
   });
 
   it("passes the unit tests of the client library", () => {
-    expect(failureOf("unittest", "discover", "--start-directory", "clients/python/tests")).toBeNull();
+    const files = globSync("clients/python/tests/test_*.py", { cwd: ROOT, exclude: REAL_TIME_TESTS });
+    expect(files).toContain("clients/python/tests/test_client.py");
+    expect(failureOf("unittest", ...files.toSorted())).toBeNull();
   });
 });

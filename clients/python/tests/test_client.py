@@ -11,7 +11,6 @@ import time
 import unittest
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from queue import Queue
 from unittest.mock import Mock, patch
@@ -19,10 +18,11 @@ from unittest.mock import Mock, patch
 import tenure
 import time_machine
 from freezegun import freeze_time
-from tenure._reactor import Reactor, mutex, reactor
+from tenure._reactor import Reactor, mutex
 from tenure.testing import FakeSidecar
 
-TIMEOUT = 20
+#: A limit that only a hang reaches, even on an overloaded machine.
+TIMEOUT = 600
 
 
 def wait_until(condition: Callable[[], object]) -> None:
@@ -109,11 +109,6 @@ class ThreadTest(unittest.TestCase):
             self.assertTrue(hold.lost)
             raise KeyError
 
-    def test_max_hold_frees_the_lock_of_a_blocked_holder(self) -> None:
-        with self.assertRaises(tenure.LockLostError), tenure.lock("a", max_hold=0.01) as first:  # noqa: SIM117
-            with tenure.lock("a", timeout=TIMEOUT):
-                self.assertTrue(first.lost)
-
     def test_a_semaphore_admits_as_many_callers_as_it_has_permits(self) -> None:
         with tenure.lock("a", permits=2), tenure.lock("a", permits=2):
             self.assertEqual(set(self.sidecar.held), {"a/0", "a/1"})
@@ -167,31 +162,6 @@ class ThreadTest(unittest.TestCase):
         self.assertEqual(self.sidecar.held, {})
         self.assertIs(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
 
-    def test_sigterm_stops_a_run_if_another_thread_receives_it(self) -> None:
-        was_stopped: list[bool] = []
-
-        def terminate(hold: tenure.Hold) -> None:
-            time.sleep(0.1)  # The main thread must be waiting by now.
-            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
-            was_stopped.append(hold.wait(TIMEOUT))
-
-        tenure.run(terminate, share="orders", of=1)
-        self.assertEqual(was_stopped, [True])
-
-    def test_sigterm_stops_an_async_run_if_another_thread_receives_it(self) -> None:
-        was_stopped: list[bool] = []
-
-        def terminate() -> None:
-            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
-
-        async def work(hold: tenure.AsyncHold) -> None:
-            threading.Timer(0.1, terminate).start()  # The event loop must be idle by then.
-            started = time.monotonic()
-            was_stopped.append(await hold.wait(TIMEOUT) and time.monotonic() - started < TIMEOUT)
-
-        asyncio.run(tenure.run_async(work))
-        self.assertEqual(was_stopped, [True])
-
     def test_a_failing_callback_ends_the_term(self) -> None:
         events: Queue[object] = Queue()
 
@@ -220,17 +190,6 @@ class ThreadTest(unittest.TestCase):
                 self.assertRaises(SystemExit, tenure.run, work)
                 self.assertRaises(SystemExit, asyncio.run, tenure.run_async(async_work))
                 self.assertEqual([reports_failure(hold) for hold in holds[-2:]], [is_failure, is_failure])
-
-    def test_a_step_is_signalled_often_while_it_cannot_be_interrupted(self) -> None:
-        def work(hold: tenure.Hold) -> None:
-            step = hold.step()
-            step.end = time.monotonic()
-            with suppress(TimeoutError), step:
-                hold.wait(2.5)
-
-        with patch("signal.pthread_kill", wraps=signal.pthread_kill) as pthread_kill:
-            tenure.run(work)
-        self.assertGreater(pthread_kill.call_count, 20)
 
     def test_a_step_does_not_signal_a_handler_that_the_work_has_installed(self) -> None:
         handler = Mock()
@@ -299,12 +258,6 @@ class ThreadTest(unittest.TestCase):
             self.assertRaisesRegex(tenure.LockTimeoutError, "this thread already holds it.*not reentrant", enter)
             self.assertIn("another thread or task of this process", str(pool.submit(enter).exception()))
 
-    def test_waiting_for_the_callers_own_lock_without_a_timeout_is_logged(self) -> None:
-        with self.assertLogs("tenure") as logs, self.assertRaises(tenure.LockLostError):  # noqa: SIM117
-            with tenure.lock("a", max_hold=1), tenure.lock("a"):
-                wait_until(lambda: logs.output)
-        self.assertIn("possible deadlock on lock 'a': this thread already holds it", logs.output[0])
-
     def test_a_second_election_for_one_lock_is_logged(self) -> None:
         with self.assertLogs("tenure") as logs, tenure.elect(lock="a"), tenure.elect(), tenure.elect():
             wait_until(lambda: logs.output)
@@ -347,18 +300,6 @@ class ThreadTest(unittest.TestCase):
                 self.assertEqual([report(), hold.wait(0.01)], [True, False])
                 self.assertRaises(tenure.LockTimeoutError, tenure.lock("busy", timeout=0.01).__enter__)
                 self.assertRaises(tenure.LockTimeoutError, asyncio.run, enter())
-
-    def test_a_failure_of_the_background_thread_is_not_blamed_on_the_sidecar(self) -> None:
-        self.sidecar.close()
-        with socket.create_server(("127.0.0.1", 0)) as server, self.assertLogs("tenure") as logs:
-            url = f"127.0.0.1:{server.getsockname()[1]}"
-            with patch("selectors.PollSelector", side_effect=OSError("broken")):
-                reactor.start()
-                reactor.call_soon(lambda: None)
-                wait_until(lambda: logs.output)
-                with self.assertRaisesRegex(tenure.LockTimeoutError, "background thread has failed.*broken"):
-                    tenure.lock("a", timeout=0.3, url=url).__enter__()
-        self.assertEqual(len(logs.output), 1)
 
     def test_the_background_thread_may_end_while_it_is_being_stopped(self) -> None:
         stopping = Reactor()

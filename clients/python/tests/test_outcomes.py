@@ -47,7 +47,7 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
         async def items() -> AsyncIterator[int]:
             yield 1
 
-        coroutine, thread = asyncio.sleep(0), threading.Timer(60, id)
+        coroutine, thread = asyncio.sleep(0), threading.Timer(3600, id)
         self.addCleanup(coroutine.close)
         self.addCleanup(thread.cancel)
         thread.start()

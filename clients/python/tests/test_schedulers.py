@@ -160,7 +160,7 @@ class APSchedulerTest(unittest.IsolatedAsyncioTestCase):
                     settings = {"misfire_grace_time": None, "max_instances": 2, "next_run_time": run_times[0]}
                     job = scheduler.add_job(guarded, trigger, **settings, **options)
                     for run_time in run_times:
-                        with time_machine.travel(run_time.timestamp()):
+                        with time_machine.travel(run_time.timestamp(), tick=False):
                             executor.submit_job(job, [run_time])
                             results[kind].append((await events.get()).retval)
                     scheduler.shutdown()
