@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parseAddress } from "../../clients/typescript/src/address.ts";
 import { MAIN } from "../support/sidecar.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 import { FakeSidecar } from "./fake-sidecar.ts";
 
 const TENURE_RUN = join(MAIN, "..", "tenure-run");
@@ -39,7 +40,7 @@ describe.skipIf(!existsSync(TENURE_RUN))("tenure-run (needs go, and npm run buil
     const sidecar = await FakeSidecar.start(() => {});
     onTestFinished(() => sidecar.close());
     const env = { ...process.env, TENURE_URL: given.replace("PORT", String(sidecar.port)) };
-    const { status, stderr } = spawnSync(TENURE_RUN, ["echo", "started"], { env, timeout: 10_000 });
+    const { status, stderr } = spawnSync(TENURE_RUN, ["echo", "started"], { env, timeout: WAIT_TIMEOUT_MS });
     expect(stderr.toString()).toContain(message);
     expect(status).toBe(125);
   });

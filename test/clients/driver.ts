@@ -3,9 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
-
-/** The default timeout for an expected event. */
-export const EVENT_TIMEOUT_MS = 20_000;
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 export interface DriverEvent {
   /** The kind of event. */
@@ -32,6 +30,8 @@ export interface DriverEvent {
 
 export class Driver {
   stderr = "";
+  /** The result of the latest call of `next`. */
+  lastEvent: DriverEvent | null = null;
   readonly #process: ChildProcess;
   readonly #events: DriverEvent[] = [];
   readonly #arrivals = new EventEmitter();
@@ -74,7 +74,7 @@ export class Driver {
   }
 
   /** Waits for the next event without consuming it. Returns null after the timeout. */
-  async peek(timeoutMs = EVENT_TIMEOUT_MS): Promise<DriverEvent | null> {
+  async peek(timeoutMs = WAIT_TIMEOUT_MS): Promise<DriverEvent | null> {
     if (!this.hasEvent) {
       await once(this.#arrivals, "event", { signal: AbortSignal.timeout(timeoutMs) }).catch(() => null);
     }
@@ -82,9 +82,10 @@ export class Driver {
   }
 
   /** Waits for the next event and consumes it. Returns null after the timeout. */
-  async next(timeoutMs = EVENT_TIMEOUT_MS): Promise<DriverEvent | null> {
+  async next(timeoutMs = WAIT_TIMEOUT_MS): Promise<DriverEvent | null> {
     await this.peek(timeoutMs);
-    return this.#events.shift() ?? null;
+    this.lastEvent = this.#events.shift() ?? null;
+    return this.lastEvent;
   }
 }
 

@@ -1,11 +1,22 @@
 /** The expectations of a scenario that concern only the output of its driver: clients/scenarios/README.md. */
 import { setTimeout as delay } from "node:timers/promises";
-import { type Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "./driver.ts";
+import { Violation } from "../support/violation.ts";
+import type { Driver, DriverEvent } from "./driver.ts";
 import type { Line } from "./scenario.ts";
 
+/** These limits are part of the scenario format. */
+export const EVENT_TIMEOUT_MS = 20_000;
 const LOG_TIMEOUT_MS = 10_000;
-/** A client that omits one of these events keeps working without its lock, so the test must not be retried. */
-const SAFETY_EVENTS = new Set(["lost", "revoked"]);
+
+/**
+ * The events with which a program claims its lock, each with the event that denies it. A scenario expects a denial only
+ * after the loss has been signalled or the last deadline has passed, or if no grant can suffice.
+ */
+export const DENIAL_OF: Readonly<Record<string, string>> = {
+  step: "no step",
+  leading: "not leading",
+  returned: "lock lost",
+};
 
 /** The fields of a `seen` line, and the events to which each applies. */
 const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> = {
@@ -40,7 +51,8 @@ export async function expectOutput(driver: Driver, line: Line, check: EventCheck
   else if (line.seen === undefined) throw new Error("the line has no action");
   else {
     const kinds = [line.seen].flat();
-    if (line.optional === true && !kinds.includes((await driver.peek(line.within))?.seen ?? "")) return;
+    if (line.optional === true && !kinds.includes((await driver.peek(line.within ?? EVENT_TIMEOUT_MS))?.seen ?? ""))
+      return;
     while (kinds.length > 0) kinds.splice(kinds.indexOf(await expectEvent(driver, kinds, line, check)), 1);
   }
 }
@@ -60,11 +72,12 @@ async function expectLog(driver: Driver, text: string, isOnce: boolean): Promise
 
 /** Consumes an event of one of these kinds, and returns its kind. */
 async function expectEvent(driver: Driver, kinds: readonly string[], line: Line, check: EventCheck): Promise<string> {
-  let event = await driver.next(line.within);
-  while (event !== null && event.seen === line.ignoring) event = await driver.next(line.within);
-  if (event === null) {
-    const message = `no event for ${line.within ?? EVENT_TIMEOUT_MS} ms; expected ${kinds.join(", ")}`;
-    throw kinds.some((kind) => SAFETY_EVENTS.has(kind)) ? new Error(message) : new Error(message);
+  const { within = EVENT_TIMEOUT_MS } = line;
+  let event = await driver.next(within);
+  while (event !== null && event.seen === line.ignoring) event = await driver.next(within);
+  if (event === null) throw new Error(`no event for ${within} ms; expected ${kinds.join(", ")}`);
+  if (!kinds.includes(event.seen) && kinds.includes(DENIAL_OF[event.seen] ?? "") && event.call === line.call) {
+    throw new Violation(`the program claims a lock that it does not have: ${JSON.stringify(event)}`);
   }
   const mismatch = kinds.includes(event.seen) ? (findWrongField(event, line) ?? check(event)) : "unexpected event";
   if (mismatch !== null) throw new Error(`${mismatch}: ${JSON.stringify(event)}`);

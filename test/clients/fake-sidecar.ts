@@ -192,6 +192,15 @@ export class FakeSidecar {
     return Number(this.#state.lock(name).deadlineNs - process.hrtime.bigint()) / 1e6;
   }
 
+  /** Whether any lock has been issued a deadline after this time on CLOCK_MONOTONIC. */
+  hasDeadlineAfter(timeNs: bigint): boolean {
+    return this.#state.locks.some(({ deadlineNs }) => deadlineNs > timeNs);
+  }
+
+  hasGranted(token: number): boolean {
+    return this.#state.locks.some(({ grantedTokens }) => grantedTokens.has(token));
+  }
+
   /** Rejects requests for locks with this error, either once or until the action `accepts requests`. */
   reject(code: ErrorCode, isOnce: boolean): void {
     this.#state.rejection = { code, isOnce };

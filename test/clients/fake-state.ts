@@ -58,6 +58,8 @@ export class FakeLock {
   jobKeepMs = 0;
   /** The last deadline that was issued, on CLOCK_MONOTONIC. */
   deadlineNs = 0n;
+  /** The tokens for which a deadline was issued. */
+  readonly grantedTokens = new Set<number>();
   /** Until when a drain can be extended, on the clock of `performance.now()`. */
   drainEndMs = 0;
   /** Increases with each change. */
@@ -82,6 +84,7 @@ export class FakeLock {
   }
 
   extend(remainingMs: number): void {
+    this.grantedTokens.add(this.token);
     const deadlineNs = process.hrtime.bigint() + BigInt(remainingMs) * 1_000_000n;
     if (deadlineNs > this.deadlineNs) this.deadlineNs = deadlineNs;
   }

@@ -7,7 +7,7 @@ import { missingProgram } from "../support/example-worker.ts";
 import { Link } from "../support/link.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { Timeout } from "../support/timeout.ts";
+import { Violation } from "../support/violation.ts";
 import { withLock } from "../../clients/typescript/src/index.ts";
 import { Driver, type DriverEvent } from "./driver.ts";
 import { expectOutput } from "./expectations.ts";
@@ -38,11 +38,11 @@ const LEADER_CONTROLS: readonly Line[] = [
 ];
 
 let group: Promise<LocalGroup> | undefined;
-afterAll(async () => (await group)?.stop());
+afterAll(async () => (await group?.catch(() => null))?.stop());
 
 /** All tests share one sidecar, because a new group grants named locks only after a grace period. */
 async function sidecarPort(): Promise<number> {
-  group ??= LocalGroup.start({ size: 1, leaseDuration: "2s" });
+  group ??= LocalGroup.start({ size: 1 });
   const { api } = (await group).member("app-0").ports;
   await withLock("ready", () => {}, { url: `127.0.0.1:${api}` });
   return api;
@@ -68,11 +68,12 @@ function resolve(lines: readonly Line[], prefix: string): readonly Line[] {
 /** @param controls null if the driver has installed its library's fake */
 async function play(lines: readonly Line[], driver: Driver, controls: RealControls | null): Promise<void> {
   const tokens = new Map<string | undefined, number>();
-  const checkToken = ({ seen, lock, token }: DriverEvent): string | null => {
+  const checkToken = ({ seen, lock, token }: DriverEvent): null => {
     if (seen !== "held" && seen !== "elected") return null;
     const previous = tokens.get(lock) ?? 0;
     tokens.set(lock, token ?? 0);
-    return (token ?? 0) > previous ? null : `the token does not exceed ${previous}`;
+    if ((token ?? 0) <= previous) throw new Violation(`the token ${token} does not exceed ${previous}`);
+    return null;
   };
   for (const line of lines) {
     try {
@@ -80,8 +81,7 @@ async function play(lines: readonly Line[], driver: Driver, controls: RealContro
       else if (controls !== null && FAKE_COMMANDS.has(line.program)) await controls.execute(line);
       else driver.send(line.program, line);
     } catch (error) {
-      const message = `${JSON.stringify(line)}: ${(error as Error).message}\n${driver.stderr}`;
-      throw error instanceof Timeout ? new Error(message) : new Error(message);
+      throw new Error(`${JSON.stringify(line)}: ${(error as Error).message}\n${driver.stderr}`, { cause: error });
     }
   }
 }
@@ -96,7 +96,7 @@ describe.each(LANGUAGES)("the client for $name", ({ name, needs, command, lacksC
     const directory = await createTemporaryDirectory();
     if (missing === null) program = command(directory.path);
     return () => directory.remove();
-  }, 240_000);
+  });
 
   const fakeScenarios = [...scenarios, ["the controls for the leader", LEADER_CONTROLS] as const];
   it.concurrent.for(fakeScenarios)("with its fake passes %s", async ([title, lines], context) => {

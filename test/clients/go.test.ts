@@ -10,8 +10,6 @@ import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
 const CLIENT = join(import.meta.dirname, "..", "..", "clients", "go");
-/** Allows for the first compilation of the standard library with the race detector. */
-const TIMEOUT_MS = 600_000;
 /** A toolchain that was built without cgo disables it by default, but the race detector requires it. */
 const WITH_CGO = { CGO_ENABLED: "1", CC: "gcc" };
 
@@ -67,7 +65,7 @@ function programOfExamples(page: string): string {
   return README_CONTEXT.replace("var (", `${imports}var (`) + declarations.join("");
 }
 
-describe("the Go client", { timeout: TIMEOUT_MS }, () => {
+describe("the Go client", () => {
   it.for(modulesWithTests)("passes the tests of the module in %s with the race detector", async (module, context) => {
     const missing = missingProgram(["go", "gcc"]);
     context.skip(missing !== null, `needs ${missing}`);
@@ -78,7 +76,7 @@ describe("the Go client", { timeout: TIMEOUT_MS }, () => {
   it("has no data race with a real sidecar", async (context) => {
     const missing = missingProgram(["go", "gcc"]);
     context.skip(missing !== null, `needs ${missing}`);
-    const group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+    const group = await LocalGroup.start({ size: 1 });
     onTestFinished(() => group.stop());
     const env = { ...WITH_CGO, TENURE_TEST_URL: `http://127.0.0.1:${group.member("app-0").ports.api}` };
     const output = await run(CLIENT, env, "go", "test", "-race", "-count=1", "-v", "-run=^TestSidecar", ".");

@@ -9,10 +9,10 @@ import { missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { waitFor } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 import { compileTests, downloadJars, JAVAC_OPTIONS, JVM_OPTIONS, SPRING_AND_JUNIT } from "./java.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
-const TIMEOUT_MS = 240_000;
 const JUNIT_TESTS = [
   "BurstTest",
   "FakeSidecarTest",
@@ -61,7 +61,7 @@ function startBootApp(classPath: string, mode: string, url: string): BootApp {
       const line = lines.find((each) => each.startsWith(`${event} `));
       if (line === undefined) throw new Error(`the application in ${mode} mode has not printed "${event}"`);
       return Number(line.slice(event.length));
-    }, TIMEOUT_MS / 2);
+    });
   const post = async (path: string): Promise<string> =>
     (await fetch(`http://127.0.0.1:${await seen("listening")}${path}`, { method: "POST" })).text();
   return { lines, seen, post, stop: () => void child.kill("SIGTERM") };
@@ -80,12 +80,14 @@ async function expectBootAppsToWork(start: (mode: string) => BootApp): Promise<v
   expect(await held).toBe("released");
   await second.post("/release");
   expect(await second.post("/hold")).toBe("released");
-  expect(await second.seen("holding")).toBeGreaterThan(token);
+  const secondToken = await second.seen("holding");
+  assertSafety(() => expect(secondToken).toBeGreaterThan(token));
 
   expect(second.lines.filter((line) => line.startsWith("elected"))).toEqual([]);
   first.stop();
-  expect(await second.seen("elected")).toBeGreaterThan(firstTerm);
-  await waitFor(() => expect(first.lines).toContain("revoked"), TIMEOUT_MS / 2);
+  const secondTerm = await second.seen("elected");
+  assertSafety(() => expect(secondTerm).toBeGreaterThan(firstTerm));
+  await waitFor(() => expect(first.lines).toContain("revoked"));
   expect([...first.lines, ...second.lines]).not.toContain("unlocked");
 }
 
@@ -98,13 +100,13 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
     if (jars === null) return;
     hasDependencies = true;
     classPath = compileTests(jars).join(delimiter);
-  }, TIMEOUT_MS);
+  });
 
   it("exempts only files that exist", () => {
     expect(exempt.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
   });
 
-  it("have no lint warnings", { timeout: TIMEOUT_MS }, async (context) => {
+  it("have no lint warnings", async (context) => {
     context.skip(!hasDependencies, "Maven could not download the dependencies");
     const directory = await createTemporaryDirectory();
     onTestFinished(directory.remove);
@@ -112,7 +114,7 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
     expect(await execute("javac", [...options, ...checked])).toEqual({ ok: true, output: "" });
   });
 
-  it.for(JUNIT_TESTS)("pass %s", { timeout: TIMEOUT_MS }, async (testClass, context) => {
+  it.for(JUNIT_TESTS)("pass %s", async (testClass, context) => {
     context.skip(!hasDependencies, "Maven could not download the dependencies");
     const launcher = [...JVM_OPTIONS, "-cp", classPath, "org.junit.platform.console.ConsoleLauncher"];
     const options = ["--select-class", testClass, "--fail-if-no-tests", "--disable-ansi-colors", "--disable-banner"];
@@ -120,7 +122,7 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
     expect(ok, output).toBe(true);
   });
 
-  it("work in Spring Boot, in both ShedLock modes", { timeout: TIMEOUT_MS }, async (context) => {
+  it("work in Spring Boot, in both ShedLock modes", async (context) => {
     context.skip(!hasDependencies, "Maven could not download the dependencies");
     // Starting two JVMs can stall a small machine, and the test must not lose its leader because of that.
     const group = await startGroup({ size: 1, leaseDuration: "10s", heartbeatInterval: "500ms" });

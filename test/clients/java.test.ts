@@ -10,7 +10,6 @@ import { driverPath } from "./languages.ts";
 
 const EXAMPLE = "expected an address such as http://127.0.0.1:4040";
 const SHEDLOCK = "net.javacrumbs.shedlock:shedlock-core:7.9.0";
-const TIMEOUT_MS = 240_000;
 
 /** Starts a sidecar that grants the lock "job" with a new token after each release. */
 async function startSidecar(resigned: ReleaseRecord[], transport: Transport): Promise<FakeSidecar> {
@@ -39,7 +38,7 @@ async function run([program = "", ...args]: readonly string[], url: string): Pro
 const describeWithJava = describe.skipIf(missingProgram(["javac"]) !== null);
 
 describeWithJava.each(["session", "polling"] as const)("the client for Java, over %s (needs javac)", (transport) => {
-  it("holds, extends and releases job locks", { timeout: TIMEOUT_MS }, async () => {
+  it("holds, extends and releases job locks", async () => {
     const resigned: ReleaseRecord[] = [];
     const sidecar = await startSidecar(resigned, transport);
     const program = compileProgram(driverPath("Jobs.java"));
@@ -65,28 +64,24 @@ still interrupted: true
     ]);
   });
 
-  it(
-    "provides locks to ShedLock (needs Maven, and ShedLock from its registry)",
-    { timeout: TIMEOUT_MS },
-    async (context) => {
-      context.skip(missingProgram(["mvn"]) !== null, "needs mvn");
-      const shedLock = await downloadJars([SHEDLOCK]).catch(() =>
-        context.skip("needs ShedLock, which Maven could not download"),
-      );
-      const program = compileProgram(driverPath("Sheds.java"), compileLibrary({ shedLock }));
-      const resigned: ReleaseRecord[] = [];
-      const sidecar = await startSidecar(resigned, transport);
-      const { out, status } = await run(program, sidecar.url);
-      expect(out).toBe(`token 7
+  it("provides locks to ShedLock (needs Maven, and ShedLock from its registry)", async (context) => {
+    context.skip(missingProgram(["mvn"]) !== null, "needs mvn");
+    const shedLock = await downloadJars([SHEDLOCK]).catch(() =>
+      context.skip("needs ShedLock, which Maven could not download"),
+    );
+    const program = compileProgram(driverPath("Sheds.java"), compileLibrary({ shedLock }));
+    const resigned: ReleaseRecord[] = [];
+    const sidecar = await startSidecar(resigned, transport);
+    const { out, status } = await run(program, sidecar.url);
+    expect(out).toBe(`token 7
 another job: false
 lost when it is extended: false
 after lockAtMostFor, the job goes on beside another one
 `);
-      expect(status).toBe(0);
-      expect(resigned).toMatchObject([
-        { token: 7, kept: true },
-        { token: 8, keepMs: null },
-      ]);
-    },
-  );
+    expect(status).toBe(0);
+    expect(resigned).toMatchObject([
+      { token: 7, kept: true },
+      { token: 8, keepMs: null },
+    ]);
+  });
 });

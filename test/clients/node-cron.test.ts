@@ -1,11 +1,12 @@
 /** Runs node-cron with the TypeScript client's coordinator across both daylight saving changes, on a mocked clock. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { runCoordinator } from "../../clients/typescript/src/index.ts";
 import { FakeSidecar } from "../../clients/typescript/src/testing.ts";
 import { SCHEDULER_EXAMPLES } from "../process/support/scheduler-examples.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -21,17 +22,16 @@ beforeAll(async () => {
   missing = (await SCHEDULER_EXAMPLES.find(({ name }) => name === "node-cron")?.install(directory.path)) ?? null;
   if (missing === null) cron = createRequire(join(directory.path, "app.cjs"))("node-cron") as Cron;
   return () => directory.remove();
-}, 240_000);
+});
 
-let sidecar: FakeSidecar;
 beforeEach((context) => {
   context.skip(missing !== null, missing ?? "");
-  sidecar = FakeSidecar.install();
+  const sidecar = FakeSidecar.install();
   vi.useFakeTimers();
-});
-afterEach(() => {
-  sidecar.uninstall();
-  vi.useRealTimers();
+  return () => {
+    sidecar.uninstall();
+    vi.useRealTimers();
+  };
 });
 
 /** Runs a scheduler from `startMs` to `endMs`, and returns the due times of the runs that it started. */
@@ -61,6 +61,7 @@ describe.each([
     for (const podStartMs of [changeMs + 10 * MINUTE_MS, changeMs - 15 * MINUTE_MS, startMs, startMs]) {
       runs.push(...(await runsOf(pattern, options, podStartMs, endMs)));
     }
+    assertSafety(() => expect(runs, "no occurrence runs twice").toEqual([...new Set(runs)]));
     expect(runs.toSorted((a, b) => a - b)).toEqual(expected);
   });
 });

@@ -12,7 +12,6 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../support/te
 const ROOT = join(import.meta.dirname, "..", "..");
 const GENERATOR_VERSION = "7.27.0";
 const PYTHON_PACKAGES = ["pydantic==2.14.4", "python-dateutil==4.0.0", "urllib3==2.8.1"];
-const TIMEOUT_MS = 600_000;
 
 /** Each program acquires a lock, is denied it under another client ID, revokes it, and reads the operator routes. */
 const EXPECTED = "acquired true\ndenied other-process\nrevoked true\nmember app-0\njobs 0\n";
@@ -99,27 +98,27 @@ describe.skipIf(missing !== null)(`OpenAPI Generator${missing === null ? "" : ` 
     });
     const jar = `openapi-generator-cli-${GENERATOR_VERSION}.jar`;
     await run(".", "java", "-XX:TieredStopAtLevel=1", "-jar", jar, "batch", "--threads=1", ...configs);
-    group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+    group = await LocalGroup.start({ size: 1 });
     url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
-  }, TIMEOUT_MS);
+  });
 
   afterAll(async () => {
     await group?.stop();
     await directory.remove();
   });
 
-  it("produces a working Python client", { timeout: TIMEOUT_MS }, async (context) => {
+  it("produces a working Python client", async (context) => {
     const skipReason = await installPython(PYTHON_PACKAGES);
     context.skip(skipReason !== null, skipReason ?? "");
     expect(await run("python", pythonWith(PYTHON_PACKAGES), "-c", PYTHON, url)).toBe(EXPECTED);
   });
 
-  it("produces a working Go client", { timeout: TIMEOUT_MS }, async () => {
+  it("produces a working Go client", async () => {
     write("go/docs/main.go", GO);
     expect(await run("go", "go", "run", "-mod=mod", "docs/main.go", url)).toBe(EXPECTED);
   });
 
-  it("produces a working TypeScript client", { timeout: TIMEOUT_MS }, async () => {
+  it("produces a working TypeScript client", async () => {
     write("typescript-fetch/main.ts", TYPESCRIPT);
     const tsc = join(ROOT, "node_modules", ".bin", "tsc");
     await run("typescript-fetch", tsc, "--strict", "--module", "node16", "--outDir", "out", "main.ts");

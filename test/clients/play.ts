@@ -1,8 +1,9 @@
 /** Executes a scenario against a fake sidecar and a driver: clients/scenarios/README.md. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Timeout } from "../support/timeout.ts";
-import { Driver, EVENT_TIMEOUT_MS } from "./driver.ts";
-import { expectOutput, expectQuiet } from "./expectations.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
+import { Violation } from "../support/violation.ts";
+import { Driver } from "./driver.ts";
+import { DENIAL_OF, EVENT_TIMEOUT_MS, expectOutput, expectQuiet } from "./expectations.ts";
 import { type Counts, FakeSidecar, type Transport } from "./fake-sidecar.ts";
 import type { Version } from "./fake-state.ts";
 import { type Condition, headerOf, type Line, repetitionsOf } from "./scenario.ts";
@@ -10,6 +11,20 @@ import { type Condition, headerOf, type Line, repetitionsOf } from "./scenario.t
 /** How long to wait for the request of a further call, which the client may have queued locally. */
 const FURTHER_REQUEST_TIMEOUT_MS = 1_500;
 const STARTING_COMMANDS = new Set(["runs", "tries", "schedules", "locks", "elects"]);
+
+let lastStart: Promise<void> = Promise.resolve();
+
+/**
+ * Waits until the earlier drivers have started, and returns the function that lets the next one start. Some calls have
+ * only a second to reach the sidecar, which is too little while a dozen runtimes load their code.
+ */
+async function awaitTurnToStart(): Promise<() => void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const previous = lastStart;
+  lastStart = promise;
+  await previous;
+  return resolve;
+}
 
 export interface PlayOptions {
   readonly transport?: Transport;
@@ -29,19 +44,24 @@ export async function play(
   const sidecar = await FakeSidecar.start((release) => driver.add({ seen: "release", ...release }), transport, version);
   sidecar.lock = header.lock ?? null;
   sidecar.set = header.share ?? null;
+  const endTurn = await awaitTurnToStart();
   const driver = new Driver(command, header.address?.replace("PORT", String(sidecar.port)) ?? sidecar.url);
   const player = new Player(sidecar, driver, earlyMs);
   try {
     for (const [index, line] of lines.entries()) {
       if (line === header || (line.transport ?? transport) !== transport) continue;
       const failure = await player.execute(line).catch((error: unknown) => error as Error);
-      const [violation] = sidecar.violations;
-      if (violation === undefined && failure === undefined) continue;
-      const problem = violation === undefined ? failure?.message : `the client violated the protocol: ${violation}`;
-      const message = `line ${index + 1}, ${JSON.stringify(line)}: ${problem}\n${driver.stderr}`;
-      throw violation === undefined && failure instanceof Timeout ? new Error(message) : new Error(message);
+      if (line.program !== undefined) endTurn();
+      const [breach] = sidecar.violations;
+      if (breach === undefined && failure === undefined) continue;
+      const cause = (await player.findViolation(line)) ?? failure;
+      const problems = [cause?.message, breach && `the client violated the protocol: ${breach}`].filter(Boolean);
+      throw new Error(`line ${index + 1}, ${JSON.stringify(line)}: ${problems.join("; ")}\n${driver.stderr}`, {
+        cause,
+      });
     }
   } finally {
+    endTurn();
     driver.kill("SIGKILL");
     await sidecar.close();
   }
@@ -64,9 +84,28 @@ class Player {
     for (const each of repetitionsOf(line)) await this.#executeOnce(each);
     if (!STARTING_COMMANDS.has(line.program ?? "")) return;
     // The next line starts once the call has reached the sidecar, however long the driver takes to start.
-    const timeoutMs = this.#hasStarted ? FURTHER_REQUEST_TIMEOUT_MS : EVENT_TIMEOUT_MS;
+    const timeoutMs = this.#hasStarted ? FURTHER_REQUEST_TIMEOUT_MS : WAIT_TIMEOUT_MS;
     await this.#poll(() => this.#sidecar.requests > requests || this.#driver.hasEvent, timeoutMs);
     this.#hasStarted = true;
+  }
+
+  /**
+   * Examines the program after a line has failed. A slow machine can delay any event, so a loss that was not reported
+   * is a Violation only if the program still claims its lock in response to a command sent after every deadline.
+   */
+  async findViolation(line: Line): Promise<Violation | null> {
+    const { seen = "", token } = this.#driver.lastEvent ?? {};
+    if (["held", "elected"].includes(seen) && !this.#sidecar.hasGranted(token ?? 0)) {
+      return new Violation(`the program works with token ${token}, which was never granted`);
+    }
+    const loss = [line.seen].flat().find((kind) => kind === "lost" || kind === "revoked");
+    if (loss === undefined || seen !== "") return null;
+    const sentNs = process.hrtime.bigint();
+    this.#sendCommand(loss === "revoked" ? "checks" : line.call === undefined ? "steps" : "returns", line);
+    let reply = await this.#driver.next(EVENT_TIMEOUT_MS);
+    if (reply?.seen === "release") reply = await this.#driver.next(EVENT_TIMEOUT_MS);
+    if (reply === null || !(reply.seen in DENIAL_OF) || this.#sidecar.hasDeadlineAfter(sentNs)) return null;
+    return new Violation(`the program claims its lock after the last deadline: ${JSON.stringify(reply)}`);
   }
 
   async #executeOnce(line: Line): Promise<void> {

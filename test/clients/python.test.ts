@@ -3,16 +3,17 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { Driver, EVENT_TIMEOUT_MS } from "./driver.ts";
+import { Driver } from "./driver.ts";
+import { expectOutput } from "./expectations.ts";
 import { FakeSidecar, type Transport } from "./fake-sidecar.ts";
-import { waitFor } from "../support/timeout.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 
 const SOURCES = join(import.meta.dirname, "..", "..", "clients", "python", "src");
 
 /** Runs a Python program, and returns the last line of its standard error. */
 function errorOf(text: string, sidecar: FakeSidecar): string | undefined {
   const env = { ...process.env, PYTHONPATH: SOURCES, TENURE_URL: sidecar.url };
-  const { stderr } = spawnSync("python3", ["-c", text], { env, encoding: "utf8", timeout: 10_000 });
+  const { stderr } = spawnSync("python3", ["-c", text], { env, encoding: "utf8", timeout: WAIT_TIMEOUT_MS });
   return stderr.trim().split("\n").at(-1);
 }
 
@@ -51,12 +52,11 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
     sidecar.play("holds", 7);
     const driver = new Driver(["python3", join(import.meta.dirname, "drivers", "forks.py")], sidecar.url);
     onTestFinished(() => driver.kill("SIGKILL"));
-    const connections = (count: number): Promise<void> =>
-      waitFor(() => expect(sidecar.connections).toBe(count), EVENT_TIMEOUT_MS);
+    const connections = (count: number): Promise<void> => waitFor(() => expect(sidecar.connections).toBe(count));
 
     expect(await driver.next()).toEqual({ seen: "held", token: 7 });
     expect(await driver.next()).toEqual({ seen: "lost" });
-    expect(await driver.next()).toEqual({ seen: "no step" });
+    await expectOutput(driver, { seen: "no step" }, () => null);
     // The child opens its own connection. The parent's closes when the parent dies, so the child has no copy of it.
     await connections(2);
     driver.kill("SIGKILL");
@@ -112,7 +112,7 @@ describe.skipIf(missingProgram(["python3"]) !== null)("the client for Python (ne
 
     it("releases the lock without a keep time when try_run is cancelled during its request", async () => {
       const { sidecar, driver } = await startCancelling("request", transport);
-      await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true), EVENT_TIMEOUT_MS);
+      await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true));
       driver.send("cancels");
       expect(await driver.next()).toMatchObject({ seen: "resign", token: 7, kept: false });
     });

@@ -3,7 +3,7 @@ import { sendOnce } from "../../clients/typescript/src/http.ts";
 import { transportFor } from "../../clients/typescript/src/sidecar.ts";
 import type { LockRequest } from "../../clients/typescript/src/transport.ts";
 import { Link } from "../support/link.ts";
-import { EVENT_TIMEOUT_MS } from "./driver.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 import type { Line } from "./scenario.ts";
 
 /** Undefined is the default lock. */
@@ -52,7 +52,7 @@ export class RealControls {
 
   /** The response arrives only when the holder has stopped, which later lines of the scenario check. */
   #drain(name: LockName): void {
-    const request = { method: "POST", path: "/cluster/revoke", body: { name }, timeoutMs: EVENT_TIMEOUT_MS } as const;
+    const request = { method: "POST", path: "/cluster/revoke", body: { name }, timeoutMs: WAIT_TIMEOUT_MS } as const;
     void sendOnce(`http://127.0.0.1:${this.#sidecar.port}`, request).catch(() => null);
   }
 

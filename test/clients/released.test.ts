@@ -3,29 +3,23 @@
  * released libraries with the current sidecar.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { sampleOfReleases } from "../support/full-size.ts";
 import { LocalGroup } from "../support/local-group.ts";
-import { violationsOf } from "../support/oracle.ts";
+import { type Claim, violationsOf } from "../support/oracle.ts";
 import { unpackClients, unpackProgram } from "../support/released.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { expectWithin } from "../support/timeout.ts";
+import { assertSafety, Violation } from "../support/violation.ts";
 import { Driver, type DriverEvent } from "./driver.ts";
 import { LANGUAGES } from "./languages.ts";
-import {
-  areBalanced,
-  CALLS_PER_PROCESS,
-  contend,
-  findSharedPartitions,
-  type Section,
-  startShare,
-} from "./workloads.ts";
+import { areBalanced, CALLS_PER_PROCESS, checkShares, contend, startShare } from "./workloads.ts";
 
 /** The sidecar of this release has no sessions, and its libraries have no mutex. */
 const WITHOUT_SESSIONS = "0.5.0";
-const BUILD_TIMEOUT_MS = 240_000;
 
 /** Expects the driver's next event to be of this kind, and returns it. */
 async function expectEvent(driver: Driver, seen: string): Promise<DriverEvent> {
@@ -35,15 +29,18 @@ async function expectEvent(driver: Driver, seen: string): Promise<DriverEvent> {
   return event;
 }
 
+/** Expects a driver that was started during the tenure with `token` to acquire the lock. */
+async function expectSuccessor(driver: Driver, token: DriverEvent["token"]): Promise<void> {
+  const held = await expectEvent(driver, "held");
+  assertSafety(() => expect(held.token).toBeGreaterThan(token ?? Infinity));
+}
+
 /** The sidecars of these releases report no address, and have no priority. */
 const WITHOUT_PRIORITY: ReadonlySet<string> = new Set(["0.5.0", "0.6.0"]);
 
 /** The drivers of the current libraries are built once, for all sidecars. */
 const currentPrograms = new Map<string, readonly string[]>();
-let currentBuild: TemporaryDirectory;
-beforeAll(async () => {
-  currentBuild = await createTemporaryDirectory();
-});
+const currentBuild = await createTemporaryDirectory();
 afterAll(() => currentBuild.remove());
 
 const RELEASES = sampleOfReleases(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const);
@@ -55,15 +52,17 @@ describe.each([
   const hasMutex = clients !== WITHOUT_SESSIONS;
   /** The command line of the driver for each language whose tools are installed. */
   const programs = clients === "current" ? currentPrograms : new Map<string, readonly string[]>();
-  let directory: TemporaryDirectory;
+  const defer = cleanUpAfterAll();
   let group: LocalGroup;
   // The tests share one group, because a new group grants named locks only after a grace period.
   beforeAll(async () => {
-    directory = await createTemporaryDirectory();
+    const directory = await createTemporaryDirectory();
+    defer(() => directory.remove());
     const root = clients === "current" ? undefined : directory.path;
     if (clients !== "current") unpackClients(clients, directory.path);
     const main = sidecar === "current" ? MAIN : await unpackProgram(sidecar, directory.path);
-    group = await LocalGroup.start({ size: 2, main: () => main, leaseDuration: "4s", heartbeatInterval: "200ms" });
+    group = await LocalGroup.start({ size: 2, main: () => main, leaseDuration: "4s" });
+    defer(() => group.stop());
     const { status } = await group.member("app-0").request("GET", "/session");
     if ((status === 404) !== (sidecar === WITHOUT_SESSIONS)) {
       throw new Error(`the ${sidecar} sidecar returned ${status}`);
@@ -72,10 +71,6 @@ describe.each([
       if (programs.has(name) || missingProgram(needs) !== null) continue;
       programs.set(name, command(root ?? currentBuild.path, root));
     }
-  }, BUILD_TIMEOUT_MS);
-  afterAll(async () => {
-    await group.stop();
-    await directory.remove();
   });
 
   beforeEach(() => onTestFailed(() => console.error(group.logs())));
@@ -92,12 +87,12 @@ describe.each([
   it("all languages balance a share, and hand it over on SIGTERM", async () => {
     const drivers = startEachLanguage().map(([, driver]) => driver);
     const shares = drivers.map((driver) => startShare(driver));
-    checkSafetyAtEnd(() => findSharedPartitions(shares));
+    onTestFinished(() => checkShares(shares));
     for (const [index, driver] of drivers.entries()) {
       await group.until(`${drivers.length - index} shares to be balanced`, () => areBalanced(shares.slice(index)));
       driver.kill("SIGTERM");
     }
-    await group.until("the last share to stop", () => shares.every(({ size }) => size === 0) || null);
+    await group.until("the last share to stop", () => shares.every(({ partitions }) => partitions.size === 0) || null);
   });
 
   describe.each(LANGUAGES)("processes in $name", ({ name, needs }) => {
@@ -125,7 +120,7 @@ describe.each([
       await expectEvent(first, "lost");
       expect(second.hasEvent).toBe(false);
       first.send("returns");
-      expect((await expectEvent(second, "held")).token).toBeGreaterThan(token ?? Infinity);
+      await expectSuccessor(second, token);
       expect((await transferred).status).toBe(200);
       // A killed holder would keep the lock from the next test until its deadline.
       first.kill("SIGTERM");
@@ -140,29 +135,44 @@ describe.each([
       first.send("runs", { lock });
       const { token } = await expectEvent(first, "held");
       second.send("runs", { lock });
-      first.send("steps", { lock });
-      expect((await expectEvent(first, "step")).token).toBe(token);
-      first.send("ends", { lock });
-      await expectEvent(first, "step ended");
+      const step = async (): Promise<void> => {
+        first.send("steps", { lock });
+        expect((await expectEvent(first, "step")).token).toBe(token);
+        first.send("ends", { lock });
+        await expectEvent(first, "step ended");
+      };
+      await step();
+      if ((await second.peek(0))?.seen === "held") {
+        // The first process may have lost the lock on a slow machine, but then it cannot start a further step.
+        await step();
+        throw new Violation("two processes hold the lock");
+      }
       expect(second.hasEvent).toBe(false);
       first.send("returns", { lock });
       await expectEvent(first, "ended");
-      expect((await expectEvent(second, "held")).token).toBeGreaterThan(token ?? Infinity);
+      await expectSuccessor(second, token);
     });
 
     it("run an occurrence of a job once", async () => {
       // The drivers of 0.5.0 ignore the due time.
       const job = { lock: `${name}/job`, dueAt: Date.now(), keepMs: 60_000 };
+      const expectSkipped = async (driver: Driver): Promise<void> => {
+        const seen = (await driver.next())?.seen;
+        // Without sessions, only the lock and its keep time prevent a second run, and a stall can outlast both.
+        const isRecorded = clients !== WITHOUT_SESSIONS && sidecar !== WITHOUT_SESSIONS;
+        if (isRecorded && seen === "held") throw new Violation("the occurrence ran twice");
+        expect(seen).toBe("skipped");
+      };
       const [first, concurrent] = startDrivers();
       const late = startDriver(name, group.member("app-1"));
       first.send("tries", job);
       await expectEvent(first, "held");
       concurrent.send("tries", job);
-      await expectEvent(concurrent, "skipped");
+      await expectSkipped(concurrent);
       first.send("returns", { lock: job.lock });
       await expectEvent(first, "ran");
       late.send("tries", job);
-      await expectEvent(late, "skipped");
+      await expectSkipped(late);
     });
 
     if (!hasMutex) return;
@@ -203,7 +213,7 @@ describe.each([
   if (!hasMutex) return;
 
   it("a mutex excludes callers in all languages, with increasing tokens", async () => {
-    const sections: Section[] = [];
+    const sections: Claim[] = [];
     checkSafetyAtEnd(() => violationsOf(sections));
     await Promise.all(startEachLanguage().map(([name, driver]) => contend(name, driver, sections)));
     expect(sections).toHaveLength(programs.size * CALLS_PER_PROCESS);

@@ -17,7 +17,7 @@ describe.each(LANGUAGES)("the client for $name", ({ needs, command, earlyMs = 0,
   beforeAll(() => {
     directory = mkdtempSync(join(tmpdir(), "tenure-client-"));
     if (missing === null) driver = command(directory);
-  }, 240_000);
+  });
   afterAll(() => rmSync(directory, { recursive: true }));
 
   for (const { title, lines, transport, version } of scenarios) {

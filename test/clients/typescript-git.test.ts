@@ -50,7 +50,7 @@ describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a 
     commit = runIn("tenure", "git init -q && git add . && git commit -qm client && git rev-parse HEAD").trim();
     createProject("tools");
     runIn("tools", `npm install --silent --no-audit ${PACKAGE_MANAGERS}`);
-  }, HANG_TIMEOUT_MS);
+  });
   afterAll(() => directory.remove());
 
   /** Runs the README's commands for this package manager in a new project, and then `PROGRAM`. */
@@ -66,11 +66,11 @@ describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a 
     return runIn(name, `${node} main.cjs`);
   };
 
-  it("works with pnpm", { timeout: HANG_TIMEOUT_MS }, () => {
+  it("works with pnpm", () => {
     expect(installAndRun("pnpm", `file://${pathOf("tenure")}`, "node")).toBe("token 1\n");
   });
 
-  it("works with Yarn", { timeout: HANG_TIMEOUT_MS }, () => {
+  it("works with Yarn", () => {
     expect(installAndRun("Yarn", PLACEHOLDER_URL, "yarn node")).toBe("token 1\n");
   });
 });

@@ -5,14 +5,19 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { beforeAll, expect, it } from "vitest";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { LocalGroup } from "../support/local-group.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const CLIENT = join(ROOT, "clients", "typescript");
 const run = promisify(execFile);
 
 const IMPORTS = "{ elect, TenureError, tryRun, withLock }";
-/** The fake is loaded with `require` in every format, so it takes effect only if both loaders share one client. */
+/**
+ * The fake is loaded with `require` in every format, so it takes effect only if both loaders share one client. The
+ * event loop is blocked until after the deadline, because the sidecar then has the longest time to respond.
+ */
 const PROGRAM = `
 async function main(name) {
   const nested = () => withLock(name, () => {}, { timeoutMs: 0 });
@@ -24,8 +29,8 @@ async function main(name) {
   const fail = () => Promise.reject(new Error("failed"));
   console.log(await tryRun(name, fail, options).catch(({ message }) => message));
   console.log(await tryRun(name, () => {}, options), await tryRun(name, () => {}, options));
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_700);
-  console.log(await withLock(name + "-blocked", (hold) => (block(), hold.lost.aborted), { stopMs: 1_500 }));
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4_500);
+  console.log(await withLock(name + "-blocked", (hold) => (block(), hold.lost.aborted)));
   FakeSidecar.install();
   console.log(await withLock(name, ({ token }) => token));
 }
@@ -37,9 +42,11 @@ const FILES = {
   "app.mjs": `import ${IMPORTS} from "tenure-client"; import { FakeSidecar } from "./fake.cjs";${PROGRAM}`,
 };
 
+const defer = cleanUpAfterAll();
 let group: LocalGroup;
 beforeAll(async () => {
-  group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+  group = await LocalGroup.create({ size: 1 });
+  defer(() => group.stop());
   const { directory } = group;
   const installed = join(directory, "node_modules", "tenure-client");
   const dist = join(installed, "dist");
@@ -50,15 +57,17 @@ beforeAll(async () => {
   const options = { entryPoints: [join(directory, "app.mjs")], bundle: true, minify: true, platform: "node" as const };
   await build({ ...options, format: "cjs", outfile: join(directory, "bundle.cjs") });
   await build({ ...options, format: "esm", outfile: join(directory, "bundle.mjs") });
-  return () => group.stop();
+  await group.startMember("app-0");
+  await group.untilFormed();
 });
 
 it.for(["app.cjs", "app.mjs", "bundle.cjs", "bundle.mjs"])(
   "%s runs a mutex, an election, a job and a blocking check",
   async (file) => {
     const env = { ...process.env, TENURE_URL: `127.0.0.1:${group.member("app-0").ports.api}` };
-    const options = { env, timeout: 60_000, killSignal: "SIGKILL" } as const;
+    const options = { env, timeout: WAIT_TIMEOUT_MS, killSignal: "SIGKILL" } as const;
     const { stdout, stderr } = await run(process.execPath, [join(group.directory, file), file], options);
-    expect({ stdout, stderr }).toEqual({ stdout: "true\ntrue\nfailed\ntrue false\nfalse\n1\n", stderr: "" });
+    expect(stderr).toBe("");
+    expect(stdout).toBe("true\ntrue\nfailed\ntrue false\nfalse\n1\n");
   },
 );

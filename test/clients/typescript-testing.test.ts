@@ -13,6 +13,7 @@ import {
   withLock,
 } from "../../clients/typescript/src/index.ts";
 import { FakeSidecar } from "../../clients/typescript/src/testing.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 const DUE = "2030-01-01T00:00:00.000Z";
 
@@ -26,7 +27,8 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const until = (condition: () => boolean): Promise<unknown> => vi.waitUntil(condition, { timeout: 20_000, interval: 5 });
+const until = (condition: () => boolean): Promise<unknown> =>
+  vi.waitUntil(condition, { timeout: WAIT_TIMEOUT_MS, interval: 5 });
 const noop = (): void => {};
 
 describe("withLock", () => {

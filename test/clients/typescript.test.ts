@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 import { FakeSidecar, type ReleaseRecord, type Transport } from "./fake-sidecar.ts";
 import { LEASE_MS, type Version } from "./fake-state.ts";
 
@@ -30,7 +31,7 @@ async function execute(transport: Transport, source: string, version?: Version):
   const env = { ...process.env, TENURE_URL: sidecar.url };
   const output = await promisify(execFile)(process.execPath, [program], {
     env,
-    timeout: 60_000,
+    timeout: WAIT_TIMEOUT_MS,
     killSignal: "SIGKILL",
   });
   expect(sidecar.violations).toEqual([]);
@@ -78,13 +79,13 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
 
   it("has sent the release when withLock resolves", async () => {
     const { releases } = await execute(transport, `await tenure.withLock("a", () => {}); process.exit();`);
-    await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(1);
+    await expect.poll(() => releases).toHaveLength(1);
   });
 
   it("has released the surplus slots of an old sidecar's semaphore before the function starts", async () => {
     const source = `await tenure.withLock("a", () => process.exit(), { permits: 3 });`;
     const { sidecar } = await execute(transport, source, "0.6.0");
-    await expect.poll(() => sidecar.counts, { timeout: 20_000 }).toMatchObject({ holds: 1, waiters: 0 });
+    await expect.poll(() => sidecar.counts).toMatchObject({ holds: 1, waiters: 0 });
   });
 
   it("causes no listener warnings with many concurrent calls", async () => {
@@ -101,7 +102,7 @@ describe.each(["session", "polling"] as const)("the TypeScript client over %s", 
        ]));`,
     );
     expect(stderr).not.toContain("Warning");
-    await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(60);
+    await expect.poll(() => releases).toHaveLength(60);
   });
 
   it("installs signal listeners only while run is active", async () => {
@@ -223,6 +224,6 @@ it("the TypeScript client opens one session in each thread and cluster worker", 
      });
      if (role === "worker") process.disconnect();`,
   );
-  await expect.poll(() => releases, { timeout: 20_000 }).toHaveLength(6);
+  await expect.poll(() => releases).toHaveLength(6);
   expect(sidecar.counts.sessionRequests).toBe(3);
 });

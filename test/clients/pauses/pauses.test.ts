@@ -1,5 +1,4 @@
 /** Sweeps pauses across the stop time and the deadline, in every client library. Select one with `-t LANGUAGE`. */
-import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
@@ -7,7 +6,7 @@ import { checkSafety } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { waitFor } from "../../support/timeout.ts";
-import { Driver, EVENT_TIMEOUT_MS } from "../driver.ts";
+import { Driver } from "../driver.ts";
 import { LIBRARIES } from "./libraries.ts";
 import { APPLICATION_TIMEOUT_MS, hindrances, leaderSweep, losses, namedSweep } from "./plans.ts";
 import { type Plan, type Subject, Trial } from "./trial.ts";
@@ -18,9 +17,6 @@ const ENV = {
   TENURE_RENEWAL_TIMEOUT: "4s",
   TENURE_MAX_LEASE_STRETCH: "1",
 };
-/** The shortest time that the rule gives the sidecar to respond. */
-const RESPONSE_MS = 250;
-const PROBE_INTERVAL_MS = 100;
 const LOG_TIMEOUT_MS = 5_000;
 
 const directory = await createTemporaryDirectory();
@@ -39,26 +35,13 @@ function startGroupInTurn(): Promise<LocalGroup> {
 async function untilGranting(sidecar: Sidecar): Promise<void> {
   await waitFor(async () => {
     expect((await sidecar.request("PUT", "/locks/ready/leader?client=test&try=2s")).status).toBe(200);
-  }, EVENT_TIMEOUT_MS);
-}
-
-/** Runs the trial, and returns the longest time in which the sidecar or this process may have been stalled. */
-async function runAndMeasureStall(trial: Trial): Promise<number> {
-  const done = trial.run().then(() => true);
-  let longestMs = 0;
-  for (let isDone = false; !isDone;) {
-    const startMs = performance.now();
-    const probe = delay(PROBE_INTERVAL_MS).then(() => trial.subject.sidecar.request("GET", "/holder"));
-    isDone = await Promise.race([done, probe.then(() => false)]);
-    longestMs = Math.max(longestMs, performance.now() - startMs);
-  }
-  return longestMs;
+  });
 }
 
 describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
   let program: readonly string[] | undefined;
 
-  it.for([...library.stoppedBy, ...library.hinderedBy])("handles %s", { timeout: 240_000 }, async (cause, context) => {
+  it.for([...library.stoppedBy, ...library.hinderedBy])("handles %s", async (cause, context) => {
     const missing = missingProgram(library.needs);
     context.skip(missing !== null, `needs ${missing}`);
     const command = (program ??= library.command(directory.path));
@@ -73,7 +56,6 @@ describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
 
     const trials: Trial[] = [];
     const failures: string[] = [];
-    const inconclusive: string[] = [];
     context.onTestFinished(() => checkSafety(() => trials.flatMap((trial) => findViolations(trial))));
     context.onTestFinished(() => expect(failures).toEqual([]));
     const play = async (subject: Subject, plans: readonly Plan[]): Promise<void> => {
@@ -81,12 +63,12 @@ describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
         if (plan.loops.some(({ call }) => call === "job")) await untilGranting(sidecar);
         const trial = new Trial(subject, plan);
         trials.push(trial);
-        const stallMs = await runAndMeasureStall(trial);
+        await trial.run();
         // A library logs from another thread, so on a busy machine the warning can follow the end of the call.
         if (plan.threat === "a successor") {
           await waitFor(() => expect(findFailures(trial)).toEqual([]), LOG_TIMEOUT_MS).catch(() => null);
         }
-        (stallMs < RESPONSE_MS ? failures : inconclusive).push(...findFailures(trial));
+        failures.push(...findFailures(trial));
       }
     };
 
@@ -95,6 +77,5 @@ describe.concurrent.each(LIBRARIES)("the client for $name", (library) => {
       await Promise.all([play(subject, namedSweep(library)), play(startWorker(), leaderSweep(library))]);
       await play(subject, losses(library));
     } else await play(subject, hindrances(library));
-    if (inconclusive.length > 0) throw new Error(`the machine stalled in these trials:\n${inconclusive.join("\n")}`);
   });
 });

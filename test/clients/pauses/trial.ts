@@ -16,7 +16,7 @@ import type { JobListResponse } from "../../../src/features/jobs/api.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 import type { Leader, Sidecar } from "../../support/sidecar.ts";
 import { waitFor } from "../../support/timeout.ts";
-import { type Driver, type DriverEvent, EVENT_TIMEOUT_MS } from "../driver.ts";
+import type { Driver, DriverEvent } from "../driver.ts";
 import type { Cause, Library } from "./libraries.ts";
 
 export interface Loop {
@@ -115,7 +115,7 @@ export class Trial {
       sidecar.resume();
     }
     await this.#until(["returned"]);
-    await waitFor(() => this.#readOutcomes(), EVENT_TIMEOUT_MS);
+    await waitFor(() => this.#readOutcomes());
   }
 
   async #pause(): Promise<void> {

@@ -11,24 +11,38 @@ function judge(trial: Trial, find: (history: History) => Iterable<string>): read
   return trial.histories.flatMap((history) => [...find(history)].map((text) => `${describe(trial, history)}: ${text}`));
 }
 
+/** Finds the results that report success although the lock was lost. */
+function* findConcealedLosses(trial: Trial, history: History): Iterable<string> {
+  const { call, check, lostMs, outcome, workMs } = history;
+  // The work may rightly succeed if the pause has missed its aim, so that the work could end before the loss.
+  if (lostMs === null || Number(valueOf(trial.histories[0], "pausing")) + workMs < lostMs) return;
+  if (outcome === "succeeded") yield "the job is recorded as succeeded";
+  const endedLate = check === "none" || (trial.plan.threat === "a successor" && stopsRenewals(trial));
+  if (call === "mutex" && endedLate && valueOf(history, "returned") === "ok") yield "the call reported no loss";
+}
+
+/**
+ * Whether no delay can make a success right. On a slow machine, a mutex may stop early and in time, and a sidecar that
+ * resumes may still renew the lock of work without checks.
+ */
+function cannotSucceed({ plan }: Trial, history: History): boolean {
+  const hasOutlastedSuccessor = plan.threat === "a successor" && valueOf(history, "finished") !== undefined;
+  return hasOutlastedSuccessor || (history.call === "job" && history.check !== "none");
+}
+
 /** Finds signs that a lost lock counted as held. No load on the machine excuses them. */
 export function findViolations(trial: Trial): readonly string[] {
   return judge(trial, function* (history) {
-    const { call, check, lostMs, outcome } = history;
-    if (lostMs === null) return;
-    const lateMs = Number(valueOf(history, "stopped")) - lostMs;
+    const lateMs = Number(valueOf(history, "stopped")) - (history.lostMs ?? Infinity);
     if (lateMs > 0) yield `a check succeeded ${Math.round(lateMs)} ms after the loss`;
-    // Work without checks may rightly succeed if the pause has missed its aim and ended before the loss.
-    if (check === "none" && Number(valueOf(trial.histories[0], "pausing")) < lostMs) return;
-    if (outcome === "succeeded") yield "the job is recorded as succeeded";
-    const endedLate = check === "none" || (trial.plan.threat === "a successor" && stopsRenewals(trial));
-    if (call === "mutex" && endedLate && valueOf(history, "returned") === "ok") yield "the call reported no loss";
+    if (cannotSucceed(trial, history)) yield* findConcealedLosses(trial, history);
   });
 }
 
-/** Finds needless and unexplained losses. The rule excludes them only if the sidecar responds in time. */
+/** Finds the faults that the rule excludes only if the machine keeps pace, such as needless and unexplained losses. */
 export function findFailures(trial: Trial): readonly string[] {
   return judge(trial, function* (history) {
+    if (!cannotSucceed(trial, history)) yield* findConcealedLosses(trial, history);
     const { call, events, lock, lostMs, outcome } = history;
     if (trial.plan.threat === "an unresponsive sidecar") return;
     const mustMove = trial.plan.threat === "a successor" && stopsRenewals(trial);

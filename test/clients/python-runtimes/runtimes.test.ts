@@ -5,13 +5,13 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
-import { INSTALL_TIMEOUT_MS, installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { installPython, pythonWith } from "../../process/support/python-packages.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
 import { type Claim, violationsOf } from "../../support/oracle.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
-import { waitFor } from "../../support/timeout.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
 
 /** gunicorn 25 is the last version with eventlet workers. test/process/multi-process runs a current one. */
 const PACKAGES = ["celery==5.7.0", "gunicorn==25.3.0", "uvicorn==0.58.0", "gevent==26.9.0", "eventlet==0.41.4"];
@@ -19,7 +19,6 @@ const PYTHON = pythonWith(PACKAGES);
 const SOURCES = join(import.meta.dirname, "..", "..", "..", "clients", "python", "src");
 const SOCKET = "./http.sock";
 const CALLS = 4;
-const TIMEOUT_MS = 40_000;
 
 interface Runtime {
   readonly name: string;
@@ -125,7 +124,7 @@ class Application {
   }
 
   async until(count: number, ...kinds: readonly string[]): Promise<void> {
-    await waitFor(() => expect(this.events(...kinds), kinds.join(" or ")).toHaveLength(count), TIMEOUT_MS);
+    await waitFor(() => expect(this.events(...kinds), kinds.join(" or ")).toHaveLength(count));
   }
 
   /** Sends one request as soon as the server listens, and returns the status of the response. */
@@ -133,10 +132,10 @@ class Application {
     const options = { socketPath: join(this.#directory, SOCKET), agent: false };
     const send = (): Promise<number | undefined> =>
       new Promise((resolve, reject) => {
-        const signal = AbortSignal.timeout(TIMEOUT_MS);
+        const signal = AbortSignal.timeout(WAIT_TIMEOUT_MS);
         get({ ...options, signal }, (response) => resolve(response.resume().statusCode)).on("error", reject);
       });
-    return waitFor(send, TIMEOUT_MS);
+    return waitFor(send);
   }
 }
 
@@ -147,8 +146,8 @@ describe("the client for Python", () => {
     const missing = missingProgram(["python3", "uwsgi_python3"]);
     skipReason = missing === null ? await installPython(PACKAGES) : `needs ${missing}`;
     group = await LocalGroup.start({ size: 1, defaultTiming: true });
-  }, 2 * INSTALL_TIMEOUT_MS);
-  afterAll(() => group.stop());
+    return () => group.stop();
+  });
   beforeEach((context) => context.skip(skipReason !== null, skipReason ?? ""));
 
   it.for(RUNTIMES)("runs a mutex, an election and a job under $name", async (runtime) => {
@@ -168,7 +167,7 @@ describe("the client for Python", () => {
     const holder = group.member("app-0");
     const hold = setInterval(() => void holder.request("PUT", "/locks/busy/leader").catch(() => null), 500);
     onTestFinished(() => clearInterval(hold));
-    await waitFor(async () => expect((await holder.request("PUT", "/locks/busy/leader")).status).toBe(200), TIMEOUT_MS);
+    await waitFor(async () => expect((await holder.request("PUT", "/locks/busy/leader")).status).toBe(200));
     // Without --enable-threads, the master never releases the interpreter lock.
     const application = new Application({ ...uwsgi("--max-requests=1", "--min-worker-lifetime=0"), env }, group);
     for (let call = 0; call < CALLS; call += 1) expect(await application.request()).toBe(204);
@@ -181,10 +180,7 @@ describe("the client for Python", () => {
     async (runtime) => {
       const application = new Application({ ...runtime, env: { ELECT: "in the master" } }, group);
       expect(await application.request()).toBe(204);
-      await waitFor(
-        () => expect(application.output).toContain("was started before this process was forked"),
-        TIMEOUT_MS,
-      );
+      await waitFor(() => expect(application.output).toContain("was started before this process was forked"));
       expect(application.output).toContain("elect() was called in the server's master process");
       expect(application.events("not leading")).toHaveLength(1);
     },
@@ -219,7 +215,7 @@ describe("the client for Python", () => {
         PYTHONPATH: `${import.meta.dirname}:${SOURCES}`,
         TENURE_URL: `http://127.0.0.1:${own.member("app-0").ports.api}`,
       };
-      const options = { env, timeout: TIMEOUT_MS, killSignal: "SIGKILL" } as const;
+      const options = { env, timeout: WAIT_TIMEOUT_MS, killSignal: "SIGKILL" } as const;
       const { stdout, stderr } = await promisify(execFile)(PYTHON, ["-m", ...program.split(" ")], options);
       expect(stdout, stderr).toBe("kept\n");
     },

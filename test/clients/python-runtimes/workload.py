@@ -1,4 +1,7 @@
-"""What the application does in every runtime. Each event is appended to the file EVENTS as a line of JSON."""
+"""What the application does in every runtime. Each event is appended to the file EVENTS as a line of JSON.
+
+An interval is reported only after the library has confirmed that it ended before the deadline.
+"""
 
 import asyncio
 import json
@@ -12,7 +15,7 @@ import tenure
 
 PREFIX = os.environ["LOCK_PREFIX"]
 DUE = datetime(2020, 1, 1, tzinfo=UTC)
-TIMEOUT = 15
+TIMEOUT = 90
 HOLD_TIME = 0.05
 
 
@@ -34,7 +37,8 @@ def serve() -> None:
     with tenure.lock(f"{PREFIX}/cart", timeout=TIMEOUT) as hold:
         start = time.monotonic()
         time.sleep(HOLD_TIME)
-        emit("locked", token=hold.token, start=start, end=time.monotonic())
+        end = time.monotonic()
+    emit("locked", token=hold.token, start=start, end=end)
     emit("ran" if tenure.try_run(f"{PREFIX}/report", lambda _: time.sleep(HOLD_TIME), due=DUE) else "skipped")
 
 
@@ -45,7 +49,8 @@ async def serve_async() -> None:
     async with tenure.lock(f"{PREFIX}/cart", timeout=TIMEOUT) as hold:
         start = time.monotonic()
         await asyncio.sleep(HOLD_TIME)
-        emit("locked", token=hold.token, start=start, end=time.monotonic())
+        end = time.monotonic()
+    emit("locked", token=hold.token, start=start, end=end)
     emit("ran" if await tenure.try_run(f"{PREFIX}/report", report, due=DUE) else "skipped")
 
 
@@ -56,8 +61,9 @@ def lead_once() -> None:
     def on_elected(hold: tenure.Hold) -> None:
         start, first_end = time.monotonic(), hold.step().end
         while not hold.wait(HOLD_TIME):
+            end = time.monotonic()
             if hold.step().end > first_end and not elections.empty():
-                emit("led", token=hold.token, start=start, end=time.monotonic())
+                emit("led", token=hold.token, start=start, end=end)
                 elections.get().close()
 
     elections.put(tenure.elect(on_elected))

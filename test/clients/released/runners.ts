@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { compileTests, downloadJars, SPRING_AND_JUNIT } from "../java.ts";
 
 export interface Workspace {
@@ -136,7 +137,12 @@ async function runJUnit(workspace: Workspace): Promise<Report> {
 }
 
 async function runVitest(workspace: Workspace): Promise<Report> {
-  const options = ["--testTimeout=90000", "--reporter=default", "--reporter=junit", "--outputFile=vitest.xml"];
+  const options = [
+    `--testTimeout=${HANG_TIMEOUT_MS}`,
+    "--reporter=default",
+    "--reporter=junit",
+    "--outputFile=vitest.xml",
+  ];
   const run = await execute(
     workspace,
     process.execPath,

@@ -18,8 +18,6 @@ import { RUNNERS } from "./runners.ts";
 const ROOT = join(import.meta.dirname, "../../..");
 const WITH_TESTS = VERSIONS.filter((version) => version.localeCompare("0.6.0", "en", { numeric: true }) >= 0);
 const CURRENT_TESTS = /_test\.go$|^clients\/python\/tests/u;
-/** Allows for the first download of the dependencies. */
-const TIMEOUT_MS = 400_000;
 
 let shared = "";
 beforeAll(async () => {
@@ -53,7 +51,7 @@ describe.each(sampleOfReleases(WITH_TESTS))("the current libraries pass the test
   beforeAll(async () => {
     assemble(join(shared, version), clientArchivePath(version, "tests"));
     for (const path of namesFor(version, EXCLUDED_FILES)) rmSync(join(shared, version, path));
-    const group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+    const group = await LocalGroup.start({ size: 1 });
     const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
     env = {
       ...process.env,
@@ -69,7 +67,7 @@ describe.each(sampleOfReleases(WITH_TESTS))("the current libraries pass the test
   for (const runner of RUNNERS) {
     // Vitest already runs several files at once, and this process reads no output while the Java compiler runs.
     const concurrent = !["Vitest", "JUnit"].includes(runner.name);
-    it(`in ${runner.name}`, { timeout: TIMEOUT_MS, concurrent }, async (context) => {
+    it(`in ${runner.name}`, { concurrent }, async (context) => {
       const missing = missingProgram(runner.needs);
       context.skip(missing !== null, `needs ${missing}`);
       const root = join(shared, version);
