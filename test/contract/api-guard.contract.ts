@@ -12,9 +12,16 @@ import { createFakeApplication } from "../support/fake-application.ts";
 import { sendRequest as askAt, eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const GET = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const POLL = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n";
+
+/** A slow machine can explain another error, but not a success. */
+function expectForbidden(status: number, request: string): void {
+  assertSafety(() => expect(status, request).toBeGreaterThanOrEqual(400));
+  expect(status, request).toBe(403);
+}
 
 describe("Host and Origin", () => {
   it.each(["/leader", "/cluster", "/resign", "/nowhere"])("rejects %s with a foreign Host", async (path) => {
@@ -23,7 +30,7 @@ describe("Host and Origin", () => {
     const method = path === "/resign" ? "POST" : "GET";
     for (const host of ["evil.example", "evil.example:4040", "127.0.0.1.evil.example", "localhost.evil.example"]) {
       const response = await send({ path, method, headers: { host } });
-      expect(response.status, host).toBe(403);
+      expectForbidden(response.status, host);
       expect(json(response)).toMatchObject({ error: { code: "host_forbidden" } });
     }
     expect(application.leader().isLeader).toBe(true);
@@ -59,8 +66,8 @@ describe("Host and Origin", () => {
       "http://",
     ]) {
       const response = await send({ path: "/resign", method: "POST", headers: { origin } });
-      expect(response.status, origin).toBe(403);
-      expect((await send({ path: "/leader", headers: { origin } })).status, origin).toBe(403);
+      expectForbidden(response.status, origin);
+      expectForbidden((await send({ path: "/leader", headers: { origin } })).status, origin);
     }
     expect(application.leader().isLeader).toBe(true);
     const preflight = await send({ path: "/resign", method: "OPTIONS", headers: { origin: `http://${own}` } });

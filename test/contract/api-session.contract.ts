@@ -5,6 +5,7 @@ import { describe, expect, it } from "vitest";
 import { MAX_SESSION_MESSAGE_BYTES, MAX_SESSION_MESSAGES_PER_TURN } from "../../src/base/limits.ts";
 import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const UPGRADE = "Connection: Upgrade\r\nUpgrade: tenure-session\r\n";
 const head = (target = "/session?client=a", headers = `Host: localhost\r\n${UPGRADE}`) =>
@@ -30,7 +31,9 @@ describe("the upgrade", () => {
   ])("is refused with %s", async (_, request, status, code) => {
     const { api, locks } = await startApiFixture();
     const connection = await openRawConnection(api.port, request);
-    expect(await connection.until(/\}\}/u)).toMatch(new RegExp(`^HTTP/1.1 ${status} [^]*"code":"${code}"`, "u"));
+    const response = await connection.until(/^HTTP\/1\.1 101|\}\}/u);
+    assertSafety(() => expect(response).not.toMatch(/^HTTP\/1\.1 101/u));
+    expect(response).toMatch(new RegExp(`^HTTP/1.1 ${status} [^]*"code":"${code}"`, "u"));
     expect(locks.calls).toEqual([]);
   });
 

@@ -10,6 +10,7 @@ import { connectToKubernetes, type KubernetesApi } from "../../../../src/adapter
 import { issue, makeCa } from "../../../support/ca.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../../support/temporary-directory.ts";
+import { Violation } from "../../../support/violation.ts";
 
 const SERVICE_ACCOUNT = "var/run/secrets/kubernetes.io/serviceaccount";
 const SECRETS = "/api/v1/namespaces/test/secrets";
@@ -17,6 +18,15 @@ const SECRET = { apiVersion: "v1", kind: "Secret", metadata: { name: "app", labe
 const STATUS = '{"kind":"Status","metadata":{},"message":"refused"}';
 /** An instant refusal on loopback can close the connection by itself, which would hide its reuse. */
 const LATENCY_MS = 20;
+
+async function expectUntrusted(response: Promise<unknown>): Promise<void> {
+  const error = await response.then(
+    () => null,
+    (reason: unknown) => reason,
+  );
+  if (error === null) throw new Violation("a server with an untrusted certificate was accepted");
+  expect(error).toHaveProperty("message", expect.stringContaining("certificate"));
+}
 
 describe("KubernetesApi", () => {
   let directory: TemporaryDirectory;
@@ -89,7 +99,7 @@ describe("KubernetesApi", () => {
     await server.renewCa();
     await expect(api.get(`${SECRETS}/app`)).resolves.toMatchObject(SECRET);
     await writeFile(join(directory.path, SERVICE_ACCOUNT, "ca.crt"), (await makeCa()).certPem);
-    await expect(api.get(`${SECRETS}/app`)).rejects.toThrow(/certificate/u);
+    await expectUntrusted(api.get(`${SECRETS}/app`));
   });
 
   it("trusts an intermediate CA that is alone in ca.crt, but not another CA under the same root", async () => {
@@ -109,7 +119,7 @@ describe("KubernetesApi", () => {
     await writeFile(caFile, cluster.certPem);
     await expect(api.get(SECRETS)).resolves.toEqual(SECRET);
     await writeFile(caFile, sibling.certPem);
-    await expect(api.get(SECRETS)).rejects.toThrow(/certificate/u);
+    await expectUntrusted(api.get(SECRETS));
   });
 
   it.each([

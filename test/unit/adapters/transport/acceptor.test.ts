@@ -19,6 +19,7 @@ import {
   Recorder,
 } from "../../../support/transport-recorder.ts";
 import { TransportFixture } from "../../../support/transport-fixture.ts";
+import { checkSafetyAtEnd } from "../../../support/safety.ts";
 
 const JOIN = { kind: "joinRequest" } as const;
 const REMOVED = { kind: "removed", groupId: GROUP_ID, member: idOf(9) } as const;
@@ -46,6 +47,16 @@ async function welcomed(hello: object = HELLO): Promise<RawPeer> {
   return peer;
 }
 
+/** Fails the test, even after another failure, if the transport has delivered a message of one of these kinds. */
+function forbidDelivery(...messages: readonly { readonly kind: string }[]): void {
+  checkSafetyAtEnd(() =>
+    seen
+      .messages()
+      .filter(({ kind }) => messages.some((message) => message.kind === kind))
+      .map(({ kind }) => `a peer outside the group has delivered ${kind}`),
+  );
+}
+
 describe("inbound handshake", () => {
   it("responds to a hello with a welcome that has the same fields", async () => {
     const peer = RawPeer.dial(acceptor.port).send(HELLO);
@@ -71,6 +82,7 @@ describe("inbound handshake", () => {
     ["a missing incarnation", { from: { name: "app-1", address: "127.0.0.1:1" } }, "frame_malformed"],
     ["a malformed incarnation", { from: { ...HELLO.from, id: "x" } }, "frame_malformed"],
   ])("refuses %s, reports the error at both ends and closes", async (_what, changes, code) => {
+    forbidDelivery(JOIN);
     const peer = RawPeer.dial(acceptor.port).send({ ...HELLO, ...changes }, JOIN);
     expect(await peer.next()).toStrictEqual({ kind: "refusal", code, message: expect.any(String) as string });
     expect(await peer.closed).toBeNull();
@@ -112,6 +124,7 @@ describe("inbound handshake", () => {
   });
 
   it("refuses a message that precedes the hello", async () => {
+    forbidDelivery(JOIN);
     const peer = RawPeer.dial(acceptor.port).send(JOIN);
     expect(await peer.next()).toMatchObject({ kind: "refusal", code: "peer_protocol" });
     await peer.closed;
@@ -187,6 +200,7 @@ describe("inbound frames", () => {
 
 describe("inbound messages", () => {
   it("drops Raft messages without an agreed group ID, but delivers membership messages", async () => {
+    forbidDelivery(VOTE, INSTALL);
     const peer = await welcomed({ ...HELLO, groupId: null });
     peer.send(VOTE, INSTALL, REMOVED, VOTE, INSTALL, JOIN);
     await seen.until(() => seen.messages().length > 1);
@@ -195,6 +209,7 @@ describe("inbound messages", () => {
   });
 
   it("drops messages on a connection that predates a change of group", async () => {
+    forbidDelivery(VOTE);
     const early = await welcomed();
     acceptor.setLocal(localPeer("app-0", 1, { groupId: OTHER_GROUP_ID }));
     early.send(VOTE, JOIN);

@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import { validateCertificate } from "../../../../src/adapters/transport/certificate.ts";
 import { issue, makeCa, type TestCa } from "../../../support/ca.ts";
+import { assertSafety } from "../../../support/violation.ts";
 
 const SERVICE = "app.test.svc";
 
@@ -18,7 +19,9 @@ async function isAccepted(dnsNames: readonly string[], name: string, service = S
 
 describe("validateCertificate", () => {
   it("rejects a missing certificate", () => {
-    expect(validateCertificate(undefined, "app-0", SERVICE)).toMatchObject({ code: "peer_certificate" });
+    assertSafety(() =>
+      expect(validateCertificate(undefined, "app-0", SERVICE)).toMatchObject({ code: "peer_certificate" }),
+    );
   });
 
   it.each([
@@ -35,7 +38,8 @@ describe("validateCertificate", () => {
     [["app-1"], "app-1", false],
     [["app-1.app.test.svc.evil.test"], "app-1", false],
   ])("with the names %j, accepts pod %s: %s", async (dnsNames, name, expected) => {
-    expect(await isAccepted(dnsNames, name)).toBe(expected);
+    const accepted = await isAccepted(dnsNames, name);
+    assertSafety(() => expect(accepted).toBe(expected));
   });
 
   it("ignores a trailing dot in the service name", async () => {

@@ -7,6 +7,7 @@ import { APP_0, APP_1, at, DiallerFixture, WELCOME } from "./support/dialler-fix
 import { rawListener, RawPeer } from "../../../support/raw-peer.ts";
 import { localPeer, peerAt, Recorder } from "../../../support/transport-recorder.ts";
 import { SERVICE } from "../../../support/transport-fixture.ts";
+import { assertSafety } from "../../../support/violation.ts";
 
 const OLD_APP_0 = { kind: "otherProtocol", name: "app-0" };
 
@@ -98,8 +99,9 @@ describe("outbound probe", () => {
     const dnsNames = ["app-7.app-peers.default.svc.cluster.local"];
     const seen = new Recorder();
     const other = await world.start(localPeer("app-1", 2), seen, { tlsDir: await world.tlsDir(ca, { dnsNames }) });
-    expect(await prober.probe(at(other.port))).toBeNull();
-    expect(await other.probe(at(prober.port))).toBeNull();
+    const results = [await prober.probe(at(other.port)), await other.probe(at(prober.port))];
+    for (const result of results) assertSafety(() => expect(result?.kind).not.toBe("peer"));
+    expect(results).toEqual([null, null]);
     await seen.untilFault("peer_certificate");
   });
 });
@@ -145,9 +147,11 @@ describe("probe of a server with an untrusted certificate", () => {
       const result = prober.probe(at(remote.port));
       const connection = await remote.next();
       connection.send(frame);
-      expect(await result).toEqual(expected);
+      const outcome = await result;
       await connection.closed;
-      expect(connection.frames).toEqual([]);
+      assertSafety(() => expect(connection.frames).toEqual([]));
+      if (expected === null) assertSafety(() => expect(outcome?.kind).not.toBe("peer"));
+      expect(outcome).toEqual(expected);
     }
     expect(seen.faults("peer_certificate")).toHaveLength(3);
     expect(seen.of("connected")).toEqual([]);

@@ -12,6 +12,7 @@ import { costlyChain } from "../../../support/costly-chain.ts";
 import { rawListener, RawPeer } from "../../../support/raw-peer.ts";
 import { HELLO, localPeer, peerAt, Recorder } from "../../../support/transport-recorder.ts";
 import { SERVICE, TransportFixture } from "../../../support/transport-fixture.ts";
+import { checkSafetyAtEnd } from "../../../support/safety.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -37,6 +38,22 @@ async function untilBoth(seen: Recorder, accepting: ErrorCode, dialling: ErrorCo
   await seen.until(
     () => isReported(accepting, false) && isReported(dialling, true),
     "a fault as acceptor and as dialler",
+  );
+}
+
+/** Fails the test, even after another failure, if one of these transports has accepted a peer. */
+function forbidPeers(...recorders: readonly Recorder[]): void {
+  checkSafetyAtEnd(() =>
+    recorders
+      .flatMap((seen) => [...seen.of("connected"), ...seen.of("message")])
+      .map((event) => `an unauthenticated peer was accepted: ${JSON.stringify(event)}`),
+  );
+}
+
+/** Fails the test, even after another failure, if the transport has welcomed this peer. */
+function forbidWelcome(peer: RawPeer): void {
+  checkSafetyAtEnd(() =>
+    peer.frames.some(({ kind }) => kind === "welcome") ? ["an unauthenticated peer was welcomed"] : [],
   );
 }
 
@@ -80,9 +97,9 @@ describe("intermediate CA", () => {
     await good.two.untilConnected("app-0");
     expect([...good.one.faults(), ...good.two.faults()]).toEqual([]);
     const bad = await world.two(await world.tlsDir(own), await world.tlsDir(foreign, {}, own));
+    forbidPeers(bad.one, bad.two);
     await untilBoth(bad.one, "peer_certificate", "peer_certificate");
     for (const { message } of bad.one.faults()) expect(message).toContain("another CA");
-    expect([...bad.one.of("connected"), ...bad.two.of("connected")]).toEqual([]);
   });
 
   it("is trusted on its own even if the peers send their chain up to the root", async () => {
@@ -105,6 +122,7 @@ describe("intermediate CA", () => {
     const good = await world.two(withChain, withChain);
     await good.one.untilConnected("app-1");
     const bad = await world.two(withChain, leafOnly);
+    forbidPeers(bad.one, bad.two);
     await untilBoth(bad.one, "peer_certificate", "peer_certificate");
     for (const { message } of bad.one.faults()) expect(message).toContain("lacks an intermediate CA");
   });
@@ -125,27 +143,27 @@ describe("a peer certificate is rejected and reported if it", () => {
   it.each(bad)("%s", async (_what, options, text) => {
     const good = await world.tlsDir(ca);
     const sides = await world.two(good, await world.tlsDir(ca, options));
+    forbidPeers(sides.one, sides.two);
     await untilBoth(sides.one, "peer_certificate", "peer_certificate");
     await sides.two.untilFault("peer_certificate");
     for (const { message } of sides.one.faults()) expect(message).toContain(text);
     expect(sides.two.faults("peer_certificate").some(({ message }) => message.includes(text))).toBe(true);
-    expect(sides.one.of("connected")).toEqual([]);
-    expect(sides.two.of("connected")).toEqual([]);
   });
 
   it("comes from another CA", async () => {
     const good = await world.tlsDir(ca);
     const sides = await world.two(good, await world.tlsDir(otherCa, {}, ca));
+    forbidPeers(sides.one, sides.two);
     await untilBoth(sides.one, "peer_certificate", "peer_certificate");
     await sides.two.untilFault("peer_certificate");
     for (const { message } of sides.one.faults()) expect(message).toContain("another CA");
-    expect(sides.one.of("connected")).toEqual([]);
-    expect(sides.two.of("connected")).toEqual([]);
   });
 
   it("lacks the clientAuth usage", async () => {
     const { seen, dial } = await port();
     const peer = dial(optionsOf(await world.tlsDir(ca, { clientAuth: false }))).send(HELLO);
+    forbidPeers(seen);
+    forbidWelcome(peer);
     expect(await peer.next()).toMatchObject({ kind: "refusal", code: "peer_certificate" });
     await seen.untilFault("peer_certificate");
     expect(seen.faults()[0]?.message).toContain("clientAuth");
@@ -155,6 +173,8 @@ describe("a peer certificate is rejected and reported if it", () => {
     const { seen, dial } = await port();
     const { ca: trusted } = optionsOf(await world.tlsDir(ca));
     const peer = dial({ ca: trusted, minVersion: "TLSv1.3" }).send(HELLO, { kind: "joinRequest" });
+    forbidPeers(seen);
+    forbidWelcome(peer);
     // The refusal must not identify the sender.
     const message = "invalid peer certificate: none was presented";
     expect(await peer.next()).toStrictEqual({ kind: "refusal", code: "peer_certificate", message });
@@ -162,12 +182,13 @@ describe("a peer certificate is rejected and reported if it", () => {
     await seen.untilFault("peer_certificate");
     expect(seen.faults()[0]?.peer).toBe("127.0.0.1");
     expect(seen.faults()[0]?.message).toContain("none was presented");
-    expect(seen.messages()).toEqual([]);
   });
 
   it("belongs to another pod of the same service", async () => {
     const { seen, dial } = await port();
     const peer = dial(optionsOf(await world.tlsDir(ca, { dnsNames: [`app-2.${SERVICE}`] }))).send(HELLO);
+    forbidPeers(seen);
+    forbidWelcome(peer);
     expect(await peer.next()).toMatchObject({ kind: "refusal", code: "peer_certificate" });
     await seen.untilFault("peer_certificate");
     expect(seen.faults()[0]?.peer).toBe("app-1");
@@ -196,18 +217,19 @@ describe("TLS connection", () => {
 
   it("is aborted before the hello if the acceptor's certificate is untrusted", async () => {
     const untrusted = await rawListener(optionsOf(await world.tlsDir(otherCa)));
+    checkSafetyAtEnd(() => (untrusted.accepted() > 0 ? ["a handshake with an untrusted acceptor was completed"] : []));
     const seen = new Recorder();
     const transport = await world.start(localPeer("app-0", 1), seen, { tlsDir: await world.tlsDir(ca) });
     transport.setPeers([peerAt("app-1", 2, `127.0.0.1:${untrusted.port}`)]);
     await seen.untilFault("peer_certificate");
     expect(seen.faults()[0]?.peer).toBe("app-1");
     expect(seen.faults()[0]?.message).toContain("another CA");
-    expect(untrusted.accepted()).toBe(0);
     await untrusted.close();
   });
 
   it("reports helpful errors at both ends when only one uses TLS", async () => {
     const sides = await world.two(await world.tlsDir(ca), null);
+    forbidPeers(sides.one, sides.two);
     await untilBoth(sides.one, "peer_protocol", "peer_protocol");
     // A later attempt may be closed before TLS has processed any data, so only these errors are checked.
     for (const { message } of sides.one.faults("peer_protocol")) expect(message).toContain("does not use TLS");
