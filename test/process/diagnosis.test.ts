@@ -1,24 +1,27 @@
-/** A wait that times out is retryable only if the state of the group does not explain it (LocalGroup.diagnose). */
+/** A wait that times out is a Violation if the state of the group explains it (LocalGroup.diagnose). */
 import { join } from "node:path";
-import { expect, it } from "vitest";
-import { createGroup } from "../support/process-test.ts";
-import { Timeout } from "../support/timeout.ts";
+import { expect, it, onTestFinished } from "vitest";
+import { LocalGroup } from "../support/local-group.ts";
 import { Violation } from "../support/violation.ts";
 
-it("distinguishes a slow group from a split brain and from a crash", async () => {
+const BUG = encodeURIComponent('process.on("SIGUSR2", () => { throw new Error("a planted bug"); });');
+
+it("distinguishes a slow group and a forced exit from a split brain and from a crash", async () => {
   // Each pod has its own group name and group lease, so both of them lead.
-  const group = await createGroup({
+  const group = await LocalGroup.create({
     size: 2,
     leaseDuration: "5s",
     env: (name): Record<string, string> => ({
       TENURE_SERVICE: `${name}.default.svc.cluster.local`,
       TENURE_GROUP_LEASE: `file:${join(group.directory, `lease-${name}`)}`,
       TENURE_DRAIN_TIMEOUT: "60s",
+      NODE_OPTIONS: `--import=data:text/javascript,${BUG}`,
     }),
   });
-  await group.startMember("app-0");
+  onTestFinished(() => group.stop());
+  const first = await group.startMember("app-0");
   await group.holder();
-  expect(await group.diagnose("timed out")).toBeInstanceOf(Timeout);
+  expect(await group.diagnose("timed out")).not.toBeInstanceOf(Violation);
 
   const second = await group.startMember("app-1");
   await group.holder("app-0");
@@ -28,7 +31,12 @@ it("distinguishes a slow group from a split brain and from a crash", async () =>
   second.kill("SIGTERM");
   await second.logged(({ event }) => event === "draining");
   second.kill("SIGTERM");
-  await second.exited;
-  const error = await group.diagnose("timed out");
-  expect([error.name, error.message]).toEqual(["Error", expect.stringContaining("app-1 exited with an error")]);
+  expect(await second.exited).toMatchObject({ code: 1 });
+  expect(await group.diagnose("timed out")).not.toBeInstanceOf(Violation);
+
+  first.kill("SIGUSR2");
+  await first.exited;
+  await group.startMember("app-0");
+  const { name, message } = await group.diagnose("timed out");
+  expect([name, message]).toEqual(["Violation", expect.stringMatching(/^app-0 crashed .*a planted bug/su)]);
 });

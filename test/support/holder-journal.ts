@@ -5,9 +5,11 @@
  * handover that the application confirms ends earlier, and must be reported through `confirmed`.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { present } from "../../src/base/assert.ts";
 import type { LocalGroup } from "./local-group.ts";
 import { type Claim, title, violationsOf } from "./oracle.ts";
 import type { Leader } from "./sidecar.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "./timeout.ts";
 
 const POLL_MS = 10;
 const NS_PER_MS = 1_000_000;
@@ -26,14 +28,21 @@ export class HolderJournal {
   /** Waits until the tenure with this token has been observed. */
   async tenure(token: number | null): Promise<Claim> {
     if (token === null) throw new Error("expected a token, but got null");
-    for (;;) {
-      const found = [...this.#tenures.values()].find((tenure) => tenure.token === token);
-      if (found !== undefined) return found;
-      await delay(POLL_MS, undefined, { signal: this.#stopped.signal });
-    }
+    return waitFor(
+      () =>
+        present(
+          [...this.#tenures.values()].find((tenure) => tenure.token === token),
+          `token ${token} is observed`,
+        ),
+      WAIT_TIMEOUT_MS,
+      POLL_MS,
+    );
   }
 
-  /** The application has confirmed that it stopped: the deadlines of this tenure no longer count. */
+  /**
+   * The application has confirmed that it stopped: the deadlines of this tenure no longer count. The confirmation must
+   * name this token, because on a slow machine it could otherwise end a later tenure.
+   */
   confirmed(token: number | null): void {
     if (token !== null) this.#confirmed.add(token);
   }

@@ -45,6 +45,8 @@ export class LocalGroup {
   readonly dns: DnsServer;
   readonly #members = new Map<string, Sidecar>();
   readonly #peerPorts = new Map<string, number>();
+  readonly #crashes: string[] = [];
+  #isStopped = false;
 
   private constructor(settings: GroupSettings, directory: string, dns: DnsServer) {
     this.settings = settings;
@@ -63,8 +65,7 @@ export class LocalGroup {
   static async start(settings: GroupSettings): Promise<LocalGroup> {
     const group = await LocalGroup.create(settings);
     try {
-      await Promise.all(group.names.map((name) => group.startMember(name)));
-      await group.untilFormed();
+      await group.form();
       return group;
     } catch (error) {
       await group.stop();
@@ -78,6 +79,11 @@ export class LocalGroup {
 
   get members(): readonly Sidecar[] {
     return [...this.#members.values()].filter((member) => member.running);
+  }
+
+  /** Describes each sidecar that has crashed, including those that have been restarted since. */
+  get crashes(): readonly string[] {
+    return this.#crashes;
   }
 
   member(name: string): Sidecar {
@@ -125,12 +131,21 @@ export class LocalGroup {
     this.#peerPorts.delete(name);
   }
 
+  /** Starts all members, and returns the holder once they have formed a group. */
+  async form(): Promise<Sidecar> {
+    await Promise.all(this.names.map((name) => this.startMember(name)));
+    return this.untilFormed();
+  }
+
   async startMember(name: string): Promise<Sidecar> {
     const port = this.#peerPorts.get(name);
     if (port !== undefined && !(await isFree(port))) this.#peerPorts.delete(name);
+    // A test that has timed out keeps running after its cleanup.
+    if (this.#isStopped) throw new Error(`cannot start ${name}, because the group has been stopped`);
     const { command, main } = this.settings;
     const member = new Sidecar(name, this.environment(name), command?.(name) ?? [], main?.(name));
     this.#members.set(name, member);
+    void this.#recordCrash(member);
     this.#peerPorts.set(name, (await member.listening()).peers);
     this.publish();
     return member;
@@ -142,6 +157,12 @@ export class LocalGroup {
     const hostOf = (name: string): string => this.environment(name)["TENURE_PEER_HOST"] ?? "127.0.0.1";
     const peers = listening.map(({ name, ports }) => ({ name, host: hostOf(name), port: ports.peers }));
     this.dns.setPeers(SERVICE, peers);
+  }
+
+  async #recordCrash(member: Sidecar): Promise<void> {
+    const { code, signal } = await member.exited;
+    if (!member.hasCrashed) return;
+    this.#crashes.push(`${member.name} crashed (${code ?? signal})\n${member.tail()}\n${member.stderr}`);
   }
 
   async #certify(): Promise<void> {
@@ -220,8 +241,7 @@ export class LocalGroup {
     const [first, second] = [await this.#leaders(), await this.#leaders()];
     const leaders = first.filter((leader) => second.includes(leader));
     if (leaders.length > 1) return new Violation(`${leaders.join(" and ")} lead at the same time; ${message}`);
-    const failed = [...this.#members.values()].find(({ child }) => (child.exitCode ?? 0) !== 0);
-    return failed === undefined ? new Error(message) : new Violation(`${failed.name} exited with an error; ${message}`);
+    return this.#crashes.length === 0 ? new Error(message) : new Violation([...this.#crashes, message].join("\n"));
   }
 
   async #leaders(): Promise<readonly string[]> {
@@ -242,6 +262,7 @@ export class LocalGroup {
   }
 
   async stop({ keepDirectory = false }: { readonly keepDirectory?: boolean } = {}): Promise<void> {
+    this.#isStopped = true;
     await Promise.all([...this.#members.values()].map((member) => member.stop()));
     await this.dns.close();
     if (!keepDirectory) await rm(this.directory, { recursive: true, force: true });

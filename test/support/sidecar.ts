@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterResponse } from "../../src/ports/application.ts";
+import { WAIT_TIMEOUT_MS } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
@@ -77,6 +78,10 @@ export interface LogLine {
 
 /** The number of log lines retained for failure messages. */
 const KEPT_LINES = 2_000;
+/** A test injects these faults, or another process causes them by taking a port. */
+const EXTERNAL_FAULTS: ReadonlySet<unknown> = new Set(["listen_failed", "storage_sync_failed", "storage_unreadable"]);
+/** The signals with which a runtime fails, as when its heap is exhausted. */
+const CRASH_SIGNALS: ReadonlySet<unknown> = new Set(["SIGABRT", "SIGBUS", "SIGILL", "SIGSEGV", "SIGTRAP"]);
 const children = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of children) child.kill("SIGKILL");
@@ -89,6 +94,7 @@ export class Sidecar {
   readonly exited: Promise<Exit>;
   stderr = "";
   #ports: Ports | null = null;
+  #stopSignals = 0;
   readonly #agent = new Agent({ keepAlive: true });
   #onLine: (() => void)[] = [];
   readonly #logListeners: ((line: LogLine) => void)[] = [];
@@ -130,6 +136,15 @@ export class Sidecar {
     return this.child.exitCode === null && this.child.signalCode === null;
   }
 
+  /** Whether the process failed for a reason of its own. The log is complete only once `exited` has resolved. */
+  get hasCrashed(): boolean {
+    const { exitCode, signalCode } = this.child;
+    if ((exitCode ?? 0) === 0) return CRASH_SIGNALS.has(signalCode);
+    const fatal = this.log.findLast(({ event }) => event === "fatal");
+    // A second signal ends the process with status 1, and without a fatal error.
+    return fatal === undefined ? this.#stopSignals < 2 : !EXTERNAL_FAULTS.has(fatal["code"]);
+  }
+
   get ports(): Ports {
     if (this.#ports === null) throw new Error(`${this.name} has not reported its ports; stderr: ${this.stderr}`);
     return this.#ports;
@@ -150,7 +165,8 @@ export class Sidecar {
     for (;;) {
       const found = this.log.find(matches);
       if (found !== undefined) return found;
-      if (!this.running) {
+      // The last lines can arrive after the exit, until the pipes close.
+      if (!children.has(this.child)) {
         const { exitCode, signalCode } = this.child;
         throw new Error(`${this.name} ended (${exitCode ?? signalCode}); stderr: ${this.stderr}\n${this.tail()}`);
       }
@@ -194,6 +210,7 @@ export class Sidecar {
   }
 
   kill(signal: NodeJS.Signals): void {
+    if (signal === "SIGTERM" || signal === "SIGINT") this.#stopSignals += 1;
     this.child.kill(signal);
   }
 
@@ -276,7 +293,7 @@ export class Sidecar {
         agent: this.#agent,
         ...(signal === undefined ? {} : { signal }),
       });
-      req.setTimeout(60_000, () => req.destroy(new Error(`${this.name} ${path}: no response within 60 s`)));
+      req.setTimeout(WAIT_TIMEOUT_MS, () => req.destroy(new Error(`${this.name} ${path}: the request timed out`)));
       req.once("error", reject);
       req.once("response", (res) => {
         const chunks: Buffer[] = [];

@@ -1,8 +1,9 @@
 /**
  * Three pods as the chart runs them: sidecars with mutual TLS and the default timing, each beside an application.
  *
- * Throughout the test, every running sidecar must respond on `/leader` and stay within the chart's memory limit, no
- * running application may lose a lock, and the tokens of each lock must rise. Each wait ends at the first failure.
+ * The tokens of each lock must rise, and no sidecar may crash, on a machine of any speed. On an idle machine, every
+ * running sidecar must also respond on `/leader` and stay within the chart's memory limit, and no running application
+ * may lose a lock. Each wait ends at the first such failure.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,18 +11,15 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import type { LocalGroup } from "../../support/local-group.ts";
-import { type Claim, violationsOf } from "../../support/oracle.ts";
-import { monotonicMs, startGroup } from "../../support/process-test.ts";
+import { type Claim, violationsByLock } from "../../support/oracle.ts";
+import { startGroup } from "../../support/process-test.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
-import { expectNoViolation } from "../../support/violation.ts";
 import { type HolderEvent, LockHolder } from "./lock-holder.ts";
 
 const POLL_MS = 100;
 /** The default lease duration. A sidecar that is silent for this long cannot keep any leadership. */
 const RESPONSE_TIMEOUT_MS = 2_000;
-/** A burst of requests can stretch the lease fourfold, and with it the grace period after a crash, to 20 s. */
-const WAIT_TIMEOUT_MS = 40_000;
 const MIB = 1_048_576;
 const VALUES = join(import.meta.dirname, "..", "..", "..", "charts", "tenure", "values.yaml");
 
@@ -42,10 +40,9 @@ export class LoadedGroup {
   readonly #watched = new Set<Sidecar>();
   readonly #peakMib = new Map<string, number>();
   readonly #lostLocks = new Map<string, number>();
-  readonly #lastClaims = new Map<string, Claim>();
-  readonly #lockViolations: string[] = [];
+  readonly #acquisitions: (Claim & { readonly lock: string })[] = [];
   readonly #memoryLimitMib = memoryLimitMib();
-  #unresponsive: Timeout | null = null;
+  #unresponsive: Error | null = null;
 
   private constructor(group: LocalGroup) {
     this.group = group;
@@ -59,7 +56,11 @@ export class LoadedGroup {
       pods.#watched.clear();
       await Promise.all([...pods.#applications.values()].map((application) => application.crash()));
     });
-    checkSafetyAtEnd(() => pods.#violations());
+    checkSafetyAtEnd(() => violationsByLock(pods.#acquisitions));
+    onTestFinished(({ task }) => {
+      // A wait that has failed has already reported the problem.
+      if (task.result?.state !== "fail") pods.#expectNoProblem();
+    });
     for (const sidecar of group.members) pods.#attach(sidecar);
     return pods;
   }
@@ -72,13 +73,12 @@ export class LoadedGroup {
 
   async until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
     const poll = async (): Promise<true | null> => {
-      expectNoViolation(this.#violations());
-      if (this.#unresponsive !== null) throw this.#unresponsive;
+      this.#expectNoProblem();
       if (await isDone()) return true;
       await delay(POLL_MS);
       return null;
     };
-    await this.group.until(what, poll, WAIT_TIMEOUT_MS);
+    await this.group.until(what, poll);
   }
 
   async crashPod(pod: string): Promise<void> {
@@ -129,20 +129,14 @@ export class LoadedGroup {
     }
   }
 
-  #record(pod: string, { kind, name, token }: HolderEvent): void {
+  #record(pod: string, { kind, name, token, heldAtMs }: HolderEvent): void {
     if (kind === "lost") this.#lostLocks.set(pod, (this.#lostLocks.get(pod) ?? 0) + 1);
-    if (kind !== "acquired") return;
-    // Events arrive in batches, too late to show when a hold ended. Only the order of the acquisitions is judged.
-    const atMs = monotonicMs();
-    const claim = { name: `${pod} (${name})`, token, fromMs: atMs, untilMs: atMs };
-    const last = this.#lastClaims.get(name);
-    if (last !== undefined) this.#lockViolations.push(...violationsOf([last, claim]));
-    this.#lastClaims.set(name, claim);
+    if (heldAtMs === null) return;
+    this.#acquisitions.push({ lock: name, name: pod, token, fromMs: heldAtMs, untilMs: heldAtMs });
   }
 
-  #violations(): readonly string[] {
-    return [
-      ...this.#lockViolations,
+  #expectNoProblem(): void {
+    const problems = [
       ...[...this.#lostLocks].map(([pod, count]) => `the application in ${pod} lost ${count} locks`),
       ...[...this.#applications].flatMap(([pod, { failure }]) =>
         failure === null ? [] : [`the application in ${pod} failed: ${failure}`],
@@ -152,5 +146,7 @@ export class LoadedGroup {
         .filter(([, mib]) => mib > this.#memoryLimitMib)
         .map(([pod, mib]) => `${pod} used ${Math.round(mib)} MiB; the chart's limit is ${this.#memoryLimitMib} MiB`),
     ];
+    if (problems.length > 0) throw new Error(problems.join("\n"));
+    if (this.#unresponsive !== null) throw this.#unresponsive;
   }
 }

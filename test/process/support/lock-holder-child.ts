@@ -4,6 +4,7 @@ import type { HolderCommand, HolderEvent } from "./lock-holder.ts";
 
 /** How often the holder of a partition checks whether the partition should move. */
 const WANTED_POLL_MS = 500;
+const NS_PER_MS = 1_000_000;
 
 const stopping = new AbortController();
 const releases = new Map<string, () => void>();
@@ -11,8 +12,12 @@ const calls: Promise<unknown>[] = [];
 const unsent: HolderEvent[] = [];
 
 /** Events are sent in batches, so that reporting a burst takes little time from the client. */
-function report(kind: HolderEvent["kind"], { name = "", token }: Hold): void {
-  if (unsent.push({ kind, name, token }) === 1) setImmediate(() => process.send?.(unsent.splice(0)));
+function report(kind: HolderEvent["kind"], hold: Hold): void {
+  const { name = "", token } = hold;
+  // The clock is read first, so that a pause cannot move the instant beyond the deadline that `lost` checks.
+  const atMs = Number(process.hrtime.bigint()) / NS_PER_MS;
+  const heldAtMs = kind === "acquired" && !hold.lost.aborted ? atMs : null;
+  if (unsent.push({ kind, name, token, heldAtMs }) === 1) setImmediate(() => process.send?.(unsent.splice(0)));
 }
 
 async function holdLock(hold: Hold): Promise<void> {

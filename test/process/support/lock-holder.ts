@@ -13,6 +13,8 @@ export interface HolderEvent {
   readonly kind: "acquired" | "released" | "lost";
   readonly name: string;
   readonly token: number;
+  /** For an acquisition, an instant on CLOCK_MONOTONIC at which the grant was valid. Null if it was lost by then. */
+  readonly heldAtMs: number | null;
 }
 
 export class LockHolder {
