@@ -6,12 +6,14 @@ import { readdir, readFile } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterEach, aroundAll, describe, expect, it } from "vitest";
 import { HTTP_REQUEST_TIMEOUT_MS, MAX_WAITERS } from "../../src/base/limits.ts";
-import { sendRequest, openRawConnection } from "../support/http.ts";
-import { LocalGroup } from "../support/local-group.ts";
+import { openRawConnection, type RawConnection, sendRequest } from "../support/http.ts";
+import type { LocalGroup } from "../support/local-group.ts";
+import { withGroup } from "../support/process-test.ts";
 import { type Leader, type Sidecar, UNCACHED } from "../support/sidecar.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 import { expectWithin } from "../support/timeout.ts";
 
@@ -21,32 +23,32 @@ let group: LocalGroup;
 let guard: TenureGuard;
 let sockets: TemporaryDirectory;
 /** Opened first and checked last, because the request timeout is at least ten seconds. */
-let slow: SlowClient;
+let slow: RawConnection;
 
-beforeAll(async () => {
+aroundAll(async (runSuite) => {
   sockets = await createTemporaryDirectory();
-  group = await LocalGroup.start({
-    size: 3,
-    leaseDuration: "2s",
-    heartbeatInterval: "200ms",
-    env: (name) => ({ ...UNCACHED, TENURE_HTTP_SOCKET: socketOf(name) }),
-  });
-  await group.untilAgreed();
-  await Promise.all(group.members.map(warmUp));
-  guard = await TenureGuard.of(group);
-  slow = new SlowClient(guard.holder);
+  const env = (name: string): Record<string, string> => ({ ...UNCACHED, TENURE_HTTP_SOCKET: socketOf(name) });
+  try {
+    await withGroup({ size: 3, env }, async (started) => {
+      group = started;
+      await group.untilAgreed();
+      await Promise.all(group.members.map(warmUp));
+      slow = await startSlowClient(await group.holder());
+      guard = await TenureGuard.of(group);
+      try {
+        await runSuite();
+      } finally {
+        await guard.stop();
+      }
+    });
+  } finally {
+    await sockets.remove();
+  }
 });
 
 afterEach(async () => {
   await guard.awaitPoll();
   expect(await guard.problems()).toStrictEqual([]);
-});
-
-afterAll(async () => {
-  slow.stop();
-  await guard.stop();
-  await group.stop();
-  await sockets.remove();
 });
 
 function socketOf(name: string): string {
@@ -91,6 +93,7 @@ describe("the lock API", () => {
         socket.once("connect", () => resolve("connected"));
         socket.once("error", (error) => resolve("code" in error ? error.code : error.message));
       });
+      assertSafety(() => expect(outcome, address).not.toBe("connected"));
       expect(outcome).toBe("ECONNREFUSED");
     }
   });
@@ -188,23 +191,12 @@ describe("idle and slow clients", () => {
   });
 });
 
-/** Sends one byte of a header every second. */
-class SlowClient {
-  readonly #wire: ReturnType<typeof openRawConnection>;
-  readonly #drip: NodeJS.Timeout;
-
-  constructor(member: Sidecar) {
-    this.#wire = openRawConnection(member.ports.api, "GET /leader HTTP/1.1\r\nHost: localhost\r\nX: ");
-    this.#drip = setInterval(() => void this.#wire.then(({ socket }) => socket.write("x")), 1_000);
-  }
-
-  async ended(): Promise<string> {
-    return (await this.#wire).ended();
-  }
-
-  stop(): void {
-    clearInterval(this.#drip);
-  }
+/** Sends one byte of a header every second, until the connection closes. */
+async function startSlowClient({ ports }: Sidecar): Promise<RawConnection> {
+  const connection = await openRawConnection(ports.api, "GET /leader HTTP/1.1\r\nHost: localhost\r\nX: ");
+  const drip = setInterval(() => connection.socket.write("x"), 1_000);
+  connection.socket.once("close", () => clearInterval(drip));
+  return connection;
 }
 
 async function openMany(port: number, count: number): Promise<readonly Socket[]> {

@@ -3,10 +3,13 @@
  * and counted. The leader must keep its tenure without a single 503, and memory must stay bounded.
  */
 import { connect, type Socket } from "node:net";
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { LocalGroup } from "../support/local-group.ts";
+import { afterEach, aroundAll, describe, expect, it, onTestFinished } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import type { LocalGroup } from "../support/local-group.ts";
+import { withGroup } from "../support/process-test.ts";
 import { rawFrame, RawPeer } from "../support/raw-peer.ts";
 import type { Sidecar } from "../support/sidecar.ts";
+import { assertSafety } from "../support/violation.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 
 const UNKNOWN_ID = "0123456789abcdef0123456789abcdef";
@@ -18,25 +21,23 @@ let group: LocalGroup;
 let guard: TenureGuard;
 let groupId: string;
 
-beforeAll(async () => {
-  group = await LocalGroup.start({ size: 3, leaseDuration: "2s", heartbeatInterval: "200ms" });
-  const holder = await group.untilAgreed();
-  groupId = (JSON.parse((await holder.request("GET", "/cluster")).text) as { groupId: string }).groupId;
-  await Promise.all(group.members.map(warmUp));
-  guard = await TenureGuard.of(group);
-});
+aroundAll((runSuite) =>
+  withGroup({ size: 3 }, async (started) => {
+    group = started;
+    groupId = present((await (await group.untilAgreed()).cluster()).groupId, "the holder has a group");
+    await Promise.all(group.members.map(warmUp));
+    guard = await TenureGuard.of(group);
+    try {
+      await runSuite();
+    } finally {
+      await guard.stop();
+    }
+  }),
+);
 
 afterEach(async () => {
   await guard.awaitPoll();
   expect(await guard.problems()).toStrictEqual([]);
-});
-
-afterAll(async () => {
-  try {
-    await guard.stop();
-  } finally {
-    await group.stop();
-  }
 });
 
 function follower(): Sidecar {
@@ -142,6 +143,7 @@ describe("an invalid frame on the peer port", () => {
       const peer = RawPeer.dial(member.ports.peers).bytes(bytes(member.name));
       if (expected === null) peer.socket.end();
       const refusal = await peer.next();
+      assertSafety(() => expect(refusal?.["kind"]).not.toBe("welcome"));
       await peer.closed;
       if (expected === null) expect(refusal).toBeNull();
       else {
@@ -175,8 +177,8 @@ describe("unknown clients on the peer port", () => {
     const silent = RawPeer.dial(holder.ports.peers);
     const slow = RawPeer.dial(holder.ports.peers);
     const drip = setInterval(() => slow.bytes("\0"), 200);
+    onTestFinished(() => clearInterval(drip));
     await Promise.all([silent.closed, slow.closed]);
-    clearInterval(drip);
     expect(await silent.next()).toBeNull();
     await group.until("the fault to be counted", async () =>
       (await holder.faults("peer_timeout")) > before ? true : null,

@@ -2,7 +2,7 @@
  * Named locks at their documented limits: a full table of the longest names, with mutual TLS, the flags of the image,
  * the default timing and the TypeScript client. support/loaded-group.ts lists what must hold throughout.
  *
- * After a leader crash, holders have a margin of less than a second, so this file runs alone (vitest.config.ts).
+ * After a leader crash, holders have a margin of less than a second, so this file needs an idle machine.
  */
 import { describe, expect, it } from "vitest";
 import { MAX_LOCK_NAME_BYTES, MAX_LOCKS, MAX_SHARED_LOCKS } from "../../src/base/limits.ts";

@@ -10,8 +10,9 @@ import { makePeerCertificate } from "../../src/adapters/kubernetes/x509.ts";
 import { CHART, environmentOf, type KubeObject, needs, render, type Rendering } from "../chart/support/helm.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";
-import { createGroup, runSidecar } from "../support/process-test.ts";
+import { createGroup, expectHigherToken, runSidecar } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 const HOSTS = join(import.meta.dirname, "..", "chart", "support", "hosts.mjs");
 /** Makes the chart use the same Service name as LocalGroup. */
@@ -89,8 +90,7 @@ async function groupOf(rendering: Rendering, opsPort: number): Promise<LocalGrou
       TENURE_OPS_PORT: String(opsPort),
     }),
   });
-  await Promise.all(group.names.map((name) => group.startMember(name)));
-  await group.untilFormed();
+  await group.form();
   return group;
 }
 
@@ -121,7 +121,7 @@ describe("the rendered chart", () => {
     await group.until("the holder's worker to act", () => (acted(first.name).length > 1 ? true : null));
     for (const { name } of group.othersThan(first)) expect(acted(name)).toEqual([]);
 
-    const test = (addresses: readonly string[], deadline = "20"): Script =>
+    const test = (addresses: readonly string[], deadline = String(WAIT_TIMEOUT_MS / 1_000)): Script =>
       runScript(
         "holder.mjs",
         {
@@ -138,7 +138,7 @@ describe("the rendered chart", () => {
     expect(good.output()).toContain("leaders: 1 of 3 responding pods");
     // A new tenure may have begun in the meantime.
     const reported = Number([...good.output().matchAll(/leader, token (?<token>\d+)/gu)].at(-1)?.groups?.["token"]);
-    await expect.poll(() => group.names.flatMap((name) => acted(name)), { timeout: 10_000 }).toContain(reported);
+    await expect.poll(() => group.names.flatMap((name) => acted(name))).toContain(reported);
     const holder = await group.untilAgreed();
     // The test must fail if a pod does not respond, or if none of the queried pods is the leader.
     const [silent, standby] = [
@@ -152,6 +152,7 @@ describe("the rendered chart", () => {
     const steps = new Map(group.names.map((name) => [name, acted(name).length]));
     holder.child.kill("SIGKILL");
     const next = await group.untilAgreed(holder.name);
+    expectHigherToken((await next.leader()).token, reported);
     const token = await group.until(
       "the new leader's worker to act",
       () => acted(next.name)[steps.get(next.name) ?? 0] ?? null,

@@ -12,9 +12,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup, runSidecar, startGroup } from "../support/process-test.ts";
 import { type LogLine, MAIN, type Sidecar } from "../support/sidecar.ts";
-
-/** Longer than any start on a busy machine. */
-const LIMIT_MS = 30_000;
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 interface Ended {
   readonly status: number | null;
@@ -24,7 +22,7 @@ interface Ended {
 
 function run(env: Readonly<Record<string, string>>): Ended {
   const { PATH = "" } = process.env;
-  return spawnSync(process.execPath, [MAIN], { env: { PATH, ...env }, encoding: "utf8", timeout: LIMIT_MS });
+  return spawnSync(process.execPath, [MAIN], { env: { PATH, ...env }, encoding: "utf8", timeout: WAIT_TIMEOUT_MS });
 }
 
 /** Expects exit status 1 with empty standard error, and returns the final, fatal log line. */
@@ -159,7 +157,7 @@ describe("a corrupt data directory", () => {
 
   /** Runs a single-pod group twice, so that its WAL has a sealed part followed by further records. */
   async function stoppedMember(): Promise<LocalGroup> {
-    const group = await startGroup({ size: 1, leaseDuration: "300ms", heartbeatInterval: "50ms" });
+    const group = await startGroup({ size: 1 });
     await group.untilAgreed();
     await group.member("app-0").crash();
     await group.startMember("app-0");

@@ -10,15 +10,14 @@ describe("a DNS server", () => {
     async (mode) => {
       const group = await createGroup({ size: 3 });
       group.dns.setMode(mode);
-      await Promise.all(group.names.map((name) => group.startMember(name)));
-      await group.untilFormed();
+      await group.form();
       const clusters = await Promise.all(group.members.map((member) => member.cluster()));
       expect(new Set(clusters.map(({ groupId }) => groupId)).size).toBe(1);
     },
   );
 
   it("that stops responding does not disrupt a group or the restart of a member", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s" });
+    const group = await startGroup({ size: 3 });
     const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     group.dns.setMode("silent");
@@ -43,10 +42,13 @@ describe("a DNS server", () => {
     onTestFinished(() => void foreign.close());
     const { port } = foreign.address() as AddressInfo;
     const name = `_peer._tcp.${SERVICE}`;
-    group.dns.set([
-      ...[port, 1].map((wrong) => ({ type: "SRV" as const, name, data: { target: "foreign.test", port: wrong } })),
-      { type: "A", name: "foreign.test", data: "127.0.0.1" },
-    ]);
+    // The server listens on one address, so its port is closed on the other.
+    group.dns.set(
+      Object.entries({ "foreign.test": "127.0.0.1", "closed.test": "127.0.0.2" }).flatMap(([target, address]) => [
+        { type: "SRV" as const, name, data: { target, port } },
+        { type: "A" as const, name: target, data: address },
+      ]),
+    );
     const first = await group.startMember("app-0");
     await group.untilAgreed();
     await first.logged(({ event, where }) => event === "fault" && where === `127.0.0.1:${port}`);

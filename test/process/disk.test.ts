@@ -9,9 +9,8 @@ import { mkdir, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { LocalGroup } from "../support/local-group.ts";
-import { createGroup, HEARTBEAT_MS, journalOf, startGroup } from "../support/process-test.ts";
+import { createGroup, expectHigherToken, HEARTBEAT_MS, journalOf, startGroup } from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
-import { expectNoViolation } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
 import { slowSyncsEnv } from "../support/slow-syncs.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -58,8 +57,7 @@ describe("a failed sync", () => {
       env: ONE_THREAD,
       command: (name) => (faulty.has(name) ? straced(`${call}:error=EIO:when=${nth}`) : []),
     });
-    await Promise.all(group.names.map((name) => group.startMember(name)));
-    const holder = await group.untilFormed();
+    const holder = await group.form();
     const { token } = await holder.leader();
     await holder.crash();
     faulty.add(holder.name);
@@ -72,7 +70,7 @@ describe("a failed sync", () => {
     expect(last).toMatchObject({ event: "fatal", level: "fatal", code: "storage_sync_failed", stack: null });
     expect(last?.["message"]).toMatch(/^cannot sync .*EIO/u);
     const next = await group.untilAgreed();
-    expect((await next.leader()).token).toBeGreaterThan(token ?? Number.NaN);
+    expectHigherToken((await next.leader()).token, token);
 
     faulty.clear();
     const back = await group.startMember(victim.name);
@@ -90,8 +88,7 @@ describe("a full disk", () => {
     const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "none", directory]);
     context.skip(mounted.status !== 0, "needs root to mount a tmpfs");
     onTestFinished(() => void spawnSync("umount", ["--lazy", directory]));
-    await Promise.all(group.names.map((name) => group.startMember(name)));
-    await group.untilFormed();
+    await group.form();
     const { bavail, bsize } = await statfs(directory);
     // Use a hidden file, because the sidecar rejects other unknown files in its data directory.
     await writeFile(join(directory, ".ballast"), Buffer.alloc(bavail * bsize));
@@ -116,7 +113,7 @@ describe("slow syncs", () => {
     const first = await (await group.untilAgreed()).leader();
     expect((await member.request("POST", "/resign")).status).toBe(200);
     const second = await (await group.untilAgreed()).leader();
-    expect(second.token).toBeGreaterThan(first.token ?? Number.NaN);
+    expectHigherToken(second.token, first.token);
     expect(await member.metric("tenure_storage_sync_duration_seconds_sum")).toBeGreaterThan(2.4);
     expect(await member.metric("tenure_lease_lapses_total")).toBe(0);
     expectWithin("the slowest response", await latency.stop(), 1_000);
@@ -127,10 +124,9 @@ describe("slow syncs", () => {
     context.skip(skipReason !== null, skipReason ?? "");
     const group = await startGroup({
       size: 3,
-      leaseDuration: "2s",
       command: () => straced(`fdatasync:delay_exit=${delayMs}ms`),
     });
-    const journal = journalOf(group);
+    journalOf(group);
     const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const renewals = (): Promise<number | null> => holder.metric("tenure_lease_renewals_total");
@@ -140,7 +136,6 @@ describe("slow syncs", () => {
       return ((await renewals()) ?? 0) > before + 2_500 / HEARTBEAT_MS ? true : null;
     });
     for (const member of group.members) expect(await member.metric("tenure_lease_lapses_total")).toBe(0);
-    expectNoViolation(journal.violations());
   });
 
   it("of 1.5 s do not cost the leader its lease while the configuration changes", async () => {
@@ -149,11 +144,9 @@ describe("slow syncs", () => {
     const control = join(directory.path, "delay");
     const group = await startGroup({
       size: 3,
-      leaseDuration: "2s",
-      heartbeatInterval: "400ms",
       env: slowSyncsEnv(control),
     });
-    const journal = journalOf(group);
+    journalOf(group);
     const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const { commitIndex } = await holder.cluster();
@@ -169,7 +162,6 @@ describe("slow syncs", () => {
       (await holder.cluster()).commitIndex >= commitIndex + 2 ? true : null,
     );
     expect(await holder.leader()).toMatchObject({ isLeader: true, token });
-    expectNoViolation(journal.violations());
   });
 });
 
@@ -181,6 +173,8 @@ class Latency {
 
   constructor(member: Sidecar) {
     this.#polls = this.#poll(member);
+    // If the test fails first, the polls end with an error when the sidecar is stopped.
+    this.#polls.catch(() => undefined);
   }
 
   async stop(): Promise<number> {

@@ -6,9 +6,17 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import type { ExtensionResponse, HolderResponse } from "../../src/ports/application.ts";
 import { respondedAtMs, deadlineMs } from "../support/holder-journal.ts";
-import { HEARTBEAT_MS, journalOf, monotonicMs, startGroup } from "../support/process-test.ts";
+import {
+  expectAfterDeadline,
+  expectHigherToken,
+  HEARTBEAT_MS,
+  journalOf,
+  LEASE_MS,
+  monotonicMs,
+  startGroup,
+} from "../support/process-test.ts";
 import type { Leader, LogLine, Sidecar } from "../support/sidecar.ts";
-import { expectNoViolation } from "../support/violation.ts";
+import { assertSafety } from "../support/violation.ts";
 
 /** Signals the leader and waits for the drain to start. Resolves with the last response before the signal. */
 async function drain(holder: Sidecar, signal: NodeJS.Signals = "SIGTERM"): Promise<Leader> {
@@ -23,20 +31,20 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
   const LONG_DRAIN = { TENURE_DRAIN_TIMEOUT: "60s" };
 
   it("returns 503, keeps the lease until the application confirms, then hands over and exits with 0", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: LONG_DRAIN });
+    const group = await startGroup({ size: 3, env: LONG_DRAIN });
     const holder = await group.untilAgreed();
     const last = await drain(holder);
     const draining = await holder.request("GET", "/leader");
-    expect(draining.status).toBe(503);
-    expect(draining.headers["fencing-token"]).toBeUndefined();
+    assertSafety(() => expect([draining.status, draining.headers["fencing-token"]]).toEqual([503, undefined]));
     expect(JSON.parse(draining.text)).toMatchObject({ isLeader: false, token: null, reason: "draining" });
 
     const renewals = (): Promise<number | null> => holder.metric("tenure_lease_renewals_total");
     const before = (await renewals()) ?? 0;
-    const longerThanALease = 2_500 / HEARTBEAT_MS;
+    const longerThanALease = LEASE_MS / HEARTBEAT_MS + 1;
     await group.until("renewals beyond the original lease", async () => {
-      for (const response of await group.leaderResponses())
-        expect(response).toMatchObject({ isLeader: false, name: holder.name });
+      const responses = await group.leaderResponses();
+      for (const response of responses.filter(({ isLeader }) => isLeader)) expectAfterDeadline(response, last);
+      for (const response of responses) expect(response).toMatchObject({ isLeader: false, name: holder.name });
       return ((await renewals()) ?? 0) > before + longerThanALease ? true : null;
     });
     expect(await holder.metric("tenure_draining")).toBe(1);
@@ -46,7 +54,7 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
     expect(JSON.parse(confirmed.text)).toStrictEqual({ released: true });
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
     const next = await group.untilAgreed(holder.name);
-    expect((await next.leader()).token).toBeGreaterThan(last.token ?? Number.NaN);
+    expectHigherToken((await next.leader()).token, last.token);
     expect(holder.stderr).toBe("");
   });
 
@@ -59,7 +67,9 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
     const { token, deadlineMonotonicNs } = await drain(holder);
     const before = await holderSeen();
     expect(before).toMatchObject({ name: holder.name, address: "127.0.0.1", token, self: follower.name });
-    const changed = holderSeen(`?index=${before.index}&wait=60s`);
+    const changed = holderSeen(`?index=${before.index}&wait=5m`);
+    // If the test fails first, the long poll ends with an error when the sidecar is stopped.
+    changed.catch(() => undefined);
 
     await group.until("a deadline beyond the last poll's", async () => {
       const response = await holder.request("POST", "/extend", { body: { token } });
@@ -97,7 +107,6 @@ describe("SIGTERM to the leader, with a long drain timeout", () => {
     expect(await holder.exited).toStrictEqual({ code: 1, signal: null });
     const next = await group.untilAgreed();
     await journal.tenure((await next.leader()).token);
-    expectNoViolation(journal.violations());
   });
 });
 
@@ -105,15 +114,14 @@ describe("SIGTERM to the leader, without a confirmation", () => {
   it.for(["0s", "100ms"])(
     "keeps the lease until the last issued deadline with a drain timeout of %s",
     async (timeout) => {
-      const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: timeout } });
+      const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: timeout } });
       const journal = journalOf(group);
       const holder = await group.untilAgreed();
       const last = await drain(holder);
       expect((await holder.exited).code).toBe(0);
       const next = await (await group.untilAgreed()).leader();
-      expect(respondedAtMs(next)).toBeGreaterThan(deadlineMs(last));
+      expectAfterDeadline(next, last);
       await journal.tenure(next.token);
-      expectNoViolation(journal.violations());
       // This must be a handover, not a failover: the successor was chosen and did not wait for the lease to expire.
       const isOfNext = ({ event, token }: LogLine): boolean => event === "tenureSeen" && token === next.token;
       expect(await group.member(next.self).logged(isOfNext)).toMatchObject({ handover: true });
@@ -121,12 +129,12 @@ describe("SIGTERM to the leader, without a confirmation", () => {
   );
 
   it("keeps the lease for the drain timeout when that is longer than the lease", async () => {
-    const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "2500ms" } });
+    const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: `${2 * LEASE_MS}ms` } });
     const holder = await group.untilAgreed();
     const signalledAtMs = monotonicMs();
     await drain(holder);
     expect((await holder.exited).code).toBe(0);
-    expect(respondedAtMs(await (await group.untilAgreed()).leader())).toBeGreaterThan(signalledAtMs + 2_500);
+    expect(respondedAtMs(await (await group.untilAgreed()).leader())).toBeGreaterThan(signalledAtMs + 2 * LEASE_MS);
   });
 });
 
@@ -140,20 +148,19 @@ describe("SIGTERM to the leader with TENURE_SIGTERM=handover", () => {
     expect((await holder.request("POST", "/resign", { body: { token: last.token } })).status).toBe(200);
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
     const next = await (await group.untilAgreed(holder.name)).leader();
-    expect(next.token).toBeGreaterThan(last.token ?? Number.NaN);
+    expectHigherToken(next.token, last.token);
     expect(respondedAtMs(next)).toBeLessThan(deadlineMs(last));
   });
 
   it("waits for the last issued deadline, because the signal does not prove that the application stopped", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: HANDOVER });
+    const group = await startGroup({ size: 3, env: HANDOVER });
     const journal = journalOf(group);
     const holder = await group.untilAgreed();
     const last = await drain(holder);
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
     const next = await (await group.untilAgreed(holder.name)).leader();
-    expect(respondedAtMs(next)).toBeGreaterThan(deadlineMs(last));
+    expectAfterDeadline(next, last);
     await journal.tenure(next.token);
-    expectNoViolation(journal.violations());
   });
 });
 
@@ -161,7 +168,7 @@ describe("a signal to a sidecar that is not the leader", () => {
   it.for(["SIGTERM", "SIGINT"] as const)(
     "makes a follower exit with 0 on %s, without affecting the tenure",
     async (signal) => {
-      const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: "60s" } });
+      const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "60s" } });
       const holder = await group.untilAgreed();
       const { token, index } = await holder.leader();
       const [follower] = group.othersThan(holder);

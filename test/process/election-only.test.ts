@@ -1,8 +1,7 @@
 /** The election needs none of the features: real sidecars run here with an empty list of them. */
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { deadlineMs, respondedAtMs } from "../support/holder-journal.ts";
-import { journalOf, startGroup } from "../support/process-test.ts";
+import { expectAfterDeadline, expectHigherToken, journalOf, startGroup } from "../support/process-test.ts";
 
 const PROGRAM = join(import.meta.dirname, "support", "election-only.ts");
 /** The harness passes the Node.js binary as the next argument. */
@@ -21,8 +20,8 @@ it("sidecars without features elect a leader, fail over, hand over and export me
   await first.crash();
   const second = await group.holder(first.name);
   const next = await journal.tenure((await second.leader()).token);
-  expect(next.token).toBeGreaterThan(last.token ?? Number.NaN);
-  expect(respondedAtMs(await second.leader())).toBeGreaterThan(deadlineMs(last));
+  expectHigherToken(next.token, last.token);
+  expectAfterDeadline(await second.leader(), last);
 
   const { text } = await second.ops("/metrics");
   expect(text).toContain("\ntenure_is_leader 1\n");

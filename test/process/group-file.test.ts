@@ -8,9 +8,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout } from "node:timers/promises";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const CHILD = join(import.meta.dirname, "support", "group-file-child.ts");
 const WRITERS = 4;
@@ -21,20 +22,17 @@ type Writer = ChildProcessByStdio<null, Readable, Readable>;
 
 const ownNetwork = spawnSync("unshare", ["--net", "true"]).status === 0 ? ["unshare", "--net"] : [];
 
-let directory: TemporaryDirectory;
-const writers = new Set<Writer>();
-
-beforeEach(async () => {
-  directory = await createTemporaryDirectory();
-});
-afterEach(async () => {
-  const ended = [...writers].map((writer) => once(writer, "close"));
-  for (const writer of writers) writer.kill("SIGKILL");
-  await Promise.all(ended);
-  await directory.remove();
-});
-
 it("admits one writer per version, and is never blocked by a killed or paused writer", async () => {
+  const directory = await createTemporaryDirectory();
+  const writers = new Set<Writer>();
+  onTestFinished(async () => {
+    const running = [...writers].filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
+    // Without writers, the lines that are still in the pipes inject no fault and start no replacement.
+    writers.clear();
+    for (const writer of running) writer.kill("SIGKILL");
+    await Promise.all(running.map((writer) => once(writer, "close")));
+    await directory.remove();
+  });
   const path = join(directory.path, "group");
   const written: number[] = [];
   const errors: string[] = [];
@@ -77,11 +75,13 @@ it("admits one writer per version, and is never blocked by a killed or paused wr
     }
     await setTimeout(1);
   }
-  // A read that races with a write must return the old record with its old version.
-  expect([...versions.values()].filter(({ size }) => size !== 1)).toEqual([]);
   const largest = Math.max(...written);
-  expect(new Set(written).size).toBe(written.length);
-  expect(errors).toEqual([]);
   const last = await new FileGroupLease(path).read();
-  expect(last?.record?.tokenBase).toBeGreaterThanOrEqual(largest);
+  assertSafety(() => {
+    // A read that races with a write must return the old record with its old version.
+    expect([...versions.values()].filter(({ size }) => size !== 1)).toEqual([]);
+    expect(new Set(written).size).toBe(written.length);
+    expect(last?.record?.tokenBase).toBeGreaterThanOrEqual(largest);
+  });
+  expect(errors).toEqual([]);
 });

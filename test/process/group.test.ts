@@ -3,11 +3,19 @@
  * responses verifies that no two tenures overlap in real time.
  */
 import { describe, expect, it } from "vitest";
-import { respondedAtMs, deadlineMs, type HolderJournal } from "../support/holder-journal.ts";
+import type { HolderJournal } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
-import { journalOf, LEASE_MS, monotonicMs, startGroup, USABLE_MS } from "../support/process-test.ts";
+import {
+  expectAfterDeadline,
+  expectHigherToken,
+  journalOf,
+  LEASE_MS,
+  monotonicMs,
+  startGroup,
+  USABLE_MS,
+} from "../support/process-test.ts";
 import type { Leader, Sidecar } from "../support/sidecar.ts";
-import { expectNoViolation } from "../support/violation.ts";
+import { assertSafety } from "../support/violation.ts";
 
 /** Returns the leader's response, once the journal has also recorded this tenure. */
 async function journaled(journal: HolderJournal, holder: Sidecar): Promise<Leader> {
@@ -50,15 +58,14 @@ describe("three sidecars", () => {
     await first.crash();
     const second = await group.holder(first.name);
     const response = await journaled(journal, second);
-    expect(response.token).toBeGreaterThan(last.token ?? Number.NaN);
-    expect(respondedAtMs(response)).toBeGreaterThan(deadlineMs(last));
+    expectHigherToken(response.token, last.token);
+    expectAfterDeadline(response, last);
 
     await group.startMember(first.name);
     await group.untilAgreed();
     await second.crash();
     const third = await group.holder(second.name);
-    expect((await journaled(journal, third)).token).toBeGreaterThan(response.token ?? Number.NaN);
-    expectNoViolation(journal.violations());
+    expectHigherToken((await journaled(journal, third)).token, response.token);
   });
 
   it("replace a paused leader, which then returns 503 even to requests sent during the pause", async () => {
@@ -68,25 +75,28 @@ describe("three sidecars", () => {
     const last = await journaled(journal, paused);
     await paused.pause();
     const pausedAtMs = monotonicMs();
-    const pendingRequests = [
+    const pendingRequests = Promise.all([
       paused.request("GET", "/leader"),
       paused.request("GET", "/leader"),
       paused.request("GET", "/"),
-    ];
+    ]);
+    // If the test fails first, the requests end with an error when the sidecar is stopped.
+    pendingRequests.catch(() => undefined);
     const next = await group.holder(paused.name);
     const endMs = pausedAtMs + 2 * LEASE_MS;
     await group.until("the pause to last for two leases", () => (monotonicMs() > endMs ? true : null));
-    expect((await journaled(journal, next)).token).toBeGreaterThan(last.token ?? Number.NaN);
+    expectHigherToken((await journaled(journal, next)).token, last.token);
 
     paused.resume();
-    const [first, second, old] = await Promise.all(pendingRequests);
-    for (const response of [first, second]) {
-      expect(response?.status).toBe(503);
-      expect(parse(response?.text ?? "")).toMatchObject({ isLeader: false, token: null, remainingMs: 0 });
-    }
-    expect(JSON.parse(old?.text ?? "")).not.toStrictEqual({ name: paused.name });
+    // The sidecar reads these requests before it can complete the round trips of an election.
+    const [first, second, old] = await pendingRequests;
+    assertSafety(() => {
+      for (const { status, text } of [first, second]) {
+        expect([status, parse(text)]).toMatchObject([503, { isLeader: false, token: null, remainingMs: 0 }]);
+      }
+      expect(JSON.parse(old.text)).not.toStrictEqual({ name: paused.name });
+    });
     await group.untilAgreed();
-    expectNoViolation(journal.violations());
   });
 
   it("have no leader while two are paused, and elect one when they resume", async () => {
@@ -99,13 +109,14 @@ describe("three sidecars", () => {
     await Promise.all(others.map((other) => other.pause()));
     const stoppedAtMs = monotonicMs();
 
-    const alone = await group.until("a 503", async () => {
-      const response = await holder.leader();
-      return response.isLeader ? null : response;
-    });
     // No round that started after the pause can have been acknowledged, so no deadline can be more than one usable
     // lease after the pause.
-    expect((await journal.tenure(token)).untilMs).toBeLessThan(stoppedAtMs + USABLE_MS);
+    const alone = await group.until("a 503", async () => {
+      const response = await holder.leader();
+      const { untilMs } = await journal.tenure(token);
+      assertSafety(() => expect(untilMs).toBeLessThan(stoppedAtMs + USABLE_MS));
+      return response.isLeader ? null : response;
+    });
     expect(alone).toMatchObject({ token: null, deadlineMonotonicNs: null, remainingMs: 0, name: null });
     await group.until("no-quorum", async () => ((await holder.leader()).reason === "no-quorum" ? true : null));
     const { text } = await holder.request("GET", "/cluster");
@@ -114,19 +125,19 @@ describe("three sidecars", () => {
 
     for (const other of others) other.resume();
     const back = await group.untilAgreed();
-    expect((await journaled(journal, back)).token).toBeGreaterThan(token ?? Number.NaN);
-    expectNoViolation(journal.violations());
+    expectHigherToken((await journaled(journal, back)).token, token);
   });
 });
 
-describe("members with different lease durations", () => {
-  const DURATIONS: Readonly<Record<string, string>> = { "app-0": "600ms", "app-1": "4s", "app-2": "1s" };
+describe("members with different lease durations and drift bounds", () => {
+  const TIMINGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+    "app-0": { TENURE_LEASE_DURATION: "600ms", TENURE_HEARTBEAT_INTERVAL: "100ms", TENURE_CLOCK_DRIFT: "0.2" },
+    "app-1": { TENURE_LEASE_DURATION: "4s", TENURE_CLOCK_DRIFT: "0.05" },
+    "app-2": { TENURE_LEASE_DURATION: "1s", TENURE_HEARTBEAT_INTERVAL: "100ms" },
+  };
 
   it("keep mutual exclusion: members with a short lease wait out a long one, even after a restart", async () => {
-    const group = await startGroup({
-      size: 3,
-      env: (name) => ({ TENURE_LEASE_DURATION: DURATIONS[name] ?? "1s" }),
-    });
+    const group = await startGroup({ size: 3, env: (name) => TIMINGS[name] ?? {} });
     const journal = journalOf(group);
     const paused = await handOverTo(group, "app-1", journal);
     await journaled(journal, paused);
@@ -139,21 +150,21 @@ describe("members with different lease durations", () => {
     await next.crash();
     paused.resume();
     const last = await group.holder(next.name);
-    expect((await journaled(journal, last)).token).toBeGreaterThan(token ?? Number.NaN);
-    expectNoViolation(journal.violations());
+    expectHigherToken((await journaled(journal, last)).token, token);
   });
 
   /** Retries the handover, because a short lease may expire on a busy machine. */
   async function handOverTo(group: LocalGroup, name: string, journal: HolderJournal): Promise<Sidecar> {
     return group.until(`${name} to lead`, async () => {
       const holder = await group.untilAgreed();
-      const { isLeader, token } = await holder.leader();
-      if (holder.name === name && isLeader) {
+      const { token } = await holder.leader();
+      if (token === null) return null;
+      if (holder.name === name) {
         await journal.tenure(token);
         return holder;
       }
       journal.confirmed(token);
-      await holder.request("POST", "/resign", { body: { to: name } });
+      await holder.request("POST", "/resign", { body: { to: name, token } });
       return null;
     });
   }

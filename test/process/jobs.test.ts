@@ -12,10 +12,10 @@ import { createGroup, startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const HOUR_MS = 3_600_000;
-const TIMEOUT_MS = 180_000;
-const SETTINGS = { leaseDuration: "2s", heartbeatInterval: "400ms", env: { TENURE_SIGTERM: "handover" } };
+const SETTINGS = { env: { TENURE_SIGTERM: "handover" } };
 let lastId = 0;
 
 /** Resolves to "started", the reason of the denial, or the code of the error. */
@@ -49,6 +49,12 @@ async function connect({ ports }: Sidecar): Promise<RunJob> {
       const job = { run: `r${id}`, calledAt: Date.now(), keepMs: HOUR_MS, ...fields };
       send({ op: "acquire", id, name, at: performance.now(), job });
     });
+}
+
+/** Expects the denial of an occurrence that has already run. */
+function expectAlreadyRan(result: string, job: string): void {
+  assertSafety(() => expect(result, `a second run of ${job}`).not.toBe("started"));
+  expect(result, job).toBe("already-ran");
 }
 
 async function jobsOf(member: Sidecar): Promise<JobListResponse["jobs"]> {
@@ -85,67 +91,58 @@ async function replace(group: LocalGroup, name: string): Promise<Sidecar> {
   return group.member(name);
 }
 
-it(
-  "a full table with the longest names reaches a new pod and survives its restart",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const group = await startGroup({ size: 2, ...SETTINGS });
-    const leader = await group.untilFormed();
-    const run = await connect(leader);
-    const nameOf = (index: number): string => String(index).padStart(MAX_LOCK_NAME_BYTES, '"');
-    let next = 0;
-    const fill = async (): Promise<void> => {
-      while (next < MAX_JOB_RECORDS) expect(await run(nameOf((next += 1)), { dueAt: 1 })).toBe("started");
-    };
-    await Promise.all(Array.from({ length: 128 }, fill));
-    expect(await run("one-more")).toBe("too_many_jobs");
+it("a full table with the longest names reaches a new pod and survives its restart", async () => {
+  const group = await startGroup({ size: 2, ...SETTINGS });
+  const leader = await group.untilFormed();
+  const run = await connect(leader);
+  const nameOf = (index: number): string => String(index).padStart(MAX_LOCK_NAME_BYTES, '"');
+  let next = 0;
+  const fill = async (): Promise<void> => {
+    while (next < MAX_JOB_RECORDS) expect(await run(nameOf((next += 1)), { dueAt: 1 })).toBe("started");
+  };
+  await Promise.all(Array.from({ length: 128 }, fill));
+  expect(await run("one-more")).toBe("too_many_jobs");
 
-    const name = group.othersThan(leader)[0]?.name ?? "";
-    await untilRecorded(group, await replace(group, name), MAX_JOB_RECORDS);
-    await group.member(name).crash();
-    const restarted = await group.startMember(name);
-    await untilRecorded(group, restarted, MAX_JOB_RECORDS);
-    expect(await (await connect(restarted))(nameOf(1), { dueAt: 1 })).toBe("already-ran");
-  },
-);
+  const name = group.othersThan(leader)[0]?.name ?? "";
+  await untilRecorded(group, await replace(group, name), MAX_JOB_RECORDS);
+  await group.member(name).crash();
+  const restarted = await group.startMember(name);
+  await untilRecorded(group, restarted, MAX_JOB_RECORDS);
+  expectAlreadyRan(await (await connect(restarted))(nameOf(1), { dueAt: 1 }), "the first job");
+});
 
-it(
-  "a job is not repeated while 0.5.0 is upgraded, and 0.5.0 opens the disk afterwards",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const temporary = await createTemporaryDirectory();
-    onTestFinished(() => temporary.remove());
-    const released = await unpackProgram("0.5.0", temporary.path);
-    const upgraded = new Set<string>();
-    const main = (name: string): string => (upgraded.has(name) ? MAIN : released);
-    const group = await createGroup({ size: 3, main, ...SETTINGS });
-    await Promise.all(group.names.map((name) => group.startMember(name)));
-    const old = await group.untilFormed();
-    const [first = "", second = ""] = group.othersThan(old).map(({ name }) => name);
-    const upgrade = (name: string): Promise<Sidecar> => {
-      upgraded.add(name);
-      return replace(group, name);
-    };
+it("a job is not repeated while 0.5.0 is upgraded, and 0.5.0 opens the disk afterwards", async () => {
+  const temporary = await createTemporaryDirectory();
+  onTestFinished(() => temporary.remove());
+  const released = await unpackProgram("0.5.0", temporary.path);
+  const upgraded = new Set<string>();
+  const main = (name: string): string => (upgraded.has(name) ? MAIN : released);
+  const group = await createGroup({ size: 3, main, ...SETTINGS });
+  const old = await group.form();
+  const [first = "", second = ""] = group.othersThan(old).map(({ name }) => name);
+  const upgrade = (name: string): Promise<Sidecar> => {
+    upgraded.add(name);
+    return replace(group, name);
+  };
 
-    const runInFirst = await connect(await upgrade(first));
-    expect(await runInFirst("report")).toBe("started");
-    expect(await runInFirst("late", { calledAt: Date.now() - HOUR_MS })).toBe("job_unrecorded");
-    const attempt = await old.request("PUT", "/locks/report/leader?client=legacy&try=20s");
-    expect(JSON.parse(attempt.text)).toMatchObject({ isLeader: false, name: first });
-    await upgrade(second);
-    const runInLast = await connect(await upgrade(old.name));
-    expect(await runInLast("report")).toBe("follower");
+  const runInFirst = await connect(await upgrade(first));
+  expect(await runInFirst("report")).toBe("started");
+  expect(await runInFirst("late", { calledAt: Date.now() - HOUR_MS })).toBe("job_unrecorded");
+  const attempt = await old.request("PUT", "/locks/report/leader?client=legacy&try=20s");
+  expect(JSON.parse(attempt.text)).toMatchObject({ isLeader: false, name: first });
+  await upgrade(second);
+  const runInLast = await connect(await upgrade(old.name));
+  expect(await runInLast("report")).toBe("follower");
 
-    expect(await runInLast("cleanup")).toBe("started");
-    await untilRecorded(group, group.member(second), 1);
-    upgraded.delete(second);
-    await group.member(second).crash();
-    await group.startMember(second);
-    await group.untilFormed();
-  },
-);
+  expect(await runInLast("cleanup")).toBe("started");
+  await untilRecorded(group, group.member(second), 1);
+  upgraded.delete(second);
+  await group.member(second).crash();
+  await group.startMember(second);
+  await group.untilFormed();
+});
 
-it("rolling updates from and to 0.6.0 keep the records", { timeout: TIMEOUT_MS }, async () => {
+it("rolling updates from and to 0.6.0 keep the records", async () => {
   const { group, upgraded } = await startReleasedGroup(3);
   const old = await group.untilFormed();
   const order = [...group.othersThan(old).map(({ name }) => name), old.name];
@@ -157,7 +154,7 @@ it("rolling updates from and to 0.6.0 keep the records", { timeout: TIMEOUT_MS }
       if (isUpgrade) upgraded.add(name);
       else upgraded.delete(name);
       const run = await connect(await replace(group, name));
-      for (const job of names) expect(await run(job, { dueAt, retryFailed: true }), job).toBe("already-ran");
+      for (const job of names) expectAlreadyRan(await run(job, { dueAt, retryFailed: true }), job);
       names.push(`${isUpgrade ? "upgraded" : "rolled-back"}/${name}`);
       expect(await run(names.at(-1) ?? "", { dueAt }, "succeeded")).toBe("started");
     }
@@ -171,34 +168,30 @@ it("rolling updates from and to 0.6.0 keep the records", { timeout: TIMEOUT_MS }
   }
 });
 
-it.each(["disk", "group lease"])(
-  "0.6.0 and this version read each other's records in the %s",
-  { timeout: TIMEOUT_MS },
-  async (store) => {
-    const { group, upgraded } = await startReleasedGroup(1);
-    const first = await group.untilFormed();
-    const restart = async (): Promise<Sidecar> => {
-      if (store === "group lease") return replace(group, first.name);
-      await group.member(first.name).crash();
-      await group.startMember(first.name);
-      return group.untilFormed();
-    };
-    const dueAt = Date.now();
-    expect(await (await connect(first))("before", { dueAt })).toBe("started");
+it.each(["disk", "group lease"])("0.6.0 and this version read each other's records in the %s", async (store) => {
+  const { group, upgraded } = await startReleasedGroup(1);
+  const first = await group.untilFormed();
+  const restart = async (): Promise<Sidecar> => {
+    if (store === "group lease") return replace(group, first.name);
+    await group.member(first.name).crash();
+    await group.startMember(first.name);
+    return group.untilFormed();
+  };
+  const dueAt = Date.now();
+  expect(await (await connect(first))("before", { dueAt })).toBe("started");
 
-    upgraded.add(first.name);
-    const current = await restart();
-    expect(await jobsOf(current)).toMatchObject([{ name: "before", dueAt, outcome: "unknown" }]);
-    const run = await connect(current);
-    expect(await run("before", { dueAt, retryFailed: true })).toBe("already-ran");
-    expect(await run("after", { dueAt, periodMs: HOUR_MS }, "failed")).toBe("started");
-    await untilFailed(group, current, "after");
-    // A later claim is durable only after the outcome.
-    expect(await run("last", { dueAt })).toBe("started");
-    await untilFailed(group, await restart(), "after");
+  upgraded.add(first.name);
+  const current = await restart();
+  expect(await jobsOf(current)).toMatchObject([{ name: "before", dueAt, outcome: "unknown" }]);
+  const run = await connect(current);
+  expectAlreadyRan(await run("before", { dueAt, retryFailed: true }), "before");
+  expect(await run("after", { dueAt, periodMs: HOUR_MS }, "failed")).toBe("started");
+  await untilFailed(group, current, "after");
+  // A later claim is durable only after the outcome.
+  expect(await run("last", { dueAt })).toBe("started");
+  await untilFailed(group, await restart(), "after");
 
-    upgraded.delete(first.name);
-    const runInOld = await connect(await restart());
-    for (const name of ["before", "after"]) expect(await runInOld(name, { dueAt })).toBe("already-ran");
-  },
-);
+  upgraded.delete(first.name);
+  const runInOld = await connect(await restart());
+  for (const name of ["before", "after"]) expectAlreadyRan(await runInOld(name, { dueAt }), name);
+});

@@ -3,6 +3,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createGroup } from "../support/process-test.ts";
+import { assertSafety } from "../support/violation.ts";
 
 it("three local sidecars form a group once all have started, and log the ignored settings", async () => {
   const group = await createGroup({ size: 3, env: { TENURE_GROUP_LEASE: "", TENURE_REPLICAS: "3" } });
@@ -10,7 +11,8 @@ it("three local sidecars form a group once all have started, and log the ignored
   await group.startMember("app-1");
   const waits = await group.member("app-0").logged(({ code }) => code === "group_lease_unavailable");
   expect(waits["message"]).toMatch(/^waiting for .*app-2 to start and register in /u);
-  for (const name of ["app-0", "app-1"]) expect(await group.member(name).leader()).toMatchObject({ name: null });
+  const early = await Promise.all(group.members.map((member) => member.leader()));
+  assertSafety(() => expect(early).toMatchObject([{ name: null }, { name: null }]));
 
   await group.startMember("app-2");
   const holder = await group.untilFormed();

@@ -25,8 +25,8 @@ import type { LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
+import { expectNoViolation } from "../support/violation.ts";
 
-const TIMEOUT_MS = 240_000;
 const CLIENT = "c".repeat(MAX_CLIENT_LENGTH);
 /** Each quote takes two bytes in a peer message, so these names make the largest messages. */
 const longest = (prefix: string, bytes = MAX_LOCK_NAME_BYTES): string => encodeURIComponent(prefix.padEnd(bytes, '"'));
@@ -70,7 +70,7 @@ async function acrossLeaderChanges(
   prepare?: (follower: Sidecar, group: LocalGroup) => Promise<void>,
 ): Promise<void> {
   // The long lease keeps a busy machine from causing lapses.
-  const group = await startGroup({ size: 3, leaseDuration: "4s", env: { TENURE_APPLICATION_TIMEOUT: "0" } });
+  const group = await startGroup({ size: 3, leaseDuration: "4s" });
   const first = await group.untilFormed();
   const [second, follower] = group.othersThan(first);
   if (second === undefined || follower === undefined) throw new Error("the group has three pods");
@@ -84,7 +84,7 @@ async function acrossLeaderChanges(
   await check(follower, group);
   await expectLeader(group, second);
 
-  expect(await failuresOf(second)).toEqual([]);
+  expectNoViolation(await failuresOf(second));
   survivors.delete(second);
   await second.crash();
   await check(follower, group);
@@ -103,7 +103,7 @@ async function expectLeader(group: LocalGroup, expected: Sidecar): Promise<void>
   if (name !== expected.name) throw new Error(`${expected.name} did not keep the leadership; ${name} leads`);
 }
 
-describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
+describe("a sidecar at its limits", () => {
   it("serves the largest valid request, and rejects a larger one with a specific error", async () => {
     let round = 0;
     await acrossLeaderChanges(async (pod, group) => {
@@ -155,8 +155,7 @@ describe("a sidecar at its limits", { timeout: TIMEOUT_MS }, () => {
         const answers = (await Promise.all(shares)) as ShareResponse[];
         return answers.flatMap(({ locks }) => locks).length === MAX_LOCKS ? true : null;
       };
-      // With this lease, a new group's grace period alone takes 10 s.
-      await group.until(`${MAX_LOCKS} locks`, isFull, 60_000);
+      await group.until(`${MAX_LOCKS} locks`, isFull);
       tokens = await tokensOf(pod);
     };
     await acrossLeaderChanges(async (pod, group) => {

@@ -4,11 +4,16 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import type { Body } from "../maelstrom/network.ts";
+import { LEASE_MS } from "../support/process-test.ts";
+import { waitFor } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const NODE = fileURLToPath(new URL("../maelstrom/node.ts", import.meta.url));
 const NAMES = ["n1", "n2", "n3"];
+/** Maelstrom's error code for a request that has certainly had no effect. */
+const TEMPORARILY_UNAVAILABLE = 11;
 
 interface Line {
   readonly src: string;
@@ -41,7 +46,10 @@ function startNodes(): (dest: string, body: Body) => Promise<Line["body"]> {
     else nodes.get(dest)?.stdin?.write(`${JSON.stringify({ src, dest, body })}\n`);
   };
   for (const name of NAMES) {
-    const node = spawn(process.execPath, [NODE], { stdio: ["pipe", "pipe", "ignore"], env: { LEASE_MS: "1500" } });
+    const node = spawn(process.execPath, [NODE], {
+      stdio: ["pipe", "pipe", "ignore"],
+      env: { LEASE_MS: String(LEASE_MS) },
+    });
     onTestFinished(() => void node.kill("SIGKILL"));
     nodes.set(name, node);
     createInterface({ input: node.stdout }).on("line", (line) => carry(JSON.parse(line) as Line));
@@ -54,26 +62,32 @@ function startNodes(): (dest: string, body: Body) => Promise<Line["body"]> {
     });
 }
 
-it(
-  "a group of Maelstrom nodes has one leader, which serves the requests sent to any node",
-  { timeout: 60_000 },
-  async () => {
-    const request = startNodes();
-    for (const name of NAMES) {
-      expect(await request(name, { type: "init", node_id: name, node_ids: NAMES })).toMatchObject({ type: "init_ok" });
-    }
-    const settled = { timeout: 40_000, interval: 100 };
-    for (const [at, name] of NAMES.entries()) {
-      const write = { type: "write", key: 1, value: at };
-      await vi.waitFor(async () => expect(await request(name, write)).toMatchObject({ type: "write_ok" }), settled);
-    }
-    for (const name of NAMES) expect(await request(name, { type: "read", key: 1 })).toMatchObject({ value: 2 });
-    expect(await request("n1", { type: "cas", key: 1, from: 0, to: 7 })).toMatchObject({ type: "error", code: 22 });
-    expect(await request("n2", { type: "cas", key: 1, from: 2, to: 7 })).toMatchObject({ type: "cas_ok" });
-    expect(await request("n3", { type: "read", key: 1 })).toMatchObject({ type: "read_ok", value: 7 });
-    const ids = await Promise.all(NAMES.map(async (name) => (await request(name, { type: "generate" })).id));
-    // All IDs come from one tenure, so they share a token and differ in their sequence number.
-    expect(new Set(ids.map((id) => id?.split("-")[0])).size).toBe(1);
-    expect(new Set(ids).size).toBe(3);
-  },
-);
+it("a group of Maelstrom nodes has one leader, which serves the requests sent to any node", async () => {
+  const request = startNodes();
+  for (const name of NAMES) {
+    expect(await request(name, { type: "init", node_id: name, node_ids: NAMES })).toMatchObject({ type: "init_ok" });
+  }
+  // The node has no fence, so a write that timed out could land late. Only a write that was not sent is repeated.
+  for (const [at, name] of NAMES.entries()) {
+    const response = await waitFor(async () => {
+      const attempt = await request(name, { type: "write", key: 1, value: at });
+      expect(attempt.code).not.toBe(TEMPORARILY_UNAVAILABLE);
+      return attempt;
+    });
+    expect(response).toMatchObject({ type: "write_ok" });
+  }
+  const expectValue = async (name: string, expected: number): Promise<void> => {
+    const { type, value } = await request(name, { type: "read", key: 1 });
+    expect(type).toBe("read_ok");
+    assertSafety(() => expect(value, "the last acknowledged value").toBe(expected));
+  };
+  for (const name of NAMES) await expectValue(name, 2);
+  expect(await request("n1", { type: "cas", key: 1, from: 0, to: 7 })).toMatchObject({ type: "error", code: 22 });
+  expect(await request("n2", { type: "cas", key: 1, from: 2, to: 7 })).toMatchObject({ type: "cas_ok" });
+  await expectValue("n3", 7);
+  const ids = await Promise.all(NAMES.map(async (name) => (await request(name, { type: "generate" })).id));
+  expect(ids).not.toContain(undefined);
+  assertSafety(() => expect(new Set(ids).size).toBe(3));
+  // All IDs come from one tenure, so they share a token and differ in their sequence number.
+  expect(new Set(ids.map((id) => id?.split("-")[0])).size).toBe(1);
+});

@@ -14,7 +14,7 @@ import { missingCapabilities } from "../chaos/capabilities.ts";
 import type { Host } from "../chaos/network.ts";
 import { openNetworkSandbox } from "../chaos/sandbox.ts";
 import { run } from "../chaos/shell.ts";
-import { waitFor } from "../support/timeout.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 
 const PAGE = readFileSync(join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md"), "utf8");
 const NAMES = ["app-0", "app-1", "app-2"];
@@ -103,7 +103,7 @@ describe.skipIf(missing !== null)(
   () => {
     it.each(["Istio", "Linkerd"])("let a group form with the documented values for %s", async (mesh) => {
       const { members } = await startGroup(mesh, valuesFor(mesh).user);
-      await waitFor(async () => expect(await members()).toBe(NAMES.length), 60_000, 500);
+      await waitFor(async () => expect(await members()).toBe(NAMES.length), WAIT_TIMEOUT_MS, 500);
     });
 
     it("prevent a group from forming with the default user, whose connections are redirected", async () => {

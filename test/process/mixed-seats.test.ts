@@ -1,25 +1,23 @@
 /** Voter seats and locks-only pods beside 0.6.0, which knows neither. */
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { withLock } from "../../clients/typescript/src/index.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 
-let temporary: TemporaryDirectory;
 let previous: string;
 beforeAll(async () => {
-  temporary = await createTemporaryDirectory();
+  const temporary = await createTemporaryDirectory();
   previous = await unpackProgram("0.6.0", temporary.path);
+  return () => temporary.remove();
 });
-afterAll(() => temporary.remove());
 
 function createMixed(size: number, older: readonly string[], locksOnly: readonly string[] = []): Promise<LocalGroup> {
   return createGroup({
     size,
-    leaseDuration: "2s",
-    heartbeatInterval: "400ms",
     main: (name) => (older.includes(name) ? previous : MAIN),
     env: (name) => ({ TENURE_SIGTERM: "handover", ...(locksOnly.includes(name) && { TENURE_LOCKS_ONLY: "true" }) }),
   });
@@ -43,7 +41,7 @@ async function untilVoters(group: LocalGroup, pod: Sidecar, matches: (names: str
   });
 }
 
-it("a leader swaps an idle voter for a worker, although both run 0.6.0", { timeout: 120_000 }, async () => {
+it("a leader swaps an idle voter for a worker, although both run 0.6.0", async () => {
   const group = await createMixed(6, ["app-1", "app-2", "app-3", "app-4", "app-5"]);
   const leader = await group.startMember("app-0");
   const isLeader = startWorker(leader);
@@ -58,24 +56,20 @@ it("a leader swaps an idle voter for a worker, although both run 0.6.0", { timeo
   expect((await standby.cluster()).groupId).toBe(leader.log.find(({ event }) => event === "founded")?.["groupId"]);
 });
 
-it(
-  "a locks-only pod that a leader of 0.6.0 has promoted never leads, and is demoted later",
-  { timeout: 120_000 },
-  async () => {
-    const group = await createMixed(3, ["app-0"], ["app-1"]);
-    const older = await group.startMember("app-0");
-    await group.holder();
-    const job = await group.startMember("app-1");
-    await untilVoters(group, job, (names) => names.length === 2);
-    const url = `http://127.0.0.1:${job.ports.api}`;
-    expect(await withLock("migration", ({ token }) => token, { url })).toBeGreaterThan(0);
-    older.kill("SIGTERM");
-    await older.exited;
-    await untilVoters(group, job, (names) => names.join() === "app-1");
-    const worker = await group.startMember("app-2");
-    await untilVoters(group, worker, (names) => names.join() === "app-2");
-    await group.holder();
-    expect(await job.leader()).toMatchObject({ isLeader: false, reason: "locks-only" });
-    expect(job.log.filter(({ event }) => event === "holding")).toEqual([]);
-  },
-);
+it("a locks-only pod that a leader of 0.6.0 has promoted never leads, and is demoted later", async () => {
+  const group = await createMixed(3, ["app-0"], ["app-1"]);
+  const older = await group.startMember("app-0");
+  await group.holder();
+  const job = await group.startMember("app-1");
+  await untilVoters(group, job, (names) => names.length === 2);
+  const url = `http://127.0.0.1:${job.ports.api}`;
+  expect(await withLock("migration", ({ token }) => token, { url })).toBeGreaterThan(0);
+  older.kill("SIGTERM");
+  await older.exited;
+  await untilVoters(group, job, (names) => names.join() === "app-1");
+  const worker = await group.startMember("app-2");
+  await untilVoters(group, worker, (names) => names.join() === "app-2");
+  await group.holder();
+  assertSafety(() => expect(job.log.filter(({ event }) => event === "holding")).toEqual([]));
+  expect(await job.leader()).toMatchObject({ isLeader: false, reason: "locks-only" });
+});

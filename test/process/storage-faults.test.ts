@@ -8,13 +8,14 @@ import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { openDiskStorage } from "../../src/adapters/storage/disk-storage.ts";
 import type { StorageObserver, StoredState } from "../../src/ports/storage.ts";
 import { entryOfLength, BOOTSTRAPPED, hardState } from "../support/storage-sequences.ts";
 import { applyCall } from "../support/storage-model.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { NO_OBSERVER } from "../support/memory-storage.ts";
+import { assertSafety } from "../support/violation.ts";
 
 const CHILD = join(import.meta.dirname, "support", "storage-child.ts");
 interface Line {
@@ -24,14 +25,13 @@ interface Line {
   readonly message?: string;
 }
 
-let temporary: TemporaryDirectory;
 let directory: string;
 
 beforeEach(async () => {
-  temporary = await createTemporaryDirectory();
+  const temporary = await createTemporaryDirectory();
   directory = join(temporary.path, "data");
+  return () => temporary.remove();
 });
-afterEach(async () => temporary.remove());
 
 async function load(observer: StorageObserver = NO_OBSERVER): Promise<StoredState> {
   const storage = await openDiskStorage({ directory, observer });
@@ -66,6 +66,7 @@ async function underStrace(inject: string, appends: number): Promise<readonly Li
 describe("a data directory in use", () => {
   async function startHolder(): Promise<ChildProcessByStdio<Writable, Readable, null>> {
     const child = spawn(process.execPath, [CHILD, directory, "0"], { stdio: ["pipe", "pipe", "inherit"] });
+    onTestFinished(() => void child.kill("SIGKILL"));
     const [line] = (await once(createInterface({ input: child.stdout }), "line")) as [string];
     expect(JSON.parse(line)).toStrictEqual({ done: "load" });
     return child;
@@ -74,12 +75,11 @@ describe("a data directory in use", () => {
   it("cannot be opened by a second process until the first exits, even through SIGKILL", async () => {
     const holder = await startHolder();
     const gone = once(holder, "exit");
-    try {
-      await expect(load()).rejects.toMatchObject({ code: "storage_in_use" });
-    } finally {
-      holder.kill("SIGKILL");
-      await gone;
-    }
+    const outcome = await load().catch((error: unknown) => error);
+    assertSafety(() => expect(outcome).toBeInstanceOf(Error));
+    expect(outcome).toMatchObject({ code: "storage_in_use" });
+    holder.kill("SIGKILL");
+    await gone;
     expect((await load()).identity).not.toBeNull();
   });
 
@@ -96,13 +96,15 @@ describe("a failed sync", () => {
     const skipReason = missingStrace();
     context.skip(skipReason !== null, skipReason ?? "");
     const lines = await underStrace("fdatasync:error=EIO:when=3+", 9);
-    expect(lines).toMatchObject([
-      { done: "load" },
-      { done: "append 1" },
-      { done: "append 2" },
-      { failed: "append 3", code: "storage_sync_failed" },
-      { failed: "append 3 again", code: "storage_sync_failed" },
-    ]);
+    assertSafety(() =>
+      expect(lines).toMatchObject([
+        { done: "load" },
+        { done: "append 1" },
+        { done: "append 2" },
+        { failed: "append 3", code: "storage_sync_failed" },
+        { failed: "append 3 again", code: "storage_sync_failed" },
+      ]),
+    );
     expect(lines[3]?.message).toContain("EIO");
     // The third entry was written but not synced, so it may or may not survive. Here the page cache still has it.
     expect((await load()).entries).toHaveLength(3);
@@ -112,10 +114,12 @@ describe("a failed sync", () => {
     const skipReason = missingStrace();
     context.skip(skipReason !== null, skipReason ?? "");
     const lines = await underStrace("fdatasync:error=EIO:when=2", 9);
-    expect(lines.slice(2)).toMatchObject([
-      { failed: "append 2", code: "storage_sync_failed" },
-      { failed: "append 2 again", code: "storage_sync_failed" },
-    ]);
+    assertSafety(() =>
+      expect(lines.slice(2)).toMatchObject([
+        { failed: "append 2", code: "storage_sync_failed" },
+        { failed: "append 2 again", code: "storage_sync_failed" },
+      ]),
+    );
   });
 
   it.for([1, 2, 3, 4, 5])("fails the load if it is sync number %i during initialization", async (nth, context) => {
@@ -123,7 +127,7 @@ describe("a failed sync", () => {
     context.skip(skipReason !== null, skipReason ?? "");
     await mkdir(directory);
     const lines = await underStrace(`fsync:error=EIO:when=${nth}`, 1);
-    expect(lines).toMatchObject([{ failed: "load", code: "storage_sync_failed" }]);
+    assertSafety(() => expect(lines).toMatchObject([{ failed: "load", code: "storage_sync_failed" }]));
   });
 });
 
@@ -134,7 +138,7 @@ describe("a process that is killed during a sync", () => {
     const lines = await underStrace("fdatasync:signal=KILL:when=6", 20);
     expect(lines.at(-1)).toStrictEqual({ done: "append 5" });
     const found = (await load()).entries.length;
-    expect([5, 6]).toContain(found);
+    assertSafety(() => expect([5, 6]).toContain(found));
   });
 });
 
@@ -151,7 +155,7 @@ describe("a full disk", () => {
       execFileSync("mount", ["-o", "remount,size=1m", directory]);
       const cuts: number[] = [];
       const state = await load({ ...NO_OBSERVER, tornWriteTruncated: (bytes) => cuts.push(bytes) });
-      expect(state.entries).toHaveLength(acknowledged);
+      assertSafety(() => expect(state.entries).toHaveLength(acknowledged));
       expect(cuts).toHaveLength(1);
       expect(length % 4096).toBe(0);
     } finally {

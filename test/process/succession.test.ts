@@ -9,7 +9,6 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
 /** A long lease and heartbeat interval, so that a stall of the machine causes no change of leader. */
 const TIMING = { leaseDuration: "20s", heartbeatInterval: "2s" };
-const TIMEOUT_MS = 240_000;
 
 /** The applications of a group. Each polls under a client ID, and resigns when its sidecar drains. */
 class Applications {
@@ -41,7 +40,7 @@ class Applications {
       previousMs = contactMs;
       return replies >= 2 || null;
     };
-    await this.#group.until(`replies from ${name}`, hasReplied, 60_000);
+    await this.#group.until(`replies from ${name}`, hasReplied);
   }
 
   async stopPod(name: string): Promise<void> {
@@ -71,64 +70,56 @@ class Applications {
   }
 }
 
-it(
-  "moves leadership once in a rollout with surge of more pods than voters, and at most twice in one without",
-  async () => {
-    const group = await createGroup({ size: 12, ...TIMING });
-    const applications = new Applications(group);
-    const [old, fresh] = [group.names.slice(0, 6), group.names.slice(6)];
-    for (const name of old) await applications.startPod(name);
-    const first = await applications.leader();
-    const order = [first.name, ...old.filter((name) => name !== first.name)];
-    for (const at of [0, 2, 4]) {
-      await Promise.all(fresh.slice(at, at + 2).map((name) => applications.startPod(name)));
-      if (at === 0) await applications.untilReported(fresh[0] ?? "");
-      await Promise.all(order.slice(at, at + 2).map((name) => applications.stopPod(name)));
-    }
-    const second = await applications.leader();
-    expect([...applications.tenures.values()]).toHaveLength(2);
-    expect(fresh).toContain(second.name);
+it("moves leadership once in a rollout with surge of more pods than voters, and at most twice without", async () => {
+  const group = await createGroup({ size: 12, ...TIMING });
+  const applications = new Applications(group);
+  const [old, fresh] = [group.names.slice(0, 6), group.names.slice(6)];
+  for (const name of old) await applications.startPod(name);
+  const first = await applications.leader();
+  const order = [first.name, ...old.filter((name) => name !== first.name)];
+  for (const at of [0, 2, 4]) {
+    await Promise.all(fresh.slice(at, at + 2).map((name) => applications.startPod(name)));
+    if (at === 0) await applications.untilReported(fresh[0] ?? "");
+    await Promise.all(order.slice(at, at + 2).map((name) => applications.stopPod(name)));
+  }
+  const second = await applications.leader();
+  expect([...applications.tenures.values()]).toHaveLength(2);
+  expect(fresh).toContain(second.name);
 
-    // As in a StatefulSet whose leader is the first pod to be replaced.
-    for (const name of [second.name, ...fresh.filter((other) => other !== second.name)]) {
-      await applications.stopPod(name);
-      await applications.startPod(name);
-      if (name === second.name) await applications.untilReported(name);
-    }
-    await applications.leader();
-    expect([...applications.tenures.values()]).toHaveLength(4);
-  },
-  TIMEOUT_MS,
-);
+  // As in a StatefulSet whose leader is the first pod to be replaced.
+  for (const name of [second.name, ...fresh.filter((other) => other !== second.name)]) {
+    await applications.stopPod(name);
+    await applications.startPod(name);
+    if (name === second.name) await applications.untilReported(name);
+  }
+  await applications.leader();
+  expect([...applications.tenures.values()]).toHaveLength(4);
+});
 
-it(
-  "lets a priority that is set at run time take over, and hands over to a preferred pod of version 0.6.0",
-  async () => {
-    const directory = await createTemporaryDirectory();
-    onTestFinished(() => directory.remove());
-    const released = await unpackProgram("0.6.0", directory.path);
-    const settings = { TENURE_PRIORITY_TAKEOVER_DELAY: "1s", TENURE_HANDOVER_ON_API_LOSS: "true", TENURE_PRIORITY: "" };
-    const group = await createGroup({
-      size: 3,
-      leaseDuration: "20s",
-      heartbeatInterval: "500ms",
-      main: (name) => (name === "app-2" ? released : MAIN),
-      env: (name): Record<string, string> => (name === "app-2" ? { TENURE_PRIORITY: "9" } : settings),
-    });
-    const applications = new Applications(group);
-    const untilTenures = async (count: number): Promise<readonly string[]> => {
-      await group.until(`${count} tenures`, () => applications.tenures.size >= count || null, 60_000);
-      return [...applications.tenures.values()].map(({ name }) => name);
-    };
-    const first = await applications.startPod("app-0");
-    await untilTenures(1);
-    const second = await applications.startPod("app-1");
-    const response = await second.request("PUT", "/priority", { body: { priority: 5 } });
-    expect(JSON.parse(response.text)).toEqual({ priority: 5 });
-    expect(await untilTenures(2)).toEqual(["app-0", "app-1"]);
-    expect(await first.logged(({ event }) => event === "draining")).toMatchObject({ cause: "priority" });
-    await applications.startPod("app-2");
-    expect(await untilTenures(3)).toEqual(["app-0", "app-1", "app-2"]);
-  },
-  TIMEOUT_MS,
-);
+it("lets a priority that is set at run time take over, and hands over to a preferred pod of 0.6.0", async () => {
+  const directory = await createTemporaryDirectory();
+  onTestFinished(() => directory.remove());
+  const released = await unpackProgram("0.6.0", directory.path);
+  const settings = { TENURE_PRIORITY_TAKEOVER_DELAY: "1s", TENURE_HANDOVER_ON_API_LOSS: "true", TENURE_PRIORITY: "" };
+  const group = await createGroup({
+    size: 3,
+    leaseDuration: "20s",
+    heartbeatInterval: "500ms",
+    main: (name) => (name === "app-2" ? released : MAIN),
+    env: (name): Record<string, string> => (name === "app-2" ? { TENURE_PRIORITY: "9" } : settings),
+  });
+  const applications = new Applications(group);
+  const untilTenures = async (count: number): Promise<readonly string[]> => {
+    await group.until(`${count} tenures`, () => applications.tenures.size >= count || null);
+    return [...applications.tenures.values()].map(({ name }) => name);
+  };
+  const first = await applications.startPod("app-0");
+  await untilTenures(1);
+  const second = await applications.startPod("app-1");
+  const response = await second.request("PUT", "/priority", { body: { priority: 5 } });
+  expect(JSON.parse(response.text)).toEqual({ priority: 5 });
+  expect(await untilTenures(2)).toEqual(["app-0", "app-1"]);
+  expect(await first.logged(({ event }) => event === "draining")).toMatchObject({ cause: "priority" });
+  await applications.startPod("app-2");
+  expect(await untilTenures(3)).toEqual(["app-0", "app-1", "app-2"]);
+});

@@ -10,6 +10,7 @@ import { createGroup, runSidecar, startGroup } from "../support/process-test.ts"
 import { rawListener, RawPeer } from "../support/raw-peer.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
 
 const HOUR_MS = 3_600_000;
@@ -52,7 +53,7 @@ function connected(from: Sidecar, to: Sidecar): Promise<number | null> {
 
 describe("a group with mutual TLS", () => {
   it("rejects and counts invalid certificates, and keeps its leader", async () => {
-    const { group } = await securedGroup({ size: 3, leaseDuration: "2s" });
+    const { group } = await securedGroup({ size: 3 });
     const guard = await guardOf(group);
     const { holder } = guard;
     const past = { notBefore: new Date(Date.now() - 2 * HOUR_MS), notAfter: new Date(Date.now() - HOUR_MS) };
@@ -72,6 +73,7 @@ describe("a group with mutual TLS", () => {
       const intruder = RawPeer.dialTls(holder.ports.peers, { ca: ca.certPem, ...own });
       intruder.send(helloAs("app-1", holder.name));
       const refusal = await intruder.next();
+      assertSafety(() => expect(refusal?.["kind"], why).not.toBe("welcome"));
       expect(refusal).toMatchObject({ kind: "refusal", code: "peer_certificate" });
       expect(refusal?.["message"]).toMatch(new RegExp(why, "u"));
       await intruder.closed;
@@ -81,6 +83,8 @@ describe("a group with mutual TLS", () => {
     );
 
     const plain = RawPeer.dial(holder.ports.peers).send(helloAs("app-1", holder.name));
+    const reply = await plain.next();
+    assertSafety(() => expect(reply?.["kind"], "plaintext").not.toBe("welcome"));
     await plain.closed;
     await group.until("the plaintext connection to be counted", async () =>
       (await holder.faults("peer_protocol")) > 0 ? true : null,
@@ -90,7 +94,7 @@ describe("a group with mutual TLS", () => {
   });
 
   it("rejects a member whose certificate is from another CA until the certificate is replaced", async () => {
-    const { group, tlsDir } = await securedGroup({ size: 3, leaseDuration: "2s" });
+    const { group, tlsDir } = await securedGroup({ size: 3 });
     const guard = await guardOf(group);
     const [rejected] = group.othersThan(guard.holder);
     if (rejected === undefined) throw new Error("expected three members");
@@ -102,8 +106,12 @@ describe("a group with mutual TLS", () => {
         (await other.faults("peer_certificate")) > 0 ? true : null,
       );
     }
-    expect(await connected(guard.holder, wrong)).toBe(0);
-    expect((await wrong.leader()).reason).not.toBe("follower");
+    const [connections, { reason }] = [await connected(guard.holder, wrong), await wrong.leader()];
+    assertSafety(() => {
+      expect(connections).not.toBe(1);
+      expect(reason).not.toBe("follower");
+    });
+    expect(connections).toBe(0);
     expect((await guard.holder.leader()).isLeader).toBe(true);
 
     await writeTlsDir(tlsDir(rejected.name), ca, await leafOf(rejected.name));
@@ -114,7 +122,7 @@ describe("a group with mutual TLS", () => {
   });
 
   it("reloads renewed certificates without losing the tenure", async () => {
-    const { group, tlsDir } = await securedGroup({ size: 3, leaseDuration: "2s" });
+    const { group, tlsDir } = await securedGroup({ size: 3 });
     const guard = await guardOf(group);
     const [follower] = group.othersThan(guard.holder);
     if (follower === undefined) throw new Error("expected three members");
@@ -158,7 +166,6 @@ describe("a group with mutual TLS", () => {
     for (const name of ["app-0", "app-1", "app-2"]) await mount(name, old, old);
     const group = await startGroup({
       size: 3,
-      leaseDuration: "2s",
       secure: true,
       env: (name) => ({ TENURE_TLS_DIR: tlsDir(name) }),
     });
@@ -175,7 +182,7 @@ describe("a group with mutual TLS", () => {
       });
       const response = await caller.send(helloAs("app-7", member.name)).next();
       caller.socket.destroy();
-      return response !== null && response["code"] !== "peer_certificate";
+      return response?.["kind"] === "welcome";
     };
     // Update one pod before the others, because kubelets sync Secrets independently.
     const spread = async (write: (name: string) => Promise<void>, has: (member: Sidecar) => Promise<boolean>) => {
@@ -187,7 +194,8 @@ describe("a group with mutual TLS", () => {
       }
     };
     expect(await isAdmitted(guard.holder, old)).toBe(true);
-    expect(await isAdmitted(guard.holder, fresh)).toBe(false);
+    const isAdmittedEarly = await isAdmitted(guard.holder, fresh);
+    assertSafety(() => expect(isAdmittedEarly, "a certificate from a CA that is not trusted yet").toBe(false));
     await spread(
       (name) => mount(name, old, fresh, old),
       (member) => isAdmitted(member, fresh),

@@ -3,15 +3,16 @@ import { connect as connectTcp } from "node:net";
 import { connect, createServer } from "node:tls";
 import type { TLSSocket } from "node:tls";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { aroundAll, describe, expect, it, onTestFinished } from "vitest";
 import { MAX_DNS_RECORDS } from "../../src/base/limits.ts";
 import { costlyChain } from "../support/costly-chain.ts";
-import { LocalGroup, SERVICE } from "../support/local-group.ts";
+import { type LocalGroup, SERVICE } from "../support/local-group.ts";
 import { sendRequest } from "../support/http.ts";
+import { withGroup } from "../support/process-test.ts";
 import { UNCACHED } from "../support/sidecar.ts";
 import { startFlood } from "./support/flood.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
-import { expectWithin } from "../support/timeout.ts";
+import { expectWithin, HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const MIB = 2 ** 20;
 /** The chart's memory limit for the container. */
@@ -29,17 +30,12 @@ const CHAINS = [70, 5] as const;
 
 let group: LocalGroup;
 
-beforeAll(async () => {
-  group = await LocalGroup.start({
-    size: 3,
-    leaseDuration: "2s",
-    heartbeatInterval: "200ms",
-    secure: true,
-    env: UNCACHED,
-  });
-});
-
-afterAll(() => group.stop());
+aroundAll((runSuite) =>
+  withGroup({ size: 3, secure: true, env: UNCACHED }, (started) => {
+    group = started;
+    return runSuite();
+  }),
+);
 
 async function guardOf(): Promise<TenureGuard> {
   const guard = await TenureGuard.of(group);
@@ -52,6 +48,7 @@ describe("a certificate chain that is expensive to validate does not cost the le
     const guard = await guardOf();
     const { peers } = guard.holder.ports;
     const done = new AbortController();
+    onTestFinished(() => done.abort());
     const intruders = Array.from({ length: 20 }, async (_, at) => {
       const { certPem: cert, keyPem: key } = costlyChain(length);
       while (!done.signal.aborted) {
@@ -123,7 +120,7 @@ describe("a combined attack by unauthenticated clients and a malicious DNS serve
       expectWithin("the slowest probe", worst.probeMs, PROBE_TIMEOUT_MS);
       if (SECONDS !== undefined) console.log(worst);
     },
-    FLOOD_MS + 60_000,
+    FLOOD_MS + HANG_TIMEOUT_MS,
   );
 });
 

@@ -43,6 +43,8 @@ function polling(sidecar: Sidecar): { readonly seen: readonly Leader[]; readonly
       await delay(POLL_MS);
     }
   })();
+  // If the test fails first, the polls end with an error when the sidecar is stopped.
+  done.catch(() => undefined);
   return {
     seen,
     stop: () => {
@@ -79,8 +81,7 @@ describe("a watcher on a follower that another client polls", () => {
     const { index } = await standby.leader();
     const responded = standby.request("GET", `/leader?index=${index}&wait=5m`);
     const poller = polling(standby);
-    await Promise.all([holder.crash(), other.crash()]);
-    const { text } = await responded;
+    const [{ text }] = await Promise.all([responded, holder.crash(), other.crash()]);
     await poller.stop();
     expect((JSON.parse(text) as Leader).index).toBeGreaterThan(index);
   });
