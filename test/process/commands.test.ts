@@ -5,11 +5,18 @@ import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { runMain } from "./support/command.ts";
+import type { HolderJournal } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
-import { journalOf, startGroup } from "../support/process-test.ts";
+import {
+  expectAfterDeadline,
+  expectHigherToken,
+  HEARTBEAT_MS,
+  journalOf,
+  LEASE_MS,
+  startGroup,
+} from "../support/process-test.ts";
 import { type Leader, MAIN, type Sidecar } from "../support/sidecar.ts";
-import { expectNoViolation } from "../support/violation.ts";
 
 /** Built only if Go is installed. */
 const TENURE = join(dirname(MAIN), "tenure");
@@ -29,6 +36,13 @@ async function holderAndOther(group: LocalGroup): Promise<{ holder: Sidecar; oth
   const [other] = others.map(({ name }) => group.member(name));
   if (other === undefined) throw new Error("expected a group of at least two pods");
   return { holder, other, last: await holder.leader() };
+}
+
+/** Confirms that the application of this tenure has stopped. */
+async function confirm(journal: HolderJournal, holder: Sidecar, token: number | null): Promise<void> {
+  expect(token, "the token of the draining tenure").not.toBeNull();
+  journal.confirmed(token);
+  expect((await holder.request("POST", "/resign", { body: { token } })).status).toBe(200);
 }
 
 describe("status", () => {
@@ -98,35 +112,35 @@ describe("transfer", () => {
     // The application takes longer than a lease to stop, and no other pod may lead meanwhile.
     const before = await holder.metric("tenure_lease_renewals_total");
     await group.until("repeated lease renewals", async () => {
-      for (const response of await group.leaderResponses())
-        expect(response).toMatchObject({ isLeader: false, name: holder.name });
-      return ((await holder.metric("tenure_lease_renewals_total")) ?? 0) > (before ?? 0) + 15 ? true : null;
+      const responses = await group.leaderResponses();
+      for (const response of responses.filter(({ isLeader }) => isLeader)) expectAfterDeadline(response, last);
+      for (const response of responses) expect(response).toMatchObject({ isLeader: false, name: holder.name });
+      const renewals = (await holder.metric("tenure_lease_renewals_total")) ?? 0;
+      return renewals > (before ?? 0) + LEASE_MS / HEARTBEAT_MS ? true : null;
     });
     // `status` shows that a handover is in progress.
     expect((await runMain(["status"], addressOf(holder))).stdout).toContain("this pod is draining");
 
     // The application names no successor, so the command's target applies.
-    expect((await holder.request("POST", "/resign")).status).toBe(200);
+    await confirm(journal, holder, last.token);
     const { status, stdout } = await command;
     const next = await (await group.untilAgreed(holder.name)).leader();
     expect(next.self).toBe(other.name);
     expect(stdout).toBe(`${holder.name} released the lock; ${other.name} holds it now\n`);
     expect(status).toBe(0);
-    expect(next.token).toBeGreaterThan(last.token ?? Number.NaN);
+    expectHigherToken(next.token, last.token);
     expect(JSON.parse((await holder.request("GET", "/eligibility")).text)).toEqual({ eligible: true });
     await journal.tenure(next.token);
-    expectNoViolation(journal.violations());
 
     // Transfer back, to verify that the first pod really is eligible.
     const back = runMain(["transfer", "--to", holder.name], addressOf(other));
     await other.logged(({ event }) => event === "draining");
-    journal.confirmed(next.token);
-    expect((await other.request("POST", "/resign")).status).toBe(200);
+    await confirm(journal, other, next.token);
     expect((await back).stdout).toContain(`; ${holder.name} holds it now\n`);
   });
 
   it("waits for the drain timeout and the last issued deadline if the application never confirms", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: "100ms" } });
+    const group = await startGroup({ size: 3, env: { TENURE_DRAIN_TIMEOUT: "100ms" } });
     const journal = journalOf(group);
     const { holder } = await holderAndOther(group);
     const { status, stdout } = await runMain(["transfer"], addressOf(holder));
@@ -134,7 +148,6 @@ describe("transfer", () => {
     const next = await group.untilAgreed(holder.name);
     const { token } = await next.leader();
     await journal.tenure(token);
-    expectNoViolation(journal.violations());
   });
 
   it("moves leadership when it runs in another pod", async () => {
@@ -176,10 +189,9 @@ describe("transfer", () => {
         members: { name: string; lastContactMs: number | null }[];
       };
       const contactMs = cluster.members.find(({ name }) => name === other.name)?.lastContactMs ?? 0;
-      return contactMs > 1_000 ? true : null;
+      return contactMs > LEASE_MS ? true : null;
     });
-    journal.confirmed(token);
-    expect((await holder.request("POST", "/resign")).status).toBe(200);
+    await confirm(journal, holder, token);
     expect((await command).stdout).toContain(`; ${third?.name} holds it now\n`);
     // The successor must have seen a release, which distinguishes a handover from an election.
     const seen = await third?.logged((line) => line.event === "tenureSeen" && line["holder"] === third.name);
@@ -196,6 +208,16 @@ describe("resign", () => {
     expect(status).toBe(0);
     expect((await group.untilAgreed()).name).toBe(other.name);
     expect(holder.log.some(({ event }) => event === "draining")).toBe(false);
+  });
+
+  it("is followed by a new tenure with a higher token in a single pod", async () => {
+    const group = await startGroup({ size: 1 });
+    const holder = await group.untilAgreed();
+    const { token, index } = await holder.leader();
+    expect((await runMain(["resign"], addressOf(holder))).status).toBe(0);
+    const again = await (await group.untilAgreed()).leader();
+    expectHigherToken(again.token, token);
+    expect(again.index).toBeGreaterThan(index);
   });
 
   it("confirms a drain after SIGTERM, even though the sidecar then exits", async () => {
@@ -222,6 +244,7 @@ describe("dist/main.js", () => {
 
   it("exits with 2 for an unknown command, and with 1 if no sidecar is reachable", async () => {
     expect(await runMain(["transfre"])).toMatchObject({ status: 2, stdout: "" });
-    expect(await runMain(["status"], { TENURE_HTTP_PORT: "1" })).toMatchObject({ status: 1, stdout: "" });
+    const env = { TENURE_HTTP_PORT: String(await reserveDeadPort()) };
+    expect(await runMain(["status"], env)).toMatchObject({ status: 1, stdout: "" });
   });
 });

@@ -14,7 +14,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import type { ErrorCode } from "../../src/base/errors.ts";
 import { type KubernetesServer, startKubernetesServer } from "../support/kubernetes-server.ts";
 import { SERVICE } from "../support/local-group.ts";
-import { createGroup, runSidecar, startGroup } from "../support/process-test.ts";
+import { createGroup, runSidecar, startGroup, tokenOf } from "../support/process-test.ts";
 import { serviceAccountEnv } from "../support/service-account.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 
@@ -114,6 +114,15 @@ describe("the API responds with", () => {
     const sidecar = await (await startGroup({ size: 1 })).holder();
     const response = await sidecar.request("POST", "/jobs/forget", { body: { name: "report" } });
     expect([response.status, JSON.parse(response.text)]).toMatchObject([404, { error: { code: "job_not_found" } }]);
+  });
+
+  it("not_holder for a resignation in a follower, which leaves the holder unaffected", async () => {
+    const group = await startGroup({ size: 2 });
+    const holder = await group.untilAgreed();
+    const token = await tokenOf(holder);
+    const response = await group.member(holder.name === "app-0" ? "app-1" : "app-0").request("POST", "/resign");
+    expect([response.status, JSON.parse(response.text)]).toMatchObject([409, { error: { code: "not_holder" } }]);
+    expect(await tokenOf(holder)).toBe(token);
   });
 
   it("pod_unavailable for an operator's request to a pod without a group", async () => {

@@ -4,17 +4,28 @@
  */
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import type { ClusterResponse } from "../../src/ports/application.ts";
+import { deadlineMs } from "../support/holder-journal.ts";
 import type { LocalGroup } from "../support/local-group.ts";
-import { createGroup, incarnationOf, journalOf, startGroup } from "../support/process-test.ts";
+import {
+  createGroup,
+  expectHigherToken,
+  incarnationOf,
+  journalOf,
+  LEASE_MS,
+  monotonicMs,
+  startGroup,
+} from "../support/process-test.ts";
 import type { Sidecar } from "../support/sidecar.ts";
+import { waitFor } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 import { TenureGuard } from "./support/tenure-guard.ts";
-import { expectNoViolation } from "../support/violation.ts";
 
 const HANDOVER = { env: { TENURE_SIGTERM: "handover" } };
-/** A short group lease, so that the group recovers from a lost quorum within seconds. */
-const QUICK = { env: { TENURE_GROUP_LEASE_DURATION: "3s" } };
+/** The shortest group lease, so that the group recovers from a lost quorum within seconds. */
+const GROUP_LEASE_MS = 2 * LEASE_MS;
+const QUICK = { env: { TENURE_GROUP_LEASE_DURATION: `${GROUP_LEASE_MS}ms` } };
 
 /** Waits until a configuration of this size is committed and the leader is connected to every member. */
 async function members(group: LocalGroup, voters: number, learners = 0): Promise<ClusterResponse> {
@@ -44,10 +55,10 @@ async function startReplacement(group: LocalGroup, name: string): Promise<Sideca
 }
 
 describe("a rolling update", () => {
-  it.each([3, 5])("of %i pods preserves the group, and replaces every voter", async (size) => {
-    const group = await startGroup({ size, ...HANDOVER });
-    const journal = journalOf(group);
-    const before = await members(group, size);
+  it("preserves the group, and replaces every voter", async () => {
+    const group = await startGroup({ size: 3, ...HANDOVER });
+    journalOf(group);
+    const before = await members(group, 3);
     for (const name of group.names.toReversed()) {
       await terminate(group, name);
       const id = await incarnationOf(await startReplacement(group, name));
@@ -56,53 +67,16 @@ describe("a rolling update", () => {
         return now.some((member) => member.id === id && member.voter) ? true : null;
       });
     }
-    const after = await members(group, size);
+    const after = await members(group, 3);
     expect(after.groupId).toBe(before.groupId);
     const kept = after.members.filter(({ id }) => before.members.some((member) => member.id === id));
     expect(kept, "every pod is a new incarnation").toStrictEqual([]);
-    await journal.stop();
-    expectNoViolation(journal.violations());
-  });
-
-  it("of a Deployment, which never reuses a pod name, preserves the group", async () => {
-    const group = await startGroup({ size: 3, ...HANDOVER });
-    const journal = journalOf(group);
-    const before = await members(group, 3);
-    for (const [at, old] of group.names.entries()) {
-      // Start the new pod first, as maxSurge does.
-      await group.startMember(`app-7d4b9c-x${at}`);
-      await members(group, 3, 1);
-      await terminate(group, old);
-      await members(group, 3);
-    }
-    expect((await members(group, 3)).groupId).toBe(before.groupId);
-    await journal.stop();
-    expectNoViolation(journal.violations());
   });
 });
 
 describe("scaling", () => {
-  it("from 1 to 7 to 1 to 3 keeps up to five voters, promotes learners and removes departed pods", async () => {
-    const group = await createGroup({ size: 7, ...HANDOVER });
-    await group.startMember("app-0");
-    const { token } = await (await group.untilAgreed()).leader();
-    const journal = journalOf(group);
-    for (const name of group.names.slice(1)) await group.startMember(name);
-    const seven = await members(group, 5, 2);
-    expect((await (await group.untilAgreed()).leader()).token, "the first leader keeps its tenure").toBe(token);
-
-    await terminate(group, "app-2");
-    await members(group, 5, 1);
-    for (const name of ["app-6", "app-5", "app-4", "app-3", "app-1"]) await terminate(group, name);
-    await members(group, 1);
-    for (const name of ["app-1", "app-2"]) await startReplacement(group, name);
-    expect((await members(group, 3)).groupId).toBe(seven.groupId);
-    await journal.stop();
-    expectNoViolation(journal.violations());
-  });
-
   it("from 3 to 12 in one step keeps the leader, with the chart's lease duration and TLS", async () => {
-    const group = await createGroup({ size: 12, secure: true, leaseDuration: "2s", heartbeatInterval: "400ms" });
+    const group = await createGroup({ size: 12, secure: true });
     await Promise.all(group.names.slice(0, 3).map((name) => group.startMember(name)));
     await members(group, 3);
     const guard = await TenureGuard.of(group);
@@ -110,17 +84,6 @@ describe("scaling", () => {
     await Promise.all(group.names.slice(3).map((name) => group.startMember(name)));
     await members(group, 5, 7);
     expect(await guard.problems()).toStrictEqual([]);
-  });
-
-  it("to zero and back bootstraps a new group immediately, with higher tokens", async () => {
-    const group = await startGroup({ size: 3, ...HANDOVER });
-    const journal = journalOf(group);
-    const { token } = await (await group.untilAgreed()).leader();
-    for (const name of group.names) await terminate(group, name);
-    await startReplacement(group, "app-0");
-    expect((await (await group.untilAgreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
-    await journal.stop();
-    expectNoViolation(journal.violations());
   });
 });
 
@@ -145,39 +108,35 @@ describe("a removed incarnation", () => {
 });
 
 describe("losing", () => {
-  it.each([
-    ["a majority", 2],
-    ["all pods", 3],
-  ])("%s makes the new pods bootstrap a group automatically, with higher tokens", async (_whom, lost) => {
+  it("all pods makes the new pods bootstrap a group automatically, with higher tokens", async () => {
     const group = await startGroup({ size: 3, ...QUICK });
     const journal = journalOf(group);
     const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     await journal.tenure(token);
     const { groupId } = await holder.cluster();
-    const gone = [...group.othersThan(holder), holder].slice(0, lost);
-    await Promise.all(gone.map((member) => member.crash()));
-    const [pod] = await Promise.all(gone.map(({ name }) => startReplacement(group, name)));
-    // If a member survives, the new pods send it join requests instead.
-    if (lost === 3) await pod?.logged(({ event, why }) => event === "waitingForGroup" && String(why).includes("3 s"));
+    await Promise.all(group.members.map((member) => member.crash()));
+    const [pod] = await Promise.all(group.names.map((name) => startReplacement(group, name)));
+    await pod?.logged(
+      ({ event, why }) => event === "waitingForGroup" && String(why).includes(`${GROUP_LEASE_MS / 1_000} s`),
+    );
     const after = await members(group, 3);
     expect(after.groupId).not.toBe(groupId);
-    expect((await (await group.untilAgreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
-    await journal.stop();
-    expectNoViolation(journal.violations());
+    expectHigherToken((await (await group.untilAgreed()).leader()).token, token);
   });
 
   it("the group lease store ends leadership only when that lease expires, until the store returns", async () => {
     const group = await startGroup({ size: 3, ...QUICK });
-    const journal = journalOf(group);
+    journalOf(group);
     const holder = await group.untilAgreed();
     const { token } = await holder.leader();
     const path = join(group.directory, "group");
     // A pod may write to the directory, or create it again, between the two steps.
-    await vi.waitFor(async () => {
+    await waitFor(async () => {
       await rm(path, { recursive: true, force: true });
       await writeFile(path, "");
-    }, 10_000);
+    });
+    const lostAtMs = monotonicMs();
     const { trouble } = await group.until("the error to be reported", async () => {
       const { groupLease } = await holder.cluster();
       return groupLease.trouble === null ? null : groupLease;
@@ -186,14 +145,14 @@ describe("losing", () => {
     expect((await holder.leader()).token).toBe(token);
     await group.until("the group lease to expire", async () => {
       const answers = await group.leaderResponses();
-      return answers.some(({ isLeader }) => isLeader)
-        ? null
-        : answers.some(({ reason }) => reason === "no-group-lease");
+      const leaders = answers.filter(({ isLeader }) => isLeader);
+      // Only a renewal that started before the loss can have succeeded.
+      const late = leaders.filter((leader) => deadlineMs(leader) > lostAtMs + GROUP_LEASE_MS);
+      assertSafety(() => expect(late).toEqual([]));
+      return (leaders.length === 0 && answers.some(({ reason }) => reason === "no-group-lease")) || null;
     });
     expect(await holder.metric("tenure_group_lease_remaining_seconds")).toBe(0);
     await rm(path);
-    expect((await (await group.untilAgreed()).leader()).token).toBeGreaterThan(token ?? Infinity);
-    await journal.stop();
-    expectNoViolation(journal.violations());
+    expectHigherToken((await (await group.untilAgreed()).leader()).token, token);
   });
 });

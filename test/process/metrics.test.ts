@@ -46,8 +46,8 @@ function get(samples: Samples, name: string): number {
   return value;
 }
 
-async function connectedGroup(settings: { readonly leaseDuration?: string } = {}): Promise<LocalGroup> {
-  const group = await startGroup({ size: 3, ...settings });
+async function connectedGroup(): Promise<LocalGroup> {
+  const group = await startGroup({ size: 3 });
   await group.until("all pods to be connected to each other", async () => {
     const all = await Promise.all(group.members.map(scrape));
     const pulses = all.map((samples) =>
@@ -60,7 +60,7 @@ async function connectedGroup(settings: { readonly leaseDuration?: string } = {}
 
 describe("metrics", () => {
   it("are all exported with their types, and agree with /leader", async () => {
-    const group = await connectedGroup({ leaseDuration: "2s" });
+    const group = await connectedGroup();
     const holder = await group.untilAgreed();
     const { text, headers } = await holder.ops("/metrics");
     expect(headers["content-type"]).toMatch(/^text\/plain; version=0\.0\.4/u);
@@ -98,7 +98,7 @@ describe("metrics", () => {
   });
 
   it("distinguish a failover from a handover, and record the duration of each", async () => {
-    const group = await connectedGroup({ leaseDuration: "2s" });
+    const group = await connectedGroup();
     const first = await group.untilAgreed();
     await first.crash();
     const second = await group.untilAgreed();
@@ -127,7 +127,7 @@ describe("metrics", () => {
   });
 
   it("export the inputs of the alerts: settings, connected voters, timestamps and clocks", async () => {
-    const group = await startGroup({ size: 3, secure: true, leaseDuration: "2s", env: { TENURE_CLOCK_DRIFT: "0.2" } });
+    const group = await startGroup({ size: 3, secure: true, env: { TENURE_CLOCK_DRIFT: "0.2" } });
     const holder = await group.untilAgreed();
     const [standby, other] = group.othersThan(holder);
     if (standby === undefined || other === undefined) throw new Error("expected three members");
@@ -156,6 +156,15 @@ describe("metrics", () => {
     // Check only that the clock advances in seconds. Measuring its rate would take many scrapes.
     expect((second ?? 0) - (first ?? 0)).toBeGreaterThan(0);
     expect((second ?? 0) - (first ?? 0)).toBeLessThanOrEqual((secondAt - firstAt) / 1_000);
+  });
+
+  it("report a silent application, although the sidecar watches its own tenure for the leader Service", async () => {
+    const env = { TENURE_APPLICATION_TIMEOUT: "2s", TENURE_LEADER_SERVICE: "app-leader" };
+    const holder = (await startGroup({ size: 1, env })).member("app-0");
+    await expect.poll(() => holder.metric("tenure_application_silent_seconds")).toBeGreaterThan(2);
+    expect((await holder.cluster()).trouble).toMatch(
+      /^this pod's application has not requested the lock for \d+ s\. Is it running\? This pod keeps/u,
+    );
   });
 
   it("report a pause even if it caused a scrape to time out", async () => {
@@ -232,7 +241,7 @@ describe("the log", () => {
   });
 
   it("collapses repeated faults into a few lines", async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s" });
+    const group = await startGroup({ size: 3 });
     const holder = await group.untilAgreed();
     const isFault = ({ event }: LogLine): boolean => event === "fault";
     const before = holder.log.filter(isFault).length;

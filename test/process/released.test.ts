@@ -5,20 +5,21 @@
  */
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { FileGroupLease } from "../../src/adapters/group-lease-store/file.ts";
 import { openDiskStorage } from "../../src/adapters/storage/disk-storage.ts";
+import type { LockResponse, ShareResponse } from "../../src/features/locks/api.ts";
 import { VERSIONS } from "../compat/released/support/versions.ts";
 import type { HolderJournal } from "../support/holder-journal.ts";
 import { issue, makeCa, writeTlsDir } from "../support/ca.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";
-import { createGroup, incarnationOf, journalOf } from "../support/process-test.ts";
+import { createGroup, expectHigherToken, incarnationOf, journalOf, tokenOf } from "../support/process-test.ts";
 import { NO_OBSERVER } from "../support/memory-storage.ts";
 import { copyDirectory, type Released, unpackProgram } from "../support/released.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { hardState, IDENTITY, snapshotAt } from "../support/storage-sequences.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { expectNoViolation } from "../support/violation.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
 
 type Version = Released | "current";
@@ -30,13 +31,12 @@ const SECOND = "0.1.0-dfe0d0e";
 const LATER = ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const;
 const ALL: readonly Released[] = [FIRST, SECOND, ...LATER];
 
-let temporary: TemporaryDirectory;
 const programs = new Map<Version, string>();
 beforeAll(async () => {
-  temporary = await createTemporaryDirectory();
+  const temporary = await createTemporaryDirectory();
   for (const version of ALL) programs.set(version, await unpackProgram(version, temporary.path));
+  return () => temporary.remove();
 });
-afterAll(() => temporary.remove());
 
 /** A StatefulSet of three pods. */
 class Pods {
@@ -86,9 +86,12 @@ class Pods {
   }
 
   async replace(name: string, version: Version): Promise<void> {
-    // The first version treated SIGTERM as confirmation that the application had stopped.
-    if (this.#versions.get(name) === FIRST) this.journal.confirmed((await this.group.member(name).leader()).token);
     await this.terminate(name);
+    // The first version treated SIGTERM as confirmation that the application had stopped.
+    if (this.#versions.get(name) === FIRST) {
+      const last = this.group.member(name).log.findLast(({ event }) => event === "holding");
+      if (last !== undefined) this.journal.confirmed(Number(last["token"]));
+    }
     await this.group.emptyDirectory(name);
     await this.start(name, version);
     await this.ready(name);
@@ -100,12 +103,7 @@ class Pods {
 
   /** Waits for a leader and returns its token. */
   async token(): Promise<number> {
-    return (await (await this.group.holder()).leader()).token ?? expect.fail("a holder has a token");
-  }
-
-  async check(): Promise<void> {
-    await this.journal.stop();
-    expectNoViolation(this.journal.violations());
+    return tokenOf(await this.group.holder());
   }
 }
 
@@ -113,10 +111,7 @@ it("covers every recorded release", () => {
   expect(ALL).toEqual(VERSIONS);
 });
 
-/** Two rollouts for each release take over half a minute, and longer on a busy machine. */
-const ROLLS_MS = 300_000;
-
-it("rolling updates to and from each release since dfe0d0e preserve the group", { timeout: ROLLS_MS }, async () => {
+it("rolling updates to and from each release since dfe0d0e preserve the group", async () => {
   const pods = await Pods.create();
   await pods.startAll("current");
   const { groupId } = await (await pods.group.holder()).cluster();
@@ -125,11 +120,10 @@ it("rolling updates to and from each release since dfe0d0e preserve the group", 
     .toReversed()
     .flatMap<Version>((each) => [each, "current"])) {
     await pods.roll(version);
-    expect(await pods.token()).toBeGreaterThan(token);
+    expectHigherToken(await pods.token(), token);
     token = await pods.token();
   }
   expect((await (await pods.group.holder()).cluster()).groupId).toBe(groupId);
-  await pods.check();
 });
 
 describe("pods of dfe0d0e", () => {
@@ -152,9 +146,9 @@ describe("pods of dfe0d0e", () => {
       await pods.group.member(name).crash();
       await pods.start(name, version);
       await pods.group.untilAgreed();
-      expect(await pods.token()).toBeGreaterThanOrEqual(token);
+      const later = await pods.token();
+      assertSafety(() => expect(later).toBeGreaterThanOrEqual(token));
     }
-    await pods.check();
   });
 
   it("keep their data and identity through an in-place upgrade and downgrade", async () => {
@@ -169,7 +163,6 @@ describe("pods of dfe0d0e", () => {
         await pods.group.untilAgreed();
       }
     }
-    await pods.check();
   });
 });
 
@@ -186,7 +179,6 @@ it("a pod that is rolled back in place to 0.5.0 joins as a new member, because i
   await pods.ready("app-2");
   await pods.group.untilAgreed();
   expect(await incarnationOf(pods.group.member("app-2"))).not.toBe(before);
-  await pods.check();
 });
 
 describe.each(LATER)("a pod of %s", (version) => {
@@ -204,6 +196,55 @@ describe.each(LATER)("a pod of %s", (version) => {
   });
 });
 
+it("a group with pods of 0.2.0 grants no named locks until a majority supports them", async () => {
+  const pods = await Pods.create();
+  await Promise.all(pods.group.names.map((name) => pods.start(name, name === "app-0" ? "current" : "0.2.0")));
+  await pods.group.untilFormed();
+  const untilReason = (expected: string): Promise<true> =>
+    pods.group.until(`the reason ${expected}`, async () => {
+      const { text } = await pods.group.member("app-0").request("PUT", "/locks/report/leader?client=a");
+      return (JSON.parse(text) as LockResponse).reason === expected || null;
+    });
+  await untilReason("old-version");
+  for (const name of ["app-2", "app-1"]) {
+    await pods.terminate(name);
+    await pods.start(name, "current");
+    await pods.group.untilFormed();
+  }
+  await untilReason("holder");
+});
+
+it("under a leader of 0.3.0, an existing process keeps its share and a new process gets old-version", async () => {
+  const main = (name: string): string => programs.get(name === "app-0" ? "current" : "0.3.0") ?? MAIN;
+  const group = await createGroup({ size: 3, leaseDuration: "3s", main });
+  const target = await group.startMember("app-0");
+  await Promise.all(["app-1", "app-2"].map((name) => group.startMember(name)));
+  await group.untilFormed();
+  const share = async (client: string): Promise<ShareResponse> => {
+    const { text } = await target.request("PUT", `/shares/orders?client=${client}`, { body: { of: 64 } });
+    return JSON.parse(text) as ShareResponse;
+  };
+  const lead = (name: string): Promise<true> =>
+    group.until(`${name} to lead`, async () => {
+      const leader = await group.untilAgreed();
+      if (leader.name === name) return true;
+      await leader.request("POST", "/resign", { body: { to: name } });
+      return null;
+    });
+  await lead("app-0");
+  const { locks } = await group.until("the process to hold all partitions", async () => {
+    const response = await share("a");
+    return response.locks.length === 64 ? response : null;
+  });
+  await lead("app-1");
+  const endMs = performance.now() + 8_000;
+  await group.until("the grants of the previous leader to have expired", async () => {
+    expect((await share("a")).locks).toEqual(locks);
+    return performance.now() > endMs || null;
+  });
+  expect(await share("b")).toMatchObject({ locks: [], reason: "old-version" });
+});
+
 describe("pods of cf04f66", () => {
   it("are replaced despite their incompatible protocol, even if the current version ran before", async () => {
     const pods = await Pods.create();
@@ -215,7 +256,7 @@ describe("pods of cf04f66", () => {
 
     await pods.startAll(FIRST);
     const old = await pods.token();
-    expect(old).toBeGreaterThan(first);
+    expectHigherToken(old, first);
     // Start the upgrade and roll it back halfway.
     for (const version of ["current", FIRST] as const) await pods.replace("app-2", version);
     for (const name of ["app-2", "app-1"]) {
@@ -227,10 +268,9 @@ describe("pods of cf04f66", () => {
     const endedMs = performance.now();
     await pods.group.emptyDirectory("app-0");
     await pods.start("app-0", "current");
-    expect(await pods.token()).toBeGreaterThan(old);
+    expectHigherToken(await pods.token(), old);
     expectWithin("bootstrapping the new group", performance.now() - endedMs, 10_000);
     await pods.ready("app-0");
-    await pods.check();
   });
 
   it("are not replaced further while a new pod cannot read the group lease", async () => {
@@ -271,16 +311,15 @@ describe("pods of cf04f66", () => {
     // The old pod cannot lead alone, so it must not prevent the others from bootstrapping a new group.
     for (const name of ["app-0", "app-1"]) await pods.terminate(name);
     for (const name of ["app-0", "app-1"]) await pods.start(name, "current");
-    expect(await pods.token()).toBeGreaterThan(token);
+    expectHigherToken(await pods.token(), token);
     await pods.replace("app-2", "current");
-    await pods.check();
   });
 
   it("leave a data directory from which the current version continues with higher tokens", async () => {
     const pods = await Pods.create();
     await copyDirectory(FIRST, pods.group.dataDir("app-0"));
     await pods.start("app-0", "current");
-    expect(await pods.token()).toBeGreaterThan(261_648_534_770_556);
+    expectHigherToken(await pods.token(), 261_648_534_770_556);
     expect(await incarnationOf(pods.group.member("app-0"))).toBe("aa36235e3ae983709aa3a2c9e71da8f6");
   });
 });
