@@ -17,6 +17,7 @@ import { extraFaults, undecidedKinds } from "./effects.ts";
 import { describe, type Round, roundsOf } from "./schedule.ts";
 import { Testbed } from "./testbed.ts";
 import { namedLockUsableMs, neverHadEffect, safetyOf, type Verdict, verdictOf } from "./verdict.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 export interface CampaignResult {
   readonly passed: boolean;
@@ -25,14 +26,12 @@ export interface CampaignResult {
 }
 
 const MS_PER_MINUTE = 60_000;
-/** The heartbeat interval is a tenth of the lease duration, as in the other process tests. */
+/** The subject of a campaign is expiry, so its leases are short and the heartbeat interval scales with them. */
 const HEARTBEATS_PER_LEASE = 10;
 const PROGRESS_MS = 10_000;
-const BOOTSTRAP_TIMEOUT_MS = 30_000;
 const RATE_TIMEOUT_MS = 15_000;
 /** Far more than named locks need after any fault, so that only a lock that is stuck exceeds it. */
 const WORKLOAD_TIMEOUT_LEASES = 30;
-const MIN_WORKLOAD_TIMEOUT_MS = 30_000;
 const WORKLOAD_POLL_MS = 100;
 
 export async function runCampaign(
@@ -56,7 +55,7 @@ export async function runCampaign(
   });
   const monitor = new ResourceMonitor(testbed.pods);
   try {
-    const formed = await within(BOOTSTRAP_TIMEOUT_MS, () => signal.aborted || testbed.holder !== null);
+    const formed = await within(WAIT_TIMEOUT_MS, () => signal.aborted || testbed.holder !== null);
     if (!formed) testbed.timeouts.push("no leader was elected after startup");
     monitor.start();
     return await new Campaign(request, testbed, monitor, signal, print).run();
@@ -145,7 +144,7 @@ class Campaign {
 
   /** Resolves with the problems that remain at the timeout. A run that is interrupted or already broken has none. */
   async #awaitNone(findProblems: () => readonly string[]): Promise<readonly string[]> {
-    const timeoutMs = Math.max(MIN_WORKLOAD_TIMEOUT_MS, WORKLOAD_TIMEOUT_LEASES * this.#request.leaseMs);
+    const timeoutMs = Math.max(WAIT_TIMEOUT_MS, WORKLOAD_TIMEOUT_LEASES * this.#request.leaseMs);
     let problems: readonly string[] = [];
     const isSettled = (): boolean => {
       problems = this.#signal.aborted || this.#testbed.hasFailed ? [] : findProblems();
@@ -185,7 +184,7 @@ class Campaign {
     try {
       await this.#runner.run(round, this.#signal);
     } catch (error) {
-      this.#testbed.violations.push(`round ${round.number}: ${messageOf(error)}`);
+      this.#testbed.timeouts.push(`round ${round.number}: ${messageOf(error)}`);
     }
     const violations = safetyOf(this.#testbed, this.#runner);
     this.#progress(round.number, violations.length);

@@ -96,7 +96,7 @@ async function fsyncError(context: FaultContext): Promise<Injection> {
   });
   const proof = await awaitFatalExit(context, sidecar, "storage_sync_failed", /EIO/u);
   const calls = await tracer.injected();
-  if (proof === null && calls > 0) testbed.violations.push(`${pod.name} kept running after ${calls} failed syncs`);
+  if (proof === null && calls > 0) testbed.timeouts.push(`${pod.name} kept running after ${calls} failed syncs`);
   await tracer.detach();
   const heal = async (): Promise<string | null> => {
     if (pod.sidecar === null) await testbed.startPod(pod);

@@ -72,8 +72,8 @@ function terminate(context: FaultContext): Promise<Injection> {
     if (!hasEnded) await sidecar.crash();
     const exit = await sidecar.exited;
     if (exit.code === 0) return "exit status 0";
-    const what = hasEnded ? `exited with ${JSON.stringify(exit)}` : `was still running ${MAX_DRAIN_MS} ms`;
-    testbed.violations.push(`${pod.name} ${what} after SIGTERM`);
+    if (hasEnded) testbed.violations.push(`${pod.name} exited with ${JSON.stringify(exit)} after SIGTERM`);
+    else testbed.timeouts.push(`${pod.name} was still running ${MAX_DRAIN_MS} ms after SIGTERM`);
     return null;
   });
 }

@@ -3,7 +3,7 @@
  *
  * Each planned fault is injected (with or without a proven effect), missed (impossible at that moment) or skipped
  * (impossible on this machine). A round ends when its faults are healed and a holder exists. If no holder appears
- * within TIMEOUT_MS, the campaign fails with a timeout.
+ * within WAIT_TIMEOUT_MS, the campaign fails with a timeout.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
@@ -22,6 +22,7 @@ import { type Executors, type Injection } from "./executor.ts";
 import { within } from "./wait.ts";
 import type { PlannedFault, Round } from "./schedule.ts";
 import type { Testbed } from "./testbed.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 const EXECUTORS: Executors = {
   ...PROCESS_FAULTS,
@@ -31,8 +32,6 @@ const EXECUTORS: Executors = {
   ...MEMBER_FAULTS,
   ...BURST_FAULTS,
 };
-/** Much longer than any liveness bound. */
-const TIMEOUT_MS = 30_000;
 
 const EXCLUSIVE_KINDS: ReadonlySet<FaultKind> = new Set(["delay", "wall-step", "directory-emptied"]);
 
@@ -64,7 +63,7 @@ export class Runner {
   /** Waits for a holder. If `settles` is set, also waits until all pods report that holder. */
   async #recover(settles: boolean): Promise<void> {
     const { pods, timeouts } = this.#testbed;
-    const hasRecovered = await within(TIMEOUT_MS, () => {
+    const hasRecovered = await within(WAIT_TIMEOUT_MS, () => {
       if (this.#testbed.hasFailed) return true;
       const { holder } = this.#testbed;
       if (holder === null) return false;
@@ -72,9 +71,7 @@ export class Runner {
     });
     if (hasRecovered) return;
     const responses = pods.map(({ name, lastResponse }) => `${name}: ${JSON.stringify(lastResponse)}`);
-    timeouts.push(
-      `${TIMEOUT_MS} ms after the last fault was healed: the pods do not agree on a holder; ${responses.join("; ")}`,
-    );
+    timeouts.push(`no holder was agreed on ${WAIT_TIMEOUT_MS} ms after the last fault; ${responses.join("; ")}`);
   }
 
   async #inject(round: number, fault: PlannedFault, signal: AbortSignal): Promise<void> {
@@ -133,7 +130,7 @@ export class Runner {
     try {
       record.proof = await injection.heal();
     } catch (error) {
-      this.#testbed.violations.push(`${record.targets.join(", ")} did not recover from ${kind}: ${messageOf(error)}`);
+      this.#testbed.timeouts.push(`${record.targets.join(", ")} did not recover from ${kind}: ${messageOf(error)}`);
     }
     record.healed = { fromMs: healFromMs, toMs: machineMs() };
     const beganMs = Math.round(fromMs - this.#testbed.startedMs);

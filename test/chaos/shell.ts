@@ -1,14 +1,12 @@
 /** Runs system tools without a shell. A failure rejects with the command and its error output. */
 import { execFile, spawnSync } from "node:child_process";
-
-/** Far longer than any of these tools needs. It keeps a hung tool from blocking the campaign. */
-const TIMEOUT_MS = 20_000;
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 /** Resolves with the standard output. */
 export function run(command: readonly string[], input = ""): Promise<string> {
   const [program = "", ...args] = command;
   return new Promise((resolve, reject) => {
-    const child = execFile(program, args, { timeout: TIMEOUT_MS }, (error, stdout, stderr) => {
+    const child = execFile(program, args, { timeout: WAIT_TIMEOUT_MS }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else reject(new Error(`${command.join(" ")}: ${stderr.trim() || error.message}`));
     });
@@ -20,5 +18,5 @@ export function run(command: readonly string[], input = ""): Promise<string> {
 /** Returns whether the command succeeded, and never throws. Used for cleanup and probes. */
 export function tryRun(command: readonly string[]): boolean {
   const [program = "", ...args] = command;
-  return spawnSync(program, args, { stdio: "ignore", timeout: TIMEOUT_MS }).status === 0;
+  return spawnSync(program, args, { stdio: "ignore", timeout: WAIT_TIMEOUT_MS }).status === 0;
 }

@@ -53,9 +53,9 @@ export class Testbed {
   readonly certificates: Certificates;
   network: Network | null = null;
   pods: readonly Pod[] = [];
-  /** Violations that were detected directly, rather than by checking the history. */
+  /** Violations of safety that were detected directly, rather than by checking the history. */
   readonly violations: string[] = [];
-  /** Waits that timed out. They end a campaign as violations do, but an overloaded machine can cause them. */
+  /** Waits and steps that failed. They end a campaign as violations do, but an overloaded machine can cause them. */
   readonly timeouts: string[] = [];
   /** The pods whose connections are currently proxied. Without network namespaces, all pods always are. */
   readonly #proxied = new Set<string>();
@@ -213,7 +213,10 @@ export class Testbed {
         reported: (pod, report) => this.#onReport(pod, report),
         ended: (pod, exit, last) => {
           if (pod.expectsExit || this.#closed !== null) return;
-          this.violations.push(`${pod.name} exited unexpectedly: ${JSON.stringify(exit)} ${JSON.stringify(last)}`);
+          // A slow sidecar can react to a disk fault after the wait for its exit has ended.
+          const isLate = last?.event === "fatal" && /EIO|ENOSPC/u.test(String(last["message"]));
+          const failures = isLate ? this.timeouts : this.violations;
+          failures.push(`${pod.name} exited unexpectedly: ${JSON.stringify(exit)} ${JSON.stringify(last)}`);
         },
       });
     });

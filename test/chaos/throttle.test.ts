@@ -1,6 +1,7 @@
 /** Tests CPU throttling as Kubernetes applies it. A machine has either cgroup v1 or v2, so one case is skipped. */
 import { spawn } from "node:child_process";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
+import { waitFor } from "../support/timeout.ts";
 import { Throttle, throttleRoot } from "./throttle.ts";
 
 it.for([1, 2])("throttles a process with cgroup v%i", async (version, context) => {
@@ -11,10 +12,10 @@ it.for([1, 2])("throttles a process with cgroup v%i", async (version, context) =
   const busy = spawn(process.execPath, ["-e", "for (;;);"]);
   onTestFinished(async () => {
     busy.kill("SIGKILL");
-    await vi.waitFor(() => expect(busy.signalCode).toBe("SIGKILL"));
+    await waitFor(() => expect(busy.signalCode).toBe("SIGKILL"));
     throttle.remove();
   });
   expect(throttle.throttledPeriods).toBe(0);
   throttle.starve(busy.pid ?? 0);
-  await vi.waitFor(() => expect(throttle.throttledPeriods).toBeGreaterThan(3), 20_000);
+  await waitFor(() => expect(throttle.throttledPeriods).toBeGreaterThan(3));
 });

@@ -18,7 +18,7 @@ import { CLOCK_DRIFT } from "./workload-plan.ts";
 export interface Verdict {
   /** Violations of mutual exclusion, token order, fencing or deadlines, and unexpected sidecar exits. */
   readonly safety: readonly string[];
-  /** Resource bounds that were exceeded. */
+  /** Resource bounds that were exceeded. Load can cause that, because it adds elections and pending requests. */
   readonly other: readonly string[];
   /** Failures that load can cause: a late holder, a fault kind without effect, a workload that was not exercised. */
   readonly timeouts: readonly string[];
