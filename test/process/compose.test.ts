@@ -12,6 +12,8 @@ import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 
 interface Service {
   readonly command?: readonly string[];
@@ -87,13 +89,17 @@ it("the example's layout elects one application, and the other takes over after 
     until tail -n 1 "app-$leader.log" | grep acquired; do sleep 0.2; done
     kill -9 "$(cat "tenure-$leader.pid")"
     until tail -n 1 "app-$((1 - leader)).log" | grep acquired; do sleep 0.2; done
+    until get $((1 - leader)) cluster | grep -o '"isLeader":true[^}]*"token":[0-9]*'; do sleep 0.2; done
     grep -q "lost leadership" "app-$leader.log"`;
   const { stdout } = await promisify(execFile)("unshare", [...NAMESPACES, "sh", "-c", script], {
     cwd: directory.path,
     env: { PATH: process.env["PATH"], NODE: process.execPath, DIST: dirname(MAIN), PYTHONDONTWRITEBYTECODE: "1" },
-    timeout: 60_000,
+    timeout: WAIT_TIMEOUT_MS,
     killSignal: "SIGKILL",
   });
   const [first = Infinity, second = 0] = [...stdout.matchAll(/token (\d+)/gu)].map(([, token]) => Number(token));
+  // An application's log can lag behind, so only the surviving sidecar's token is certainly the later one.
+  const current = Number(/"token":(\d+)/u.exec(stdout)?.[1]);
+  assertSafety(() => expect(current).toBeGreaterThan(first));
   expect(second).toBeGreaterThan(first);
-}, 90_000);
+});

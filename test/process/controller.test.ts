@@ -10,18 +10,19 @@ import { MODFILE_FLAG } from "../clients/controller-runtime.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { startGroup } from "../support/process-test.ts";
-import { overlapsOf, Singleton, workIntervalsOf } from "../support/singletons.ts";
+import { Singleton, workIntervalsOf } from "../support/singletons.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 import { runMain } from "./support/command.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
 import { startPatchProxy } from "./support/patch-proxy.ts";
-import { checkSafetyAtEnd } from "../support/safety.ts";
+import { checkJournalAtEnd } from "./support/work-journal.ts";
 
 const MODULE = join(import.meta.dirname, "..", "..", "clients", "go", "controller");
 const missing = missingProgram(["go"]);
 /** Allows for the first compilation of client-go. */
-const COMPILE_TIMEOUT_MS = 1_200_000;
-const TIMEOUT_MS = 300_000;
+const COMPILE_TIMEOUT_MS = 2 * HANG_TIMEOUT_MS;
 
 describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === null ? "" : " (needs go)"}`, () => {
   let directory: TemporaryDirectory;
@@ -35,48 +36,44 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   }, COMPILE_TIMEOUT_MS);
   afterAll(() => directory.remove());
 
-  it(
-    "runs one manager at a time while sidecars are killed, paused and partitioned",
-    { timeout: TIMEOUT_MS },
-    async () => {
-      const fixture = await startFailoverFixture();
-      const apiServer = `http://127.0.0.1:${await reserveDeadPort()}`;
-      const running = new Map<string, Singleton>();
-      let output = "";
-      // Restart exited managers as the kubelet would. A manager exits when it loses the lock.
-      const start = (url: string): void => {
-        const singleton = new Singleton([program], url, { JOURNAL: fixture.journal, API_SERVER: apiServer });
-        running.set(url, singleton);
-        void singleton.exited.then((status) => {
-          output += `--- exited with ${status}\n${singleton.output}`;
-          if (running.has(url)) start(url);
-        });
-      };
-      onTestFinished(async () => {
-        const last = [...running.values()];
-        running.clear();
-        await Promise.all(last.map((singleton) => singleton.stop()));
+  it("runs one manager at a time while sidecars are killed, paused and partitioned", async () => {
+    const fixture = await startFailoverFixture();
+    const apiServer = `http://127.0.0.1:${await reserveDeadPort()}`;
+    const running = new Map<string, Singleton>();
+    let output = "";
+    // Restart exited managers as the kubelet would. A manager exits when it loses the lock.
+    const start = (url: string): void => {
+      const singleton = new Singleton([program], url, { JOURNAL: fixture.journal, API_SERVER: apiServer });
+      running.set(url, singleton);
+      void singleton.exited.then((status) => {
+        output += `--- exited with ${status}\n${singleton.output}`;
+        if (running.has(url)) start(url);
       });
-      onTestFailed(() => console.error(output));
-      fixture.urls.forEach(start);
-      await fixture.next();
+    };
+    onTestFinished(async () => {
+      const last = [...running.values()];
+      running.clear();
+      await Promise.all(last.map((singleton) => singleton.stop()));
+    });
+    onTestFailed(() => console.error(output));
+    fixture.urls.forEach(start);
+    await fixture.next();
 
-      // A terminated manager waits for its reconcilers and then resigns. Otherwise its sidecar would keep the lock.
-      const { name } = await fixture.group.holder();
-      running.get(fixture.urls[fixture.group.names.indexOf(name)] ?? "")?.kill("SIGTERM");
-      await fixture.next();
-      expect((await fixture.group.holder()).name).not.toBe(name);
+    // A terminated manager waits for its reconcilers and then resigns. Otherwise its sidecar would keep the lock.
+    const { name } = await fixture.group.holder();
+    running.get(fixture.urls[fixture.group.names.indexOf(name)] ?? "")?.kill("SIGTERM");
+    await fixture.next();
+    expect((await fixture.group.holder()).name).not.toBe(name);
 
-      await fixture.breakSidecars();
-    },
-  );
+    await fixture.breakSidecars();
+  });
 
   /** Starts a manager in each of two pods, and waits until the leader's task and all controllers run. */
   async function startPair(env: Readonly<Record<string, string>>, drainTimeout = "60s") {
-    const group = await startGroup({ size: 2, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: drainTimeout } });
+    const group = await startGroup({ size: 2, env: { TENURE_DRAIN_TIMEOUT: drainTimeout } });
     const journal = join(group.directory, "journal");
     const journals = [journal, ...(env["CONTROLLERS"] === undefined ? [] : [`${journal}-${env["CONTROLLERS"]}`])];
-    checkSafetyAtEnd(() => journals.flatMap((path) => overlapsOf(path)));
+    for (const path of journals) checkJournalAtEnd(path);
     const all = { ...env, JOURNAL: journal, API_SERVER: `http://127.0.0.1:${await reserveDeadPort()}` };
     await group.untilFormed();
     const pods = group.members.map((sidecar) => ({
@@ -101,21 +98,17 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   it.each([
     { cause: "a transfer", method: "POST", path: "/transfer", body: {} },
     { cause: "ineligibility", method: "PUT", path: "/eligibility", body: { eligible: false } },
-  ])(
-    "lets work that outlasts the lease finish after $cause",
-    { timeout: TIMEOUT_MS },
-    async ({ method, path, body }) => {
-      const { worker } = await startPair({ ENDING: "3s" });
-      const { sidecar, manager, token } = await worker(0);
-      expect(JSON.parse((await sidecar.request("GET", "/leader")).text)).toMatchObject({ token });
-      await sidecar.request(method, path, { body });
-      expect(await manager.exited).toBe(0);
-      expect(manager.output).toContain(`finished ${token}`);
-      expect((await worker(1)).manager).not.toBe(manager);
-    },
-  );
+  ])("lets work that outlasts the lease finish after $cause", async ({ method, path, body }) => {
+    const { worker } = await startPair({ ENDING: "3s" });
+    const { sidecar, manager, token } = await worker(0);
+    expect(JSON.parse((await sidecar.request("GET", "/leader")).text)).toMatchObject({ token });
+    await sidecar.request(method, path, { body });
+    expect(await manager.exited).toBe(0);
+    expect(manager.output).toContain(`finished ${token}`);
+    expect((await worker(1)).manager).not.toBe(manager);
+  });
 
-  it("lets a spread controller finish under its own token after a revocation", { timeout: TIMEOUT_MS }, async () => {
+  it("lets a spread controller finish under its own token after a revocation", async () => {
     const { worker } = await startPair({ ENDING: "6s", CONTROLLERS: "jobs" });
     const { sidecar, manager, token } = await worker(0);
     const port = { TENURE_HTTP_PORT: String(sidecar.ports.api) };
@@ -128,7 +121,7 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   it.each([
     { what: "work that outlasts the drain timeout", env: { ENDING: "1h" }, message: "TENURE_DRAIN_TIMEOUT" },
     { what: "a manager that uses Configure", env: {}, message: "leader election lost" },
-  ])("ends $what with status 1 in a transfer", { timeout: TIMEOUT_MS }, async ({ env, message }) => {
+  ])("ends $what with status 1 in a transfer", async ({ env, message }) => {
     const { worker } = await startPair(env, "3s");
     const { sidecar, manager } = await worker(0);
     await sidecar.request("POST", "/transfer");
@@ -140,13 +133,13 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
   it.each([
     { what: "a failed runnable", signal: "SIGUSR1", status: 1, cause: "failure" },
     { what: "SIGTERM", signal: "SIGTERM", status: 0, cause: "resign" },
-  ] as const)("gives the cause $cause after $what", { timeout: TIMEOUT_MS }, async ({ signal, status, cause }) => {
+  ] as const)("gives the cause $cause after $what", async ({ signal, status, cause }) => {
     const { worker } = await startPair({ ENDING: "1ms" });
     const { manager, sidecar: leader } = await worker(0);
     // Otherwise the lock would stay in the leader's pod, and move later because that is idle.
     const contenders = async (): Promise<number> =>
       (await leader.cluster()).members.filter((each) => each.wantsLeadership === true).length;
-    await expect.poll(contenders, { timeout: TIMEOUT_MS }).toBe(2);
+    await expect.poll(contenders).toBe(2);
     manager.kill(signal);
     expect(await manager.exited).toBe(status);
     const { sidecar } = await worker(1);
@@ -154,46 +147,43 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     expect(tenures[0]?.cause).toBe(cause);
   });
 
-  it("does not treat the crash of a sidecar as a handover", { timeout: TIMEOUT_MS }, async () => {
+  it("does not treat the crash of a sidecar as a handover", async () => {
     const { worker } = await startPair({ ENDING: "1ms" });
     const { sidecar, manager } = await worker(0);
     await sidecar.crash();
     expect(await manager.exited).toBe(1);
   });
 
-  it(
-    "rejects the example's write if the object has changed since it was read",
-    { timeout: TIMEOUT_MS },
-    async (context) => {
-      const reason = toolSkipReason("etcd", "kube-apiserver");
-      context.skip(reason !== null, reason ?? "");
-      const server = await ApiServer.start();
-      onTestFinished(() => server.stop());
-      const path = "/api/v1/namespaces/default/configmaps";
-      const configMap = (text: string) => ({ metadata: { name: "notes", labels: { measure: "" } }, data: { text } });
-      const group = await startGroup({ size: 1, leaseDuration: "2s" });
-      await group.until(
-        "the namespace",
-        async () => (await server.request("POST", path, configMap("a"))).status === 201 || null,
-      );
-      // The object changes while the first patch is in flight, as it could during a pause of the operator.
-      const proxy = await startPatchProxy(server, () => server.request("PUT", `${path}/notes`, configMap("abc")));
-      const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
-      const operator = new Singleton([join(directory.path, "example")], url, {
-        KUBECONFIG: proxy.kubeconfig,
-        NAMESPACE: "default",
-      });
-      onTestFinished(() => operator.stop());
-      onTestFailed(() => console.error(operator.output));
-      await group.until("the current size", async () => {
-        const { body } = await server.request("GET", `${path}/notes`);
-        return body.includes('"example.com/bytes":"3"') || null;
-      });
-      expect(proxy.statuses[0]).toBe(409);
-    },
-  );
+  it("rejects the example's write if the object has changed since it was read", async (context) => {
+    const reason = toolSkipReason("etcd", "kube-apiserver");
+    context.skip(reason !== null, reason ?? "");
+    const server = await ApiServer.start();
+    onTestFinished(() => server.stop());
+    const path = "/api/v1/namespaces/default/configmaps";
+    const configMap = (text: string) => ({ metadata: { name: "notes", labels: { measure: "" } }, data: { text } });
+    const group = await startGroup({ size: 1 });
+    await group.until(
+      "the namespace",
+      async () => (await server.request("POST", path, configMap("a"))).status === 201 || null,
+    );
+    // The object changes while the first patch is in flight, as it could during a pause of the operator.
+    const proxy = await startPatchProxy(server, () => server.request("PUT", `${path}/notes`, configMap("abc")));
+    const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
+    const operator = new Singleton([join(directory.path, "example")], url, {
+      KUBECONFIG: proxy.kubeconfig,
+      NAMESPACE: "default",
+    });
+    onTestFinished(() => operator.stop());
+    onTestFailed(() => console.error(operator.output));
+    await group.until("the current size", async () => {
+      const { body } = await server.request("GET", `${path}/notes`);
+      return body.includes('"example.com/bytes":"3"') || null;
+    });
+    assertSafety(() => expect(proxy.statuses[0], "the status of the stale write").not.toBe(200));
+    expect(proxy.statuses[0]).toBe(409);
+  });
 
-  it("keeps a manager running through pauses in quick succession", { timeout: TIMEOUT_MS }, async () => {
+  it("keeps a manager running through pauses in quick succession", async () => {
     const group = await startGroup({ size: 1, defaultTiming: true, env: { TENURE_MAX_LEASE_STRETCH: "1" } });
     const journal = join(group.directory, "journal");
     const env = { JOURNAL: journal, API_SERVER: `http://127.0.0.1:${await reserveDeadPort()}` };
@@ -215,11 +205,11 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     expect(await manager.exited, manager.output).toBe(0);
   });
 
-  it("runs each controller in one pod, and spreads the controllers across pods", { timeout: TIMEOUT_MS }, async () => {
-    const group = await startGroup({ size: 3, leaseDuration: "2s" });
+  it("runs each controller in one pod, and spreads the controllers across pods", async () => {
+    const group = await startGroup({ size: 3 });
     const journal = join(group.directory, "journal");
     const names = ["jobs", "nodes", "pods", "volumes"];
-    checkSafetyAtEnd(() => names.flatMap((name) => overlapsOf(`${journal}-${name}`)));
+    for (const name of names) checkJournalAtEnd(`${journal}-${name}`);
     const apiServer = `http://127.0.0.1:${await reserveDeadPort()}`;
     const env = { JOURNAL: journal, CONTROLLERS: names.join(" "), API_SERVER: apiServer };
     const pods = group.members.map((sidecar) => ({

@@ -10,13 +10,15 @@ import { Ledger } from "../../demo/ledger.ts";
 import { machineMs } from "../../demo/machine-clock.ts";
 import type { WorkerReport } from "../../demo/worker-protocol.ts";
 import { WorkerProcess } from "../../demo/worker-process.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { waitFor } from "../support/timeout.ts";
+import { assertSafety, expectNoViolation } from "../support/violation.ts";
 
 type Mode = "leader" | "follower" | "draining" | "unresponsive";
 
 /** Long enough that scheduling delays on a busy machine are small in comparison. */
 const LEASE_MS = 2_000;
-const TIMEOUT_MS = 10_000;
 
 /** A sidecar whose responses the test controls, and which records resignations. */
 class FakeSidecar {
@@ -25,7 +27,7 @@ class FakeSidecar {
   remainingMs = LEASE_MS;
   port = 0;
   readonly resignations: { readonly atMs: number; readonly body: unknown }[] = [];
-  readonly #pending: ServerResponse[] = [];
+  readonly pending: ServerResponse[] = [];
 
   async start(): Promise<void> {
     const server = createServer((req, res) => {
@@ -46,14 +48,14 @@ class FakeSidecar {
   /** Responds to the pending requests, as a real sidecar does after SIGCONT. */
   resume(mode: Mode): void {
     this.mode = mode;
-    for (const res of this.#pending.splice(0)) this.#respond(res);
+    for (const res of this.pending.splice(0)) this.#respond(res);
   }
 
   #onRequest(method: string, text: string, res: ServerResponse): void {
     if (method === "POST") {
       this.resignations.push({ atMs: machineMs(), body: JSON.parse(text) });
       res.end("{}");
-    } else if (this.mode === "unresponsive") this.#pending.push(res);
+    } else if (this.mode === "unresponsive") this.pending.push(res);
     else this.#respond(res);
   }
 
@@ -100,13 +102,8 @@ async function start(fakeLedgerUrl: string | null = null): Promise<Fixture> {
     await ledger.close();
     await directory.remove();
   });
-  const until = async (condition: () => boolean): Promise<void> => {
-    const endMs = machineMs() + TIMEOUT_MS;
-    while (!condition()) {
-      if (machineMs() > endMs) throw new Error(`timed out: ${JSON.stringify({ reports, stderr: worker.stderr })}`);
-      await delay(5);
-    }
-  };
+  const until = (condition: () => boolean): Promise<void> =>
+    waitFor(() => expect(condition(), JSON.stringify({ reports, stderr: worker.stderr })).toBe(true));
   const find = (): WorkerReport | undefined => reports.find(({ report }) => report === "stopped");
   const stopped = async (): Promise<Extract<WorkerReport, { report: "stopped" }>> => {
     await until(() => find() !== undefined);
@@ -123,11 +120,14 @@ describe("demo worker", () => {
     const { sidecar, entries, stopped } = await start();
     sidecar.mode = "unresponsive";
     const unresponsiveFromMs = machineMs();
+    // Every response was sent before this instant, so no deadline is more than one lease away.
+    checkSafetyAtEnd(() =>
+      entries
+        .filter(({ decidedAtMs }) => decidedAtMs >= unresponsiveFromMs + LEASE_MS)
+        .map((entry) => `a write was started after the deadline: ${JSON.stringify(entry)}`),
+    );
     expect(await stopped()).toMatchObject({ reason: "deadline", token: 10 });
-    const last = entries.at(-1);
-    // The worker kept writing until its deadline, but no longer.
-    expect(last?.decidedAtMs).toBeGreaterThan(unresponsiveFromMs + LEASE_MS / 2);
-    expect(last?.decidedAtMs).toBeLessThan(unresponsiveFromMs + LEASE_MS);
+    expect(entries.at(-1)?.decidedAtMs).toBeGreaterThan(unresponsiveFromMs + LEASE_MS / 2);
     const count = entries.length;
     sidecar.resume("follower");
     await delay(100);
@@ -160,6 +160,7 @@ describe("demo worker", () => {
     expect(await stopped()).toMatchObject({ reason: "draining" });
     await until(() => reports.some(({ report }) => report === "handedOver"));
     const [resignation] = sidecar.resignations;
+    assertSafety(() => expect(entries.at(-1)?.atMs).toBeLessThan(resignation?.atMs ?? Infinity));
     expect(entries.at(-1)?.atMs).toBeLessThan(stops[0]?.atMs ?? 0);
     expect(stops[0]?.atMs).toBeLessThan(resignation?.atMs ?? 0);
     await delay(100);
@@ -188,7 +189,7 @@ describe("demo worker", () => {
     worker.command({ command: "resign", to: null });
     expect(await stopped()).toMatchObject({ reason: "handover" });
     await delay(100);
-    expect([stops, sidecar.resignations]).toEqual([[], []]);
+    assertSafety(() => expect([stops, sidecar.resignations]).toEqual([[], []]));
     for (const res of writes) res.end("{}");
     await until(() => sidecar.resignations.length === 1);
     expect(stops).toHaveLength(1);
@@ -198,16 +199,17 @@ describe("demo worker", () => {
     const { sidecar, worker, entries, reports, until } = await start();
     sidecar.mode = "unresponsive";
     // Wait until a request is in flight, so that its response arrives after the resignation.
-    await delay(60);
+    await until(() => sidecar.pending.length > 0);
     worker.command({ command: "resign", to: "app-2" });
     await until(() => reports.some(({ report }) => report === "handedOver"));
     expect(sidecar.resignations[0]?.body).toEqual({ token: 10, to: "app-2" });
     const count = entries.length;
     const starts = reports.filter(({ report }) => report === "started").length;
+    expect(sidecar.pending, "only the earlier request is in flight").toHaveLength(1);
     sidecar.resume("leader");
     sidecar.mode = "follower";
     await delay(100);
-    expect(entries).toHaveLength(count);
+    assertSafety(() => expect(entries).toHaveLength(count));
     expect(reports.filter(({ report }) => report === "started")).toHaveLength(starts);
   });
 
@@ -228,12 +230,12 @@ describe("demo worker", () => {
     await stopped();
     await until(() => entries.length === count + 2);
     const late = entries.at(-1);
-    expect(late).toMatchObject({ token: 10, rejection: "stale token" });
+    assertSafety(() => expect(late).toMatchObject({ token: 10, rejection: "stale token" }));
     expect(late?.atMs).toBeGreaterThan(late?.untilMs ?? Number.POSITIVE_INFINITY);
     const history = new TenureHistory();
     for (const entry of entries) history.add(entry);
     // This rejection is fencing working as intended, not a violation.
-    expect(findViolations(history.tenures).filter((violation) => violation.startsWith("app-0"))).toEqual([]);
+    expectNoViolation(findViolations(history.tenures).filter((violation) => violation.startsWith("app-0")));
   });
 
   it("exits when the demo disconnects", async () => {

@@ -3,10 +3,13 @@ import { spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
+import { expectNoViolation } from "../support/violation.ts";
 
 const DEMO = join(import.meta.dirname, "..", "..", "demo", "main.ts");
+/** A line of the verdict that demo/check.ts has found. The other lines report steps that timed out. */
+const VIOLATION = /^ {2}- (?:two holders |a token |\S+ with token \d+: )/u;
 
 interface Run {
   /** The lines of stdout and stderr. Their order across the two streams is arbitrary. */
@@ -30,6 +33,8 @@ describe("demo", () => {
   function run(args: readonly string[], onLine: (line: string, pid: number) => void = () => undefined): Promise<Run> {
     const env = { ...process.env, TMPDIR: temporary.path };
     const child = spawn(process.execPath, [DEMO, ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
+    // SIGTERM lets the demo stop its own processes.
+    onTestFinished(() => void child.kill("SIGTERM"));
     const lines: string[] = [];
     const errorLines: string[] = [];
     const record = (line: string): void => {
@@ -60,6 +65,7 @@ describe("demo", () => {
 
   it("passes its scripted faults and leaves nothing behind", async () => {
     const { lines, status } = await run([]);
+    expectNoViolation(lines.filter((line) => VIOLATION.test(line)));
     const text = lines.join("\n");
     expect(text).toMatch(/^PASSED: \d+ tenures/mu);
     expect(text).toMatch(/rejected: [1-9]\d* \(stale token\)$/mu);

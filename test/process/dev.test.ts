@@ -5,8 +5,6 @@ import { expect, it } from "vitest";
 import { type Outcome, runMain } from "./support/command.ts";
 import { requestLock, startDevGroup } from "./support/dev-group.ts";
 
-const SOON = { timeout: 20_000 };
-
 const runAt = (url: string, ...args: readonly string[]): Promise<Outcome> =>
   runMain(args, { TENURE_HTTP_PORT: new URL(url).port });
 
@@ -14,7 +12,7 @@ it("needs no configuration, restarts after SIGKILL, and removes its state on exi
   const first = await startDevGroup([], { TENURE_DATA_DIR: "/nonexistent", TENURE_LEASE_DURATION: "1h" });
   const [url = ""] = first.urls;
   const port = `--port=${new URL(url).port}`;
-  await expect.poll(() => requestLock(url, "report", "a"), SOON).toBe(true);
+  await expect.poll(() => requestLock(url, "report", "a")).toBe(true);
   expect(await (await fetch(`${url}cluster`)).json()).toMatchObject({ holder: "dev-0", leaseDurationMs: 2_000 });
   const conflict = await runMain(["dev", port], { TMPDIR: first.temporaryDirectory });
   expect([conflict.status, conflict.stderr]).toEqual([1, expect.stringContaining("choose another port with --port")]);
@@ -22,7 +20,7 @@ it("needs no configuration, restarts after SIGKILL, and removes its state on exi
   first.child.kill("SIGKILL");
   await once(first.child, "close");
   const second = await startDevGroup([port]);
-  await expect.poll(() => requestLock(url, "report", "b").catch(() => false), SOON).toBe(true);
+  await expect.poll(() => requestLock(url, "report", "b").catch(() => false)).toBe(true);
   expect(readdirSync(second.temporaryDirectory)).toHaveLength(1);
   second.child.kill("SIGINT");
   expect(await once(second.child, "close")).toEqual([0, null]);
@@ -43,17 +41,17 @@ it("lists, revokes and transfers from a pod that holds nothing", async () => {
   const { urls } = await startDevGroup(["--replicas", "3"]);
   const [first = "", second = "", third = ""] = urls;
   const name = "orders/\u202E1";
-  await expect.poll(() => requestLock(second, name, "stuck"), SOON).toBe(true);
+  await expect.poll(() => requestLock(second, name, "stuck")).toBe(true);
   const waiter = setInterval(() => void requestLock(first, name, "next").catch(() => false), 200);
   try {
     const row = /^LOCK +POD +PROCESS +TOKEN +AGE +WAITERS\norders\/\uFFFD1 +dev-1 +stuck +\d{15} +\d+ m?s +1 \(/u;
-    await expect.poll(async () => (await runAt(third, "locks", "orders/")).stdout, SOON).toMatch(row);
+    await expect.poll(async () => (await runAt(third, "locks", "orders/")).stdout).toMatch(row);
     expect((await runAt(third, "locks", "--json")).stdout).toContain(String.raw`"orders/\u202e1"`);
     expect((await runAt(third, "revoke", name, "--token=1")).stderr).toContain("not_holder");
     expect((await runAt(third, "revoke", name)).stdout).toMatch(
       /^revoked orders\/\uFFFD1 from process stuck in dev-1/u,
     );
-    await expect.poll(() => requestLock(first, name, "next"), SOON).toBe(true);
+    await expect.poll(() => requestLock(first, name, "next")).toBe(true);
   } finally {
     clearInterval(waiter);
   }
@@ -65,7 +63,7 @@ it("lists, revokes and transfers from a pod that holds nothing", async () => {
   );
 
   for (const url of urls) await fetch(`${url}eligibility`, { method: "PUT", ...json({ eligible: false }) });
-  await expect.poll(async () => (await runAt(third, "status")).stdout, SOON).toContain("all pods are ineligible");
+  await expect.poll(async () => (await runAt(third, "status")).stdout).toContain("all pods are ineligible");
 });
 
 function json(body: object): RequestInit {

@@ -8,34 +8,29 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { ExampleFixture } from "./support/example-fixture.ts";
 import { type Language, LANGUAGES, missingProgram } from "../support/example-worker.ts";
-import { monotonicMs, startGroup } from "../support/process-test.ts";
+import { LEASE_MS, monotonicMs, startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import { expectWithin } from "../support/timeout.ts";
 
-/** The product's default. A client gives the application's function a quarter of the lease to stop. */
-const LEASE_MS = 2_000;
 /** The tolerance for socket and scheduling delays. A worker that fails to stop would exceed it by far. */
 const SLACK_MS = LEASE_MS / 4;
 /** An unconfirmed drain lasts 10 s by default. A confirmed drain must be clearly shorter. */
 const CONFIRMED_WITHIN_MS = 4 * LEASE_MS;
-/** Mostly for the first compilation of Go's standard library. */
-const TEST_TIMEOUT_MS = 240_000;
 
 async function startFixture(language: Language): Promise<ExampleFixture> {
   const directory = await mkdtemp(join(tmpdir(), "tenure-example-"));
   onTestFinished(() => rm(directory, { recursive: true }));
   const command = language.command(directory);
-  const fixture = await ExampleFixture.start(await startGroup({ size: 3, leaseDuration: `${LEASE_MS}ms` }), command);
+  const fixture = await ExampleFixture.start(await startGroup({ size: 3 }), command);
   onTestFinished(() => fixture.close());
-  checkSafetyAtEnd(() => fixture.record.violations(SLACK_MS));
+  onTestFinished(() => expect(fixture.record.violations(SLACK_MS)).toEqual([]));
+  checkSafetyAtEnd(() => fixture.record.certainViolations());
   onTestFailed(() => console.error(fixture.logs()));
   return fixture;
 }
 
 describe("the example worker", () => {
-  const options = { timeout: TEST_TIMEOUT_MS };
-
-  it.for(LANGUAGES)("in $name acts only while it leads, and stops in time", options, async (language, context) => {
+  it.for(LANGUAGES)("in $name acts only while it leads, and stops in time", async (language, context) => {
     const missing = missingProgram(language.needs);
     context.skip(missing !== null, `needs ${missing}`);
     const fixture = await startFixture(language);

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { type Connection, createConnection } from "mysql2/promise";
-import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
 import { FencedFile } from "../../examples/store/fenced-file.ts";
 import { createStore } from "../../examples/store/http-store.ts";
@@ -19,8 +19,15 @@ import { claim, type Send, write } from "../../examples/store/object-store.ts";
 import { SqlStore } from "../../examples/store/sql-store.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { missingProgram } from "../support/example-worker.ts";
-import { conditionalWriteContract, fencingContract, type Recipe, TOKEN } from "../support/fencing-contract.ts";
+import {
+  conditionalWriteContract,
+  expectSafe,
+  fencingContract,
+  type Recipe,
+  TOKEN,
+} from "../support/fencing-contract.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { waitFor } from "../support/timeout.ts";
 import { MariaDb, missingMariaDb } from "./support/mariadb.ts";
 import { startMinio } from "./support/minio.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
@@ -62,13 +69,15 @@ interface Dialect {
 
 function rowContract({ start, prefix, counting }: Dialect): void {
   let database: Postgres | MariaDb;
+  let stop: (() => Promise<void>) | undefined;
   let rows = 0;
 
   beforeAll(async () => {
     database = await start();
+    stop = () => database.stop();
     await database.query("CREATE TABLE progress (id INT PRIMARY KEY, value TEXT, token BIGINT, version BIGINT)");
-    return () => database.stop();
   });
+  afterAll(() => stop?.());
 
   fencingContract(async () => {
     const id = ++rows;
@@ -96,14 +105,16 @@ describeRecipe("a row in MariaDB", missingMariaDb(), () => {
 
 describeRecipe("a transaction under two locks in MariaDB", missingMariaDb(), () => {
   let database: MariaDb;
+  let stop: (() => Promise<void>) | undefined;
 
   beforeAll(async () => {
     database = await MariaDb.start();
+    stop = () => database.stop();
     const key = "scope VARBINARY(255), resource VARBINARY(1024)";
     await database.query(`CREATE TABLE tenure_fence (${key}, token BIGINT NOT NULL, PRIMARY KEY (scope, resource));
       CREATE TABLE account (scope VARCHAR(64), id CHAR, balance INT, PRIMARY KEY (scope, id))`);
-    return () => database.stop();
   });
+  afterAll(() => stop?.());
 
   async function connect(stream = connectSocket(database.port, database.host)): Promise<Connection> {
     const connection = (await createConnection({ uri: database.url, stream })).on("error", () => undefined);
@@ -142,8 +153,8 @@ describeRecipe("a transaction under two locks in MariaDB", missingMariaDb(), () 
     const read = readAsSuccessor("overlap");
     await expect.poll(() => database.query("SHOW STATUS LIKE 'Innodb_row_lock_current_waits'")).toMatch(/\|1$/u);
     await holder.commit();
-    expect(await read).toEqual([{ balance: 100 }]);
-    expect(await begin(holder, "overlap")).toBe(false);
+    await expectSafe(read, [{ balance: 100 }]);
+    await expectSafe(begin(holder, "overlap"), false);
   });
 
   it.for(["wait_timeout", "idle_transaction_timeout"])("ends a frozen transfer after %s", async (setting) => {
@@ -222,6 +233,7 @@ for line in sys.stdin:
 
 describeRecipe("Redis", needs("redis-server", "redis-cli"), () => {
   let socket = "";
+  let stop: (() => Promise<void>) | undefined;
   const redis = (...args: readonly string[]): Promise<string> =>
     run("redis-cli", "-s", socket, "-2", "--json", ...args);
   const fence = (key: string, ...args: readonly string[]): Promise<string> =>
@@ -233,13 +245,14 @@ describeRecipe("Redis", needs("redis-server", "redis-cli"), () => {
     const args = ["--port", "0", "--unixsocket", socket, "--save", "", "--dir", directory.path];
     const server = spawn("redis-server", args, { stdio: "ignore" });
     const exited = once(server, "exit");
-    await vi.waitFor(() => redis("PING"), 30_000);
-    return async () => {
+    stop = async () => {
       server.kill("SIGKILL");
       await exited;
       await directory.remove();
     };
+    await waitFor(() => redis("PING"));
   });
+  afterAll(() => stop?.());
 
   fencingContract(() => {
     const key = randomUUID();

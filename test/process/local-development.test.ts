@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const PAGE = readFileSync(join(ROOT, "docs", "getting-started", "local-development.md"), "utf8");
@@ -39,7 +40,7 @@ it("the commands in the local development guide work", async (context) => {
   const shell = promisify(execFile)("unshare", [...MACHINE, "sh", "-c", TERMINALS], {
     cwd: ROOT,
     env,
-    timeout: 60_000,
+    timeout: WAIT_TIMEOUT_MS,
     killSignal: "SIGKILL",
   });
   const { stdout } = await shell;

@@ -4,30 +4,16 @@
  * another is paused during one. Each invoice must be written once. Without the fence, the first pause
  * causes a duplicate.
  */
-import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished, type TestContext } from "vitest";
+import { expect, it, onTestFailed, onTestFinished, type TestContext } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { LocalGroup } from "../support/local-group.ts";
+import type { LocalGroup } from "../support/local-group.ts";
+import { startGroup } from "../support/process-test.ts";
+import { checkSafetyAtEnd } from "../support/safety.ts";
 import { InvoicePod, SCHEMA } from "./support/invoice-pod.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
-import { checkSafetyAtEnd } from "../support/safety.ts";
+import { DATABASE_PACKAGES, installPython, pythonWith } from "./support/python-packages.ts";
 
 const CUSTOMERS = ["a", "b", "c"];
-
-/** The fixture that all tests share, or the reason why it is unavailable. */
-let fixture: { readonly group: LocalGroup; readonly postgres: Postgres } | string = "the fixture was not started";
-
-beforeAll(async () => {
-  const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
-  if (missing !== null) return void (fixture = missing);
-  const starting = LocalGroup.start({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } });
-  const postgres = await Postgres.start();
-  fixture = { group: await starting, postgres };
-}, INSTALL_TIMEOUT_MS);
-
-afterAll(async () => {
-  if (typeof fixture !== "string") await Promise.all([fixture.group.stop(), fixture.postgres.stop()]);
-});
 
 class Jobs {
   readonly #group: LocalGroup;
@@ -40,15 +26,18 @@ class Jobs {
     this.#postgres = postgres;
     this.#env = env;
     onTestFinished(() => this.#pods.forEach((pod) => pod.signal("SIGKILL")));
-    onTestFailed(() => console.error([group.logs(), ...this.#pods.map(({ output }) => output)].join("\n---\n")));
+    onTestFailed(() => console.error(this.#pods.map(({ output }) => output).join("\n---\n")));
   }
 
-  /** Empties the database and starts three pods. */
+  /** Starts a database and three pods. */
   static async start({ skip, task }: TestContext, env: Readonly<Record<string, string>> = {}): Promise<Jobs> {
-    if (typeof fixture === "string") return skip(fixture);
-    const { group, postgres } = fixture;
+    const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
+    if (missing !== null) return skip(missing);
+    const postgres = await Postgres.start();
+    onTestFinished(() => postgres.stop());
+    const group = await startGroup({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } });
     const customers = `INSERT INTO customer VALUES ${CUSTOMERS.map((name) => `('${name}')`).join()}`;
-    await postgres.query(`DROP TABLE IF EXISTS tenure_fence, customer, invoice; ${SCHEMA} ${customers}`);
+    await postgres.query(`${SCHEMA} ${customers}`);
     const jobs = new Jobs(group, postgres, { LOCK: task.name, DATABASE: postgres.connectionString, ...env });
     for (const name of group.names) jobs.startPod(name);
     return jobs;

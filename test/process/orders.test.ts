@@ -4,44 +4,23 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished, type TestContext } from "vitest";
+import { expect, it, onTestFailed, onTestFinished, type TestContext } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
-import { LocalGroup } from "../support/local-group.ts";
+import type { LocalGroup } from "../support/local-group.ts";
+import { startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import { Singleton } from "../support/singletons.ts";
-import { waitFor } from "../support/timeout.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { DATABASE_PACKAGES, INSTALL_TIMEOUT_MS, installPython, pythonWith } from "./support/python-packages.ts";
+import { DATABASE_PACKAGES, installPython, pythonWith } from "./support/python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const EXAMPLES = join(ROOT, "examples", "python");
 const PYTHONPATH = [EXAMPLES, join(ROOT, "clients", "python", "src"), join(import.meta.dirname, "support")].join(":");
-const WAIT_MS = 60_000;
 const CUSTOMERS = 3;
 /** Each replica receives one item of each price for every order. */
 const PRICES = [1, 10, 100];
 const ORDER_TOTAL = 2 * PRICES.reduce((sum, price) => sum + price);
-
-/** The fixture that all tests share, or the reason why it is unavailable. */
-let fixture: { readonly group: LocalGroup; readonly postgres: Postgres } | string = "the fixture was not started";
-/** The ports of the lock APIs, which a restarted sidecar must reuse. */
-const apiPorts = new Map<string, number>();
-
-beforeAll(async () => {
-  const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
-  if (missing !== null) return void (fixture = missing);
-  const env = (name: string): Record<string, string> => ({
-    TENURE_HTTP_PORT: String(apiPorts.get(name) ?? 0),
-    TENURE_APPLICATION_TIMEOUT: "20s",
-  });
-  const group = await LocalGroup.start({ size: 2, leaseDuration: "2s", heartbeatInterval: "400ms", env });
-  for (const { name, ports } of group.members) apiPorts.set(name, ports.api);
-  fixture = { group, postgres: await Postgres.start() };
-}, 2 * INSTALL_TIMEOUT_MS);
-
-afterAll(async () => {
-  if (typeof fixture !== "string") await Promise.all([fixture.group.stop(), fixture.postgres.stop()]);
-});
 
 class Shop {
   readonly group: LocalGroup;
@@ -73,16 +52,26 @@ class Shop {
       for (const replica of this.replicas) replica.kill("SIGKILL");
       await this.#customers;
     });
-    onTestFailed(() => console.error([group.logs(), ...this.replicas.map(({ output }) => output)].join("\n---\n")));
+    onTestFailed(() => console.error(this.replicas.map(({ output }) => output).join("\n---\n")));
   }
 
-  /** Empties the database, and starts the replicas and the customers. */
+  /** Starts a database, the replicas and the customers. */
   static async open({ skip }: TestContext, module: string): Promise<Shop> {
-    if (typeof fixture === "string") return skip(fixture);
-    const schema = readFileSync(join(EXAMPLES, "orders.sql"), "utf8");
-    await fixture.postgres.query(`DROP TABLE IF EXISTS charges, orders, tenure_fence; ${schema}`);
-    const shop = new Shop(fixture.group, fixture.postgres, module);
-    const urls = await waitFor(() => shop.replicas.map(urlOf), WAIT_MS);
+    const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
+    if (missing !== null) return skip(missing);
+    const postgres = await Postgres.start();
+    onTestFinished(() => postgres.stop());
+    await postgres.query(readFileSync(join(EXAMPLES, "orders.sql"), "utf8"));
+    // A restarted sidecar must reuse the port of its lock API.
+    const apiPorts = new Map<string, number>();
+    const env = (name: string): Record<string, string> => ({
+      TENURE_HTTP_PORT: String(apiPorts.get(name) ?? 0),
+      TENURE_APPLICATION_TIMEOUT: "20s",
+    });
+    const group = await startGroup({ size: 2, env });
+    for (const { name, ports } of group.members) apiPorts.set(name, ports.api);
+    const shop = new Shop(group, postgres, module);
+    const urls = await waitFor(() => shop.replicas.map(urlOf));
     const customers = Array.from({ length: CUSTOMERS }, () => shop.#placeOrders(urls));
     shop.#customers = Promise.all(customers).catch((error: unknown) => (shop.#error = error));
     return shop;
@@ -92,7 +81,7 @@ class Shop {
   async untilNextOrder(): Promise<void> {
     const last = this.#lastOrder;
     const isDone = (): boolean => this.#error !== null || this.#completed.some((order) => order > last);
-    await waitFor(() => expect(isDone(), "a new order is completed").toBe(true), WAIT_MS, 10);
+    await waitFor(() => expect(isDone(), "a new order is completed").toBe(true), WAIT_TIMEOUT_MS, 10);
     expect(this.#error).toBeNull();
   }
 
@@ -140,7 +129,7 @@ async function post(url: string): Promise<void> {
   if (response.status !== 204) throw new Error(`${url} responded with status ${response.status}: ${text}`);
 }
 
-it("loses no update and charges once while sidecars are killed", { timeout: 4 * WAIT_MS }, async (context) => {
+it("loses no update and charges once while sidecars are killed", async (context) => {
   const shop = await Shop.open(context, "orders");
   const { group } = shop;
   checkSafetyAtEnd(() => shop.violations());
@@ -155,12 +144,12 @@ it("loses no update and charges once while sidecars are killed", { timeout: 4 * 
   await shop.close();
 });
 
-it("loses updates and charges twice without the lock", { timeout: 3 * WAIT_MS }, async (context) => {
+it("loses updates and charges twice without the lock", async (context) => {
   const shop = await Shop.open(context, "orders_without_lock");
   await waitFor(async () => {
     const violations = (await shop.violations()).join("\n");
     expect(violations).toMatch(/was charged [2-4] times/u);
     expect(violations).toMatch(/has a total of/u);
-  }, WAIT_MS);
+  });
   await shop.close();
 });

@@ -10,7 +10,6 @@ import { recipe } from "../chart/support/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const SOURCES = [
@@ -50,7 +49,7 @@ describe.skipIf(missingProgram(["git"]) !== null).each(NPM_VERSIONS)(
       export npm_config_prefix="$PWD/prefix"
       npm() { node package/bin/npm-cli.js "$@" --loglevel=error --prefer-offline --no-audit; }
       ${COMMANDS.replace(/git\+[^#\s]+/u, '"git+file://$PWD/repository"')}`);
-    }, HANG_TIMEOUT_MS);
+    });
     afterAll(() => directory.remove());
 
     it("has the requested version", async () => {
@@ -79,7 +78,7 @@ describe.skipIf(missingProgram(["git"]) !== null).each(NPM_VERSIONS)(
       const url = (): string => /http:\/\/127\.0\.0\.1:\d+\//u.exec(output)?.[0] ?? "";
       const isSettled = async (): Promise<boolean> =>
         child.exitCode !== null || (await fetch(`${url()}leader`)).status === 200;
-      await expect.poll(isSettled, { timeout: HANG_TIMEOUT_MS, interval: 250 }).toBe(true);
+      await expect.poll(isSettled, { interval: 250 }).toBe(true);
       expect(child.exitCode, output).toBeNull();
       const page = await fetch(url(), { headers: { accept: "text/html" } });
       expect(await page.text()).toContain("<title>");

@@ -10,6 +10,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
+import { expectNoViolation } from "../support/violation.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
@@ -44,9 +46,16 @@ it("the quick start fails over, and rejects the late write", async (context) => 
   const { stdout, stderr } = await promisify(execFile)("unshare", [...MACHINE, "bash", "-c", TERMINALS], {
     cwd: ROOT,
     env: { PATH: process.env["PATH"], TMPDIR: directory.path, START, ...database },
-    timeout: 60_000,
+    timeout: WAIT_TIMEOUT_MS,
     killSignal: "SIGKILL",
   });
+
+  const rows = (await postgres.query("SELECT token, extract(epoch FROM at) * 1000 FROM work")).split("\n");
+  const writes = rows.map((row) => {
+    const [token = 0, atMs = 0] = row.split("|").map(Number);
+    return { name: "a poller", token, atMs };
+  });
+  expectNoViolation(violationsOf(claimsOf(writes)));
 
   const output = stdout + stderr;
   expect(stdout.match(/"isLeader": \w+/gu), output).toEqual(['"isLeader": true', '"isLeader": false']);
@@ -55,11 +64,5 @@ it("the quick start fails over, and rejects the late write", async (context) => 
   const tokens = [...after.matchAll(ROW)].map(({ groups }) => groups?.["token"]);
   expect(tokens.length, output).toBeGreaterThan(1);
   expect(stderr).toMatch(new RegExp(`token ${tokens[0]} .* is superseded`, "u"));
-  const rows = (await postgres.query("SELECT token, extract(epoch FROM at) * 1000 FROM work")).split("\n");
-  const writes = rows.map((row) => {
-    const [token = 0, atMs = 0] = row.split("|").map(Number);
-    return { name: "a poller", token, atMs };
-  });
   expect(claimsOf(writes).length).toBeGreaterThan(1);
-  expect(violationsOf(claimsOf(writes))).toEqual([]);
 });

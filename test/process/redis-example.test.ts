@@ -2,12 +2,13 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import { at, needs, podSpecOf, render, ROOT } from "../chart/support/helm.ts";
 import { missingProgram } from "../support/example-worker.ts";
-import { LocalGroup } from "../support/local-group.ts";
+import { startGroup } from "../support/process-test.ts";
 import type { Singleton } from "../support/singletons.ts";
-import { freePort } from "./support/failover-fixture.ts";
+import { assertSafety } from "../support/violation.ts";
+import { freePort } from "./support/free-port.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
 
 const missing = missingProgram(["redis-server", "redis-cli"]);
@@ -19,8 +20,7 @@ describe.skipIf(reason !== "")(`the Redis example${reason}`, () => {
   needs("helm");
 
   it("keeps an acknowledged write when Redis is killed", async () => {
-    const group = await LocalGroup.start({ size: 1, leaseDuration: "10s" });
-    onTestFinished(() => group.stop());
+    const group = await startGroup({ size: 1, leaseDuration: "10s" });
     const rendering = render({ args: ["--values", join(ROOT, "examples", "kubernetes", "redis.yaml")] });
     const command = at(podSpecOf(rendering.get("StatefulSet")), "containers", 0, "command") as readonly string[];
     const [port, relayPort, peerPort] = (await Promise.all([freePort(), freePort(), freePort()])).map(String);
@@ -51,6 +51,9 @@ describe.skipIf(reason !== "")(`the Redis example${reason}`, () => {
     process.kill(pid, "SIGKILL");
     await first.exited;
     await start();
-    expect(await redis("GET", "order")).toBe("42");
+    const stored = await redis("GET", "order");
+    // An error response, such as LOADING, does not show that the write was lost.
+    assertSafety(() => expect(stored, "the acknowledged write").not.toBe(""));
+    expect(stored).toBe("42");
   });
 });

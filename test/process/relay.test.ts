@@ -7,11 +7,11 @@ import { newLoopbackAddress, RELAY_PORTS, type RelayPod, RelayPods, TENURE_RUN }
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import type { Sidecar } from "../support/sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 import { Clients } from "./support/relay-clients.ts";
 
 const STORE = join(import.meta.dirname, "support", "relay-store.ts");
 const PROGRAM_LINE = /^program (\d+)$/mu;
-const WAIT_MS = 60_000;
 const DEFAULT_MAX_HELD = 1_024;
 const PROBE = { httpGet: { port: RELAY_PORTS.program, path: "/" }, periodSeconds: 1 };
 const STARTUP_PROBE = `--startup-probe=${JSON.stringify({ ...PROBE, failureThreshold: 600 })}`;
@@ -48,7 +48,7 @@ class Application {
   }
 
   async until(what: string, condition: () => boolean): Promise<void> {
-    await this.pods.group.until(what, () => (condition() ? true : null), WAIT_MS);
+    await this.pods.group.until(what, () => (condition() ? true : null));
   }
 
   /** Waits until a program with a greater token has acknowledged a new write through each pod, and returns its pod. */
@@ -68,10 +68,10 @@ class Application {
     const { all, group } = this.pods;
     const findStarted = (except?: RelayPod): RelayPod | null =>
       all.find((pod) => pod !== except && PROGRAM_LINE.test(pod.run.output)) ?? null;
-    const former = await group.until("the first program", () => findStarted(), WAIT_MS);
+    const former = await group.until("the first program", () => findStarted());
     writeFileSync(this.file("starting"), "");
     expect((await former.sidecar.request("POST", "/cluster/transfer")).status).toBe(200);
-    return { former, next: await group.until("the next program", () => findStarted(former), WAIT_MS) };
+    return { former, next: await group.until("the next program", () => findStarted(former)) };
   }
 
   /** Stops the clients and then the program, and checks that every write was acknowledged and saved. */
@@ -83,6 +83,8 @@ class Application {
     leader.run.kill("SIGTERM");
     expect(await leader.run.exited).toBe(0);
     const saved = readFileSync(this.file("saved"), "utf8").trim().split("\n");
+    assertSafety(() => expect(new Set(saved).size, "no write is delivered twice").toBe(saved.length));
+    // A program that loses its lock in a stall is killed before it can save, so a missing write is not a Violation.
     expect(saved.toSorted()).toEqual(this.clients.writes.map(({ id }) => id).toSorted());
   }
 }
@@ -93,7 +95,7 @@ function signalProgram({ run }: RelayPod, signal: NodeJS.Signals): void {
 
 const needs = existsSync(TENURE_RUN) ? "" : " (needs go, and npm run build)";
 
-describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
+describe.skipIf(needs !== "")(`the relay${needs}`, () => {
   it("refuses no connection and loses no write in transfers", async () => {
     const application = await Application.start();
     const { all } = application.pods;
@@ -192,7 +194,7 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
       Promise.all(
         ["held_connections", "rejected_connections_total"].map((name) => former.sidecar.metric(`tenure_relay_${name}`)),
       );
-    await waitFor(async () => expect(await counts()).toEqual([DEFAULT_MAX_HELD, 9 * DEFAULT_MAX_HELD]), WAIT_MS);
+    await waitFor(async () => expect(await counts()).toEqual([DEFAULT_MAX_HELD, 9 * DEFAULT_MAX_HELD]));
     rmSync(application.file("starting"));
     await application.until("all responses", () => clients.pending === 0);
     expect(clients.acknowledged.length).toBe(DEFAULT_MAX_HELD);
@@ -221,7 +223,7 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
     onTestFinished(() => clients.stop());
     const { address, sidecar } = await pods.run(await pods.group.holder(), ["--relay-wait=200ms", "sleep", "1000"]);
     const reaches = (state: string): Promise<void> =>
-      waitFor(async () => expect(await sidecar.metric(`tenure_program_state{state="${state}"}`)).toBe(1), WAIT_MS);
+      waitFor(async () => expect(await sidecar.metric(`tenure_program_state{state="${state}"}`)).toBe(1));
     await reaches("ready");
     clients.addEndpoint(address);
     clients.start();
@@ -234,9 +236,9 @@ describe.skipIf(needs !== "")(`the relay${needs}`, { timeout: 180_000 }, () => {
     application.clients.start();
     const { leader } = await application.untilServed(all);
     const outsider = newLoopbackAddress();
-    expect(await requestAtPeerPort(leader, outsider)).toBe("");
+    const responses = [await requestAtPeerPort(leader, outsider), await requestAtPeerPort(leader, leader.address)];
+    assertSafety(() => expect(responses).toEqual(["", ""]));
     await application.until("the log message", () => leader.run.output.includes(`${outsider}, which is not a known`));
-    expect(await requestAtPeerPort(leader, leader.address)).toBe("");
     for (const { address } of all.filter((each) => each !== leader)) {
       expect(await requestAtPeerPort(leader, address)).toMatch(/^\+HTTP\/1.1 200/u);
     }

@@ -9,7 +9,6 @@ import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { NEEDS, startTenureRun, urlOf } from "./support/tenure-run.ts";
 
-const WAIT_MS = 40_000;
 const SLEEPER = ["sleep", "1000"];
 /** Longer than a probe of `probeOf` allows. */
 const MIGRATION_MS = 11_000;
@@ -19,17 +18,11 @@ const probeOf = (kind: string, ...command: readonly string[]): string =>
 
 async function untilReadiness(pod: Sidecar, text: string): Promise<void> {
   const status = text === "ok" ? 200 : 503;
-  await waitFor(
-    async () => expect(await pod.ops("/readyz?recovering")).toMatchObject({ status, text: `${text}\n` }),
-    WAIT_MS,
-  );
+  await waitFor(async () => expect(await pod.ops("/readyz?recovering")).toMatchObject({ status, text: `${text}\n` }));
 }
 
 async function untilServing(pod: Sidecar): Promise<void> {
-  await waitFor(
-    async () => expect((await pod.cluster()).program).toMatchObject({ pod: pod.name, state: "ready" }),
-    WAIT_MS,
-  );
+  await waitFor(async () => expect((await pod.cluster()).program).toMatchObject({ pod: pod.name, state: "ready" }));
 }
 
 async function terminate(pod: Sidecar): Promise<void> {
@@ -50,11 +43,11 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     });
     const old = await group.holder();
     startTenureRun(urlOf(old), SLEEPER);
-    await waitFor(async () => expect(await old.metric('tenure_revision_state{state="proven"}')).toBe(1), WAIT_MS);
+    await waitFor(async () => expect(await old.metric('tenure_revision_state{state="proven"}')).toBe(1));
     const release = async (next: string): Promise<Sidecar> => {
       revision = next;
       const pod = await group.startMember("app-1");
-      await waitFor(async () => expect((await pod.ops("/readyz?wait&recovering")).status).toBe(200), WAIT_MS);
+      await waitFor(async () => expect((await pod.ops("/readyz?wait&recovering")).status).toBe(200));
       return pod;
     };
 
@@ -70,7 +63,7 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     const dead = join(group.directory, "dead");
     const probes = [probeOf("readiness", "false"), probeOf("liveness", "test", "!", "-e", dead)];
     const run = startTenureRun(urlOf(hanging), [...probes, ...SLEEPER]);
-    await waitFor(async () => expect((await old.cluster()).trial).toEqual({ revision: "v3", pod: "app-1" }), WAIT_MS);
+    await waitFor(async () => expect((await old.cluster()).trial).toEqual({ revision: "v3", pod: "app-1" }));
     await delay(MIGRATION_MS);
     await untilReadiness(hanging, "revision v3 has not led successfully yet");
     writeFileSync(dead, "");
@@ -96,5 +89,5 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     rmSync(join(group.dataDir("app-1"), "wal"), { force: true });
     main = await unpackProgram("0.7.0", group.directory);
     await untilReadiness(await release("v4"), "ok");
-  }, 180_000);
+  });
 });

@@ -16,18 +16,14 @@ import { MAX_JOB_OCCURRENCES } from "../../src/base/limits.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { INSTALL_TIMEOUT_MS } from "./support/python-packages.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
 import { PERIOD_MS, SCHEDULER_EXAMPLES, type SchedulerExample } from "./support/scheduler-examples.ts";
 import { SchedulerPods } from "./support/scheduler-pods.ts";
 import type { JobRequest, SchedulerProcess } from "./support/scheduler-process.ts";
 
 const OCCURRENCES = Number(process.env["OCCURRENCES"] ?? 25);
 if (!Number.isInteger(OCCURRENCES) || OCCURRENCES < 1) throw new Error("OCCURRENCES must be a positive integer");
-const DEFAULT_SETTINGS = {
-  leaseDuration: "2s",
-  heartbeatInterval: "400ms",
-  env: { TENURE_APPLICATION_TIMEOUT: "20s" },
-};
 /** Faults are injected within this time after a due time, while the claims are in flight. */
 const CLAIM_WINDOW_MS = 40;
 /** Longer than any fault delays an occurrence: a failover, or the wait of 7 s for a holder that has crashed. */
@@ -117,7 +113,7 @@ beforeAll(
     directory = await createTemporaryDirectory();
     const commands = new Map((await Promise.all(SCHEDULER_EXAMPLES.map(prepare))).flat());
     if (commands.size === 0) return;
-    group = await LocalGroup.start({ size: 3, ...DEFAULT_SETTINGS });
+    group = await LocalGroup.start({ size: 3, defaultTiming: true });
     pods = new SchedulerPods(group, commands);
     try {
       await pods.start();
@@ -126,7 +122,7 @@ beforeAll(
       failure = error;
     }
   },
-  4 * INSTALL_TIMEOUT_MS + (OCCURRENCES + 20) * PERIOD_MS,
+  2 * HANG_TIMEOUT_MS + OCCURRENCES * PERIOD_MS,
 );
 
 afterAll(async () => {
@@ -152,13 +148,13 @@ it.for(SCHEDULER_EXAMPLES)(
       }
     });
 
+    const repeated = starts.filter((dueAt, index) => starts.slice(0, index).includes(dueAt));
+    assertSafety(() => expect(repeated, "occurrences that started more than once").toEqual([]));
+    if (failure !== null) throw new Error("the faults did not run to their end", { cause: failure });
     const requested = processes.flatMap(({ requests }) => requests.map(({ dueAt }) => dueAt));
     const unscheduled = [...requested, ...starts].filter((dueAt) => dueAt % PERIOD_MS !== 0);
     expect(unscheduled, "requests or starts without a scheduled due time").toEqual([]);
-    const repeated = starts.filter((dueAt, index) => starts.indexOf(dueAt) !== index);
-    expect(repeated, "occurrences that started more than once").toEqual([]);
     expect(missed, "occurrences that never started").toEqual([]);
-    expect(failure).toBeNull();
     expect(dueTimes.length).toBeGreaterThanOrEqual(OCCURRENCES);
   },
 );

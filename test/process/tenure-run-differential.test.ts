@@ -23,7 +23,6 @@ const missing = missingProgram(["nginx", "/usr/bin/celery", "pgrep", "nsenter", 
 const needs = hasNamespaces
   ? NEEDS || (missing === null ? "" : ` (needs ${missing})`)
   : " (needs root to create namespaces)";
-const WAIT_MS = 60_000;
 const AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
 const note = (text: string): readonly string[] => ["sh", "-c", `echo ${text} >>events`];
 
@@ -79,14 +78,18 @@ async function digestOf(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 }
 
 describe.skipIf(needs !== "")(`a program with and without tenure-run${needs}`, () => {
+  const started: LocalGroup[] = [];
   let groups: readonly [LocalGroup, LocalGroup];
   let settings: readonly Setting[];
   let database: string;
 
   beforeAll(async () => {
-    const start = (): Promise<LocalGroup> =>
-      LocalGroup.start({ size: 1, leaseDuration: "5s", env: { TENURE_DRAIN_TIMEOUT: "80s" } });
-    groups = await Promise.all([start(), start()]);
+    const start = async (): Promise<LocalGroup> => {
+      const group = await LocalGroup.start({ size: 1, leaseDuration: "5s", env: { TENURE_DRAIN_TIMEOUT: "80s" } });
+      started.push(group);
+      return group;
+    };
+    groups = [await start(), await start()];
     settings = [
       { kind: "plain" },
       { kind: "deletion", sidecar: groups[0].member("app-0") },
@@ -98,7 +101,7 @@ describe.skipIf(needs !== "")(`a program with and without tenure-run${needs}`, (
       cwd: "/",
     });
   });
-  afterAll(() => Promise.all(groups.map((group) => group.stop())));
+  afterAll(() => Promise.all(started.map((group) => group.stop())));
 
   /** Runs a scenario in every setting at once, and returns the observation after checking that all of them agree. */
   async function compare<T>(scenario: (container: Container) => Promise<T>): Promise<T | undefined> {
@@ -249,10 +252,10 @@ describe.skipIf(needs !== "")(`a program with and without tenure-run${needs}`, (
       const worker = (await container.exec("pgrep", "-f", "^sh queue-worker")).split("\n")[0] ?? "";
       container.write("crash");
       // The directory of a zombie would remain.
-      await waitFor(() => container.exec("test", "!", "-e", `/proc/${worker}`), WAIT_MS);
+      await waitFor(() => container.exec("test", "!", "-e", `/proc/${worker}`));
       if (!container.isPlain) await container.untilOutput("the program is not ready");
       // This attempt could find one that tenure-run makes at the same time.
-      await waitFor(async () => expect(await passes()).toBe(false), WAIT_MS);
+      await waitFor(async () => expect(await passes()).toBe(false));
       await container.stop();
       await container.exited;
       return { passesAtFirst };

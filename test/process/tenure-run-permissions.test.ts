@@ -4,9 +4,9 @@ import { chmodSync, chownSync, copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { startGroup } from "../support/process-test.ts";
-import { checkSafetyAtEnd } from "../support/safety.ts";
-import { overlapsOf, workIntervalsOf } from "../support/singletons.ts";
+import { workIntervalsOf } from "../support/singletons.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
+import { checkJournalAtEnd } from "./support/work-journal.ts";
 
 const NAMESPACES = ["--pid", "--fork", "--kill-child", "--mount-proc"];
 const hasNamespaces = spawnSync("unshare", [...NAMESPACES, "true"]).status === 0;
@@ -79,7 +79,7 @@ describe.skipIf(needs !== "")(`tenure-run with a program that changes its user${
     await Promise.all(
       cases.map(async ({ args, wrapper = [], log = "which ends the container" }, index) => {
         const [lock, env] = [["--lock", `lock ${index}`], { JOURNAL: join(group.directory, `journal-${index}`) }];
-        checkSafetyAtEnd(() => overlapsOf(env.JOURNAL));
+        checkJournalAtEnd(env.JOURNAL);
         const first = startTenureRun(url, [...lock, ...args], env, [...POWERLESS, ...wrapper]);
         await waitForOutput(first, "up\n");
         await startTenureRun(url, [...lock, ...PROGRAM, "once"], env).exited;
@@ -96,7 +96,7 @@ describe.skipIf(needs !== "")(`tenure-run with a program that changes its user${
         const group = await startGroup({ ...SETTINGS, size: 3 });
         const holder = await group.untilFormed();
         const env = { JOURNAL: join(group.directory, "journal") };
-        checkSafetyAtEnd(() => overlapsOf(env.JOURNAL));
+        checkJournalAtEnd(env.JOURNAL);
         const first = startTenureRun(urlOf(holder), PROGRAM, env, POWERLESS);
         await waitForOutput(first, "up\n");
         for (const member of group.othersThan(holder)) startTenureRun(urlOf(member), PROGRAM, env);

@@ -2,11 +2,11 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
 import type { Singleton } from "../support/singletons.ts";
 import { waitFor } from "../support/timeout.ts";
-import { freePort } from "./support/failover-fixture.ts";
+import { freePort } from "./support/free-port.ts";
 import { type Environment, isAlive, NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
 
 const TWO_PERIODS_MS = 2_000;
@@ -32,8 +32,8 @@ describe.skipIf(NEEDS !== "")(`tenure-run's probes${NEEDS}`, () => {
   let group: LocalGroup;
   beforeAll(async () => {
     group = await LocalGroup.start({ size: 1, leaseDuration: "4s" });
+    return () => group.stop();
   });
-  afterAll(() => group.stop());
   const run = (args: readonly string[], env?: Environment): Singleton =>
     startTenureRun(urlOf(group.member("app-0")), args, env);
   const file = (name: string): string => join(group.directory, name);
@@ -69,7 +69,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run's probes${NEEDS}`, () => {
     const handler = shell('sleep 1000 & echo $! >>"$1"; wait', file("pids"));
     const singleton = run([probe("readiness", { ...handler, timeoutSeconds: 1, failureThreshold: 1 }), ...SLEEPER]);
     await waitForOutput(singleton, "the program is not ready: timed out after 1s");
-    await waitFor(() => expect(isAlive(Number.parseInt(readFileSync(file("pids"), "utf8"), 10))).toBe(false), 20_000);
+    await waitFor(() => expect(isAlive(Number.parseInt(readFileSync(file("pids"), "utf8"), 10))).toBe(false));
   });
 
   it("keep the lock while a program is not ready or a command is missing", async () => {
@@ -82,7 +82,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run's probes${NEEDS}`, () => {
     rmSync(file("ready"));
     await waitForOutput(singleton, "the program is not ready");
     writeFileSync(file("ready"), "");
-    await waitFor(() => expect(singleton.output.match(/program is ready/gu)).toHaveLength(2), 20_000);
+    await waitFor(() => expect(singleton.output.match(/program is ready/gu)).toHaveLength(2));
     expect(singleton.output).not.toContain("stopping");
   });
 

@@ -8,7 +8,6 @@ import { waitFor } from "../support/timeout.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
 
 const SLEEPER = ["sh", "-c", "echo up; exec sleep 1000"];
-const WAIT_MS = 20_000;
 
 describe.skipIf(NEEDS !== "")(`tenure-run with a sidecar of 0.7.0${NEEDS}`, () => {
   it("runs the program, whose state the other pods report as unknown instead of as a failure", async () => {
@@ -22,15 +21,12 @@ describe.skipIf(NEEDS !== "")(`tenure-run with a sidecar of 0.7.0${NEEDS}`, () =
     });
     const [older, current] = [group.member("app-0"), group.member("app-1")];
     const first = startTenureRun(urlOf(current), SLEEPER);
-    await waitFor(async () => expect((await current.cluster()).program?.state).toBe("ready"), WAIT_MS);
+    await waitFor(async () => expect((await current.cluster()).program?.state).toBe("ready"));
 
     const second = startTenureRun(urlOf(older), SLEEPER);
     first.kill("SIGTERM");
     await waitForOutput(second, "up\n");
-    await waitFor(
-      async () => expect(await current.cluster()).toMatchObject({ holder: "app-0", program: null }),
-      WAIT_MS,
-    );
+    await waitFor(async () => expect(await current.cluster()).toMatchObject({ holder: "app-0", program: null }));
     second.kill("SIGTERM");
     expect([await first.exited, await second.exited]).toEqual([143, 143]);
     expect(second.output).not.toMatch(/warning|not_found/u);

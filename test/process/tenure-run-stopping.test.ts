@@ -6,10 +6,11 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import type { GroupSettings, LocalGroup } from "../support/local-group.ts";
 import { startGroup } from "../support/process-test.ts";
 import { unpackProgram } from "../support/released.ts";
-import { checkSafetyAtEnd } from "../support/safety.ts";
-import { overlapsOf, type Singleton, workIntervalsOf } from "../support/singletons.ts";
+import { type Singleton, workIntervalsOf } from "../support/singletons.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { assertSafety } from "../support/violation.ts";
 import { NEEDS, startTenureRun, STUBBORN, urlOf, waitForOutput } from "./support/tenure-run.ts";
+import { checkJournalAtEnd } from "./support/work-journal.ts";
 
 const UNREAPABLE = join(import.meta.dirname, "support", "unreapable.py");
 /** The options for the default lock and for a named lock. */
@@ -83,7 +84,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run in a planned handover${NEEDS}`, () => 
   it("kills a program in time if the sidecar freezes during the drain", async () => {
     const group = await startGroup(settings({ TENURE_DRAIN_TIMEOUT: "80s" }, 3));
     const journal = join(group.directory, "journal");
-    checkSafetyAtEnd(() => overlapsOf(journal));
+    checkJournalAtEnd(journal);
     const holder = await group.untilFormed();
     const start = (url: string): Singleton => startTenureRun(url, ["python3", STUBBORN], { JOURNAL: journal });
     const first = start(urlOf(holder));
@@ -204,12 +205,15 @@ describe.skipIf(NEEDS !== "")(`tenure-run after a failure${NEEDS}`, () => {
     // The frozen sidecar cannot renew a deadline between the resumption and the signal.
     await group.member("app-0").pause();
     await delay(NAMED_LEASE_MS);
+    const lengths = savers.map(({ output }) => output.length);
     savers[2]?.kill("SIGTERM");
     savers[3]?.kill("SIGHUP");
     for (const saver of savers) saver.kill("SIGCONT");
-    for (const saver of savers) {
+    for (const [index, saver] of savers.entries()) {
       const hasEnded = (): boolean => /waiting[^]*waiting/u.test(saver.output) || !existsSync(`/proc/${saver.pid}`);
       await group.until("the program to be killed", () => (hasEnded() ? true : null));
+      // A stall before the freeze can have caused an earlier signal.
+      assertSafety(() => expect(saver.output.slice(lengths[index])).not.toContain("received"));
       expect(saver.output).not.toContain("received");
     }
     for (const { output } of savers) expect(output).toContain("because the lock has already expired");

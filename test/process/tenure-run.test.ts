@@ -1,11 +1,12 @@
 /** Runs tenure-run beside real sidecars. Only one program may run at a time, and no process may be left behind. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { readNames } from "../../scripts/release/names.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { reserveDeadPort } from "../support/dead-port.ts";
 import { type Singleton, type WorkInterval, workIntervalsOf } from "../support/singletons.ts";
+import { assertSafety } from "../support/violation.ts";
 import { startFailoverFixture } from "./support/failover-fixture.ts";
 import {
   type Environment,
@@ -19,8 +20,15 @@ import {
 
 const TERMINAL = join(import.meta.dirname, "support", "terminal.py");
 
+/** @param programStatus the status with which the job's program would exit if it ran a second time */
+async function expectSkipped(exited: Singleton["exited"], programStatus: number): Promise<void> {
+  const status = await exited;
+  assertSafety(() => expect(status, "the occurrence ran twice").not.toBe(programStatus));
+  expect(status).toBe(0);
+}
+
 describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
-  it("runs one program at a time while sidecars are killed, paused and partitioned", { timeout: 120_000 }, async () => {
+  it("runs one program at a time while sidecars are killed, paused and partitioned", async () => {
     // Wait until the program's child is also active.
     const fixture = await startFailoverFixture(({ pids }) => pids.size > 1);
     const { group, journal } = fixture;
@@ -37,9 +45,9 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
   describe("beside one sidecar", () => {
     let group: LocalGroup;
     beforeAll(async () => {
-      group = await LocalGroup.start({ size: 1, leaseDuration: "2s" });
+      group = await LocalGroup.start({ size: 1 });
+      return () => group.stop();
     });
-    afterAll(() => group.stop());
     const run = (args: readonly string[], env?: Environment, within?: readonly string[]): Singleton =>
       startTenureRun(urlOf(group.member("app-0")), args, env, within);
 
@@ -122,7 +130,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
         const found = [...singleton.output.matchAll(/^token (\d+)$/gmu)].map(([, token]) => Number(token));
         return found.length === 2 ? found : null;
       });
-      expect(tokens[1]).toBeGreaterThan(tokens[0] ?? Infinity);
+      assertSafety(() => expect(tokens[1]).toBeGreaterThan(tokens[0] ?? Infinity));
       expect(singleton.output).not.toContain("survived");
       expect(singleton.output).not.toContain("killing");
     });
@@ -158,13 +166,13 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       const due = Math.floor(Date.now() / 1000) - 600;
       const rfc3339 = new Date(due * 1000).toISOString().replace("T", " ").replace(".000Z", "+00:00");
       expect(await start("--lock", "due", "--keep", "0s", "--due", String(due))).toBe(3);
-      expect(await start("--lock", "due", "--keep", "0s", "--due", rfc3339)).toBe(0);
+      await expectSkipped(start("--lock", "due", "--keep", "0s", "--due", rfc3339), 3);
       expect(await start("--lock", "due", "--keep", "1h", "--due", String(due + 60))).toBe(3);
       expect(await start("--lock", "due", "--keep", "1h", "--due", String(due + 120))).toBe(3);
 
       const everyThirtyDays = ["--lock", "period", "--keep", "0s", "--period", "30d"];
       expect(await start(...everyThirtyDays)).toBe(3);
-      expect(await start(...everyThirtyDays)).toBe(0);
+      await expectSkipped(start(...everyThirtyDays), 3);
     });
 
     it("runs an occurrence again with --retry-failed only if it has failed", async () => {
@@ -172,13 +180,13 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
         run(["--lock", lock, "--try", "--period", "30d", ...options, "sh", "-c", script]);
       expect(await start("retried", "exit 3").exited).toBe(3);
       const skipped = start("retried", "exit 4");
-      expect(await skipped.exited).toBe(0);
+      await expectSkipped(skipped.exited, 4);
       expect(skipped.output).toMatch(/warning: skipped job "retried": .*already failed.*--retry-failed/u);
       const retry = start("retried", "echo again", "--retry-failed");
       expect(await retry.exited).toBe(0);
       expect(retry.output).toContain("again\n");
       const duplicate = start("retried", "exit 5", "--retry-failed");
-      expect(await duplicate.exited).toBe(0);
+      await expectSkipped(duplicate.exited, 5);
       expect(duplicate.output).toMatch(/^tenure-run: skipped job "retried": .*succeeded/u);
 
       const terminated = start("terminated", "echo up; exec sleep 1000");
@@ -186,7 +194,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
       terminated.kill("SIGTERM");
       expect(await terminated.exited).toBe(143);
       const late = start("terminated", "exit 6", "--retry-failed");
-      expect(await late.exited).toBe(0);
+      await expectSkipped(late.exited, 6);
       expect(late.output).toContain("interrupted");
     });
 

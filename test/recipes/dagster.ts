@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { waitFor } from "../support/timeout.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import {
   DATABASE_URL,
   installPython,
@@ -11,7 +11,6 @@ import {
   type Recipe,
   startPostgres,
   startService,
-  TIMEOUT_MS,
   writeFile,
 } from "./recipe.ts";
 
@@ -46,7 +45,7 @@ export const dagster: Recipe = {
     const env = { DAGSTER_HOME: directory, DAGSTER_DISABLE_TELEMETRY: "1", DAGSTER_DAEMON_HEARTBEAT_TOLERANCE: "60" };
     const code = ["api", "grpc", "--host=127.0.0.1", "--port=4000", "-f", writeFile(directory, "defs.py", DEFINITIONS)];
     const server = startService([join(BIN, "dagster"), ...code], { ...env, JOURNAL: journal });
-    await waitFor(() => assert.match(server.output, /Started Dagster code server/u), TIMEOUT_MS);
+    await waitFor(() => assert.match(server.output, /Started Dagster code server/u), HANG_TIMEOUT_MS);
     const cursors = (): readonly string[] => readFileSync(journal, "utf8").split("\n").slice(0, -1);
     return {
       args: [
@@ -64,7 +63,7 @@ export const dagster: Recipe = {
       async work() {
         // The first new entry may be an evaluation that the previous daemon had requested.
         const count = cursors().length + 2;
-        await waitFor(() => assert.ok(cursors().length >= count, "the sensor is not evaluated"), TIMEOUT_MS);
+        await waitFor(() => assert.ok(cursors().length >= count, "the sensor is not evaluated"), HANG_TIMEOUT_MS);
       },
       verify() {
         const [all, distinct] = [cursors(), [...new Set(cursors())]];

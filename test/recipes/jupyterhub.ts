@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { waitFor } from "../support/timeout.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
+import { expectNoViolation } from "../support/violation.ts";
 import {
   DATABASE_URL,
   execute,
@@ -12,7 +13,6 @@ import {
   type Recipe,
   startPostgres,
   startService,
-  TIMEOUT_MS,
   writeFile,
 } from "./recipe.ts";
 
@@ -42,7 +42,7 @@ export const jupyterHub: Recipe = {
     const env = { CONFIGPROXY_AUTH_TOKEN: SECRET, JPY_COOKIE_SECRET: SECRET };
     const proxy = join(HOME, "node_modules", ".bin", "configurable-http-proxy");
     startService([process.execPath, proxy, "--ip=127.0.0.1", "--api-ip=127.0.0.1", "--api-port=8001"], env);
-    await waitFor(() => fetch("http://127.0.0.1:8001/"), TIMEOUT_MS);
+    await waitFor(() => fetch("http://127.0.0.1:8001/"), HANG_TIMEOUT_MS);
     const acknowledged: string[] = [];
     return {
       args: [
@@ -65,7 +65,7 @@ export const jupyterHub: Recipe = {
       verify() {
         const stored = query("select name from users");
         const lost = acknowledged.filter((name) => !stored.includes(name));
-        assert.deepEqual(lost, []);
+        expectNoViolation(lost.map((name) => `the acknowledged user ${name} was lost`));
         return `all ${acknowledged.length} acknowledged users are in the database`;
       },
     };

@@ -9,8 +9,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parse } from "yaml";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { ApiServer } from "../chart/support/api-server.ts";
-import { waitFor } from "../support/timeout.ts";
-import { execute, probe, PROGRAMS, type Recipe, startService, TIMEOUT_MS } from "./recipe.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
+import { execute, probe, PROGRAMS, type Recipe, startService } from "./recipe.ts";
 
 const MODULE = "github.com/ray-project/kuberay/ray-operator@v1.5.0";
 const OPERATOR = join(PROGRAMS, "ray-operator");
@@ -37,8 +37,8 @@ async function reconcile(api: ApiServer, name: string): Promise<void> {
     "/apis/ray.io/v1/namespaces/default/rayclusters",
     "/api/v1/namespaces/default/services",
   ];
-  await waitFor(() => expectStatus(201, "POST", clusters, cluster), TIMEOUT_MS, 500);
-  await waitFor(() => expectStatus(200, "GET", `${services}/${name}-head-svc`), TIMEOUT_MS, 500);
+  await waitFor(() => expectStatus(201, "POST", clusters, cluster), HANG_TIMEOUT_MS, 500);
+  await waitFor(() => expectStatus(200, "GET", `${services}/${name}-head-svc`), HANG_TIMEOUT_MS, 500);
 }
 
 async function freeze(api: ApiServer): Promise<void> {

@@ -3,11 +3,9 @@ import { execFileSync } from "node:child_process";
 import { existsSync, globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Singleton } from "../support/singletons.ts";
-import { waitFor } from "../support/timeout.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 
 export const PROGRAMS = join(import.meta.dirname, "..", "..", ".cache", "recipes");
-/** Allows for a program's startup, and for the detection of a hang, on a busy machine. */
-export const TIMEOUT_MS = 300_000;
 export const DATABASE_URL = "postgresql+psycopg2://postgres@127.0.0.1/postgres";
 
 export type Environment = Readonly<Record<string, string>>;
@@ -67,6 +65,6 @@ export async function startPostgres(directory: string): Promise<(query: string) 
   startService([...asUser, join(bin, "postgres"), "-D", data, "-h", "127.0.0.1", "-k", "", "-c", "fsync=off"]);
   const query = (text: string): readonly string[] =>
     execute([join(bin, "psql"), "-h", "127.0.0.1", "-U", "postgres", "-Atc", text]).split("\n");
-  await waitFor(() => query("select 1"), TIMEOUT_MS, 500);
+  await waitFor(() => query("select 1"), HANG_TIMEOUT_MS, 500);
   return query;
 }

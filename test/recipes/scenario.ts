@@ -6,7 +6,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { LocalGroup } from "../support/local-group.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { Singleton } from "../support/singletons.ts";
-import { type Application, type Recipe, TIMEOUT_MS } from "./recipe.ts";
+import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
+import { type Application, type Recipe } from "./recipe.ts";
 
 const TENURE_RUN = join(MAIN, "..", "tenure-run");
 const REQUEST_INTERVAL_MS = 400;
@@ -65,7 +66,7 @@ class Scenario {
   async #step(title: string, starts: number, fault: (leader: () => Pod) => Promise<void>): Promise<void> {
     const [expected, startMs] = [this.#tokens().length + starts, performance.now()];
     await fault(() => this.#leader());
-    await this.#group.until("the program to start", () => this.#tokens().length >= expected || null, TIMEOUT_MS);
+    await this.#group.until("the program to start", () => this.#tokens().length >= expected || null, HANG_TIMEOUT_MS);
     const [standby] = this.#group.othersThan(this.#leader().sidecar);
     await this.#application.work(addressOf(standby?.name ?? assert.fail("no standby pod is left")));
     assert.equal(this.#tokens().length, expected, "the program was restarted needlessly");
@@ -95,7 +96,7 @@ class Scenario {
     // The program is the first child of tenure-run's main thread.
     const children = `/proc/${run.pid}/task/${run.pid}/children`;
     process.kill(Number.parseInt(readFileSync(children, "utf8"), 10), "SIGSTOP");
-    await this.#group.until("a failed probe", () => /because its \w+ probe/u.exec(run.output), TIMEOUT_MS);
+    await this.#group.until("a failed probe", () => /because its \w+ probe/u.exec(run.output), HANG_TIMEOUT_MS);
     assert.equal(await run.exited, 137);
     this.#startContainer(sidecar);
   }

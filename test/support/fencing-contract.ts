@@ -1,5 +1,6 @@
 /** The tests that every recipe of docs/guides/fencing-tokens.md passes against its real store. */
 import { expect, it } from "vitest";
+import { assertSafety, expectNoViolation } from "./violation.ts";
 
 /** This token and the next three are equal when rounded to 14 digits. */
 export const TOKEN = 251_301_442_093_051;
@@ -22,6 +23,12 @@ const ORDERS = [
   "new old new old",
   "new new old old",
 ];
+
+/** A wrong result is a Violation, whereas a store that fails to respond is an ordinary failure. */
+export async function expectSafe(operation: Promise<unknown>, expected: unknown): Promise<void> {
+  const result = await operation;
+  assertSafety(() => expect(result).toEqual(expected));
+}
 
 /** Adds to the balance in two steps. Returns the amount that the store accepted. */
 async function* deposit(recipe: Recipe, token: number, amount: number): AsyncGenerator<number, void> {
@@ -47,7 +54,7 @@ async function findLostUpdates(create: () => Promise<Recipe>): Promise<readonly 
 
 export function fencingContract(create: () => Promise<Recipe>): void {
   it("keeps every accepted deposit, in whichever order two holders read and write", async () => {
-    expect(await findLostUpdates(create)).toEqual([]);
+    expectNoViolation(await findLostUpdates(create));
   });
 
   it("loses a deposit if the read does not claim", async () => {
@@ -68,7 +75,7 @@ export function fencingContract(create: () => Promise<Recipe>): void {
     };
     await Promise.all([0, 1, 2, 3].map(work));
     expect(accepted).toBeGreaterThan(0);
-    expect(await recipe.read()).toBe(String(accepted));
+    await expectSafe(recipe.read(), String(accepted));
   });
 
   it("keeps the value of the highest token among concurrent writers", async () => {
@@ -76,7 +83,7 @@ export function fencingContract(create: () => Promise<Recipe>): void {
     const offsets = [3, 7, 0, 5, 7, 1, 6, 2, 4];
     const results = await Promise.all(offsets.map((offset) => write(TOKEN + offset, `writer ${offset}`)));
     expect(results.filter((_, index) => offsets[index] === 7)).toEqual([true, true]);
-    expect(await read()).toBe("writer 7");
+    await expectSafe(read(), "writer 7");
   });
 
   it("accepts an equal token and an unchanged value, and rejects the previous token", async () => {
@@ -84,8 +91,9 @@ export function fencingContract(create: () => Promise<Recipe>): void {
     expect(await claim(TOKEN)).toBe("");
     for (const token of [TOKEN + 1, TOKEN + 2, 2 ** 53 - 1]) {
       expect([await write(token, "0"), await write(token, "0")]).toEqual([true, true]);
-      expect([await claim(token - 1), await write(token - 1, "stale")]).toEqual([null, false]);
-      expect(await claim(token)).toBe("0");
+      await expectSafe(claim(token - 1), null);
+      await expectSafe(write(token - 1, "stale"), false);
+      await expectSafe(claim(token), "0");
     }
   });
 }
@@ -106,13 +114,13 @@ export function conditionalWriteContract(create: (beforePut: () => Promise<void>
 
   it.each([null, "first"])("rejects a write that a claim overtakes, with the initial value %j", async (initial) => {
     const recipe = await interrupted(initial, ({ claim }) => claim(TOKEN + 1));
-    expect(await recipe.write(TOKEN, "stale")).toBe(false);
-    expect(await recipe.read()).toBe(initial ?? "");
+    await expectSafe(recipe.write(TOKEN, "stale"), false);
+    await expectSafe(recipe.read(), initial ?? "");
   });
 
   it.each([null, "first"])("returns a write that overtakes a claim, with the initial value %j", async (initial) => {
     const recipe = await interrupted(initial, ({ write }) => write(TOKEN, "late"));
-    expect(await recipe.claim(TOKEN + 1)).toBe("late");
-    expect(await recipe.read()).toBe("late");
+    await expectSafe(recipe.claim(TOKEN + 1), "late");
+    await expectSafe(recipe.read(), "late");
   });
 }

@@ -6,6 +6,8 @@ import { type Action, claimsOf, violationsOf } from "./oracle.ts";
 
 /** Longer than a lease, so that all work has ended by then even without a sidecar. */
 const STOP_MS = 5_000;
+/** A program sleeps before each action, so the scheduler has this many chances to run the program's supervisor. */
+const MAX_LATE_ACTIONS = 200;
 
 const children = new Set<ChildProcess>();
 process.on("exit", () => {
@@ -80,4 +82,28 @@ export function workIntervalsOf(journal: string): readonly WorkInterval[] {
 /** Describes each violation that the oracle finds in the journal. */
 export function overlapsOf(journal: string): readonly string[] {
   return violationsOf(claimsOf(readJournal(journal)));
+}
+
+/** Describes the violations in the journal that a stall of the machine does not explain. */
+export function lastingOverlapsOf(journal: string): readonly string[] {
+  return violationsOf(claimsOf(withoutLateActions(readJournal(journal))));
+}
+
+/**
+ * Omits the first actions of each token that follow an action with a higher token. A program that does not check its
+ * deadline keeps acting after a stall until its supervisor is scheduled, and only a fence can reject those actions.
+ * They are counted instead of timed, because a stall adds time but no actions.
+ */
+export function withoutLateActions<T extends Action>(actions: readonly T[]): readonly T[] {
+  const lateCounts = new Map<number, number>();
+  let highest = 0;
+  return actions
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .filter(({ token }) => {
+      highest = Math.max(highest, token);
+      if (token === highest) return true;
+      const count = (lateCounts.get(token) ?? 0) + 1;
+      lateCounts.set(token, count);
+      return count > MAX_LATE_ACTIONS;
+    });
 }

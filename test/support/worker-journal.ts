@@ -31,12 +31,35 @@ export interface RecordedResignation {
   readonly status: number;
 }
 
+/** A write that was sent in time can arrive late. Only the aborted one and the current one can be on their way. */
+const MAX_LATE_WRITES = 2;
+
 export class WorkerJournal {
   readonly responses: RecordedResponse[] = [];
   readonly writes: RecordedWrite[] = [];
   readonly resignations: RecordedResignation[] = [];
 
-  /** Describes each violation. `slackMs` allows for socket latency and a busy machine. */
+  /** Describes the violations that no delay explains: writes without a grant, and writes that go on after a tenure. */
+  certainViolations(): readonly string[] {
+    const byGrant = Map.groupBy(this.writes, ({ worker, token }) => `${worker} with token ${token}`);
+    return [...byGrant].flatMap(([title, writes]) => {
+      const { worker, token } = writes[0] ?? {};
+      const grants = this.responses.filter((each) => each.worker === worker && each.isLeader && each.token === token);
+      const last = grants.at(-1);
+      if (last === undefined) return [`${title} wrote without a grant`];
+      const deadlineMs = Math.max(...grants.map((grant) => grant.deadlineMs ?? Infinity));
+      const resignation = this.resignations.find(
+        (each) => each.worker === worker && each.status === 200 && each.atMs >= last.atMs,
+      );
+      const { length } = writes.filter(({ atMs }) => atMs > Math.min(deadlineMs, resignation?.atMs ?? Infinity));
+      return length > MAX_LATE_WRITES ? [`${title} wrote ${length} times after its deadline or its resignation`] : [];
+    });
+  }
+
+  /**
+   * Describes each violation by the times at which messages arrived, which a stall distorts. `slackMs` allows for
+   * socket latency and a busy machine.
+   */
   violations(slackMs: number): readonly string[] {
     return this.writes.flatMap((write) => this.#violationsOf(write, slackMs));
   }

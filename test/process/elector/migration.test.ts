@@ -8,9 +8,6 @@ import { sendRequest } from "../../support/http.ts";
 import { createGroup, startGroup } from "../../support/process-test.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
 
-/** Long enough that a busy machine does not cause a failover. */
-const TIMING = { leaseDuration: "4s", heartbeatInterval: "200ms" };
-
 /** Each program prints the response for every URL on its standard input. */
 function buildClients(directory: string): Readonly<Record<string, readonly string[]>> {
   const cwd = import.meta.dirname;
@@ -54,7 +51,8 @@ function startClient([program = "", ...args]: readonly string[]): (pod: Sidecar)
 it("every default HTTP client receives the leader's name, and an empty name during a drain", async (context) => {
   const missing = missingProgram(["curl", "python3", "go", "javac", "perl"]);
   context.skip(missing !== null, `needs ${missing}`);
-  const group = await createGroup({ size: 2, ...TIMING, env: { TENURE_DRAIN_TIMEOUT: "60s" } });
+  // The lease is long enough that starting the clients does not cause a failover.
+  const group = await createGroup({ size: 2, leaseDuration: "4s", env: { TENURE_DRAIN_TIMEOUT: "60s" } });
   const clients = Object.entries(buildClients(group.directory)).map(([client, command]) => ({
     client,
     get: startClient(command),
@@ -86,7 +84,7 @@ it("every default HTTP client receives the leader's name, and an empty name duri
 
 it("an application that never resigns has the drain timeout to finish its work", async () => {
   const drainMs = 3_000;
-  const group = await startGroup({ size: 2, leaseDuration: "2s", env: { TENURE_DRAIN_TIMEOUT: `${drainMs}ms` } });
+  const group = await startGroup({ size: 2, env: { TENURE_DRAIN_TIMEOUT: `${drainMs}ms` } });
   const leader = await group.untilAgreed();
   const follower = group.member(leader.name === "app-0" ? "app-1" : "app-0");
   const leads = async (pod: Sidecar): Promise<boolean> => (await pod.request("GET", "/")).text.includes(pod.name);

@@ -7,26 +7,27 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
-import { monotonicMs, startGroup } from "../../support/process-test.ts";
+import { LEASE_MS, monotonicMs, startGroup } from "../../support/process-test.ts";
 import { MAIN } from "../../support/sidecar.ts";
-import { overlapsOf, workIntervalsOf } from "../../support/singletons.ts";
+import { workIntervalsOf } from "../../support/singletons.ts";
 import { Campaign } from "./campaign.ts";
-import { INSTALL_TIMEOUT_MS, installPython, WORKER_PACKAGES } from "../support/python-packages.ts";
+import { installPython, WORKER_PACKAGES } from "../support/python-packages.ts";
+import { checkJournalAtEnd } from "../support/work-journal.ts";
 import { KINDS } from "./kinds.ts";
 import { Pod } from "./pod.ts";
 import { Store } from "./store.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
-import { expectWithin } from "../../support/timeout.ts";
+import { expectWithin, HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 
 const { PROCESSES_SEED = 1, PROCESSES_ROUNDS = KINDS.length / 2 } = process.env;
 const SEED = Number(PROCESSES_SEED);
 const ROUNDS = Number(PROCESSES_ROUNDS);
-const LEASE_MS = 2_000;
 /** After SIGKILL, the successor starts at the last deadline. The remainder is a margin for a busy machine. */
 const NEXT_WITHIN_MS = 3 * LEASE_MS;
 const HEALTH_CHECK_MS = 200;
 
-const TIMEOUT_MS = INSTALL_TIMEOUT_MS + ROUNDS * 30_000;
+/** The number of rounds is configurable, so the limit grows with it. */
+const TIMEOUT_MS = HANG_TIMEOUT_MS + ROUNDS * 30_000;
 
 describe("multi-process applications", () => {
   it.for([1, 3])(
@@ -42,9 +43,10 @@ describe("multi-process applications", () => {
       onTestFinished(() => store.close());
       // The lease is fixed, because the bound on a takeover counts from one lease.
       const env = { TENURE_APPLICATION_TIMEOUT: `${LEASE_MS}ms`, TENURE_MAX_LEASE_STRETCH: "1" };
-      const group = await startGroup({ size, leaseDuration: `${LEASE_MS}ms`, env });
+      const group = await startGroup({ size, env });
       const journal = join(group.directory, "journal");
-      checkSafetyAtEnd(() => [...overlapsOf(journal), ...store.violations()]);
+      checkJournalAtEnd(journal);
+      checkSafetyAtEnd(() => store.violations());
       const pods = group.members.map(({ name, ports }) => {
         const url = `http://127.0.0.1:${ports.api}`;
         return new Pod(name, { HOME: group.directory, JOURNAL: journal, STORE_PORT: String(port), TENURE_URL: url });

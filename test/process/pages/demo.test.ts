@@ -12,8 +12,9 @@ async function startDemo(): Promise<string> {
   const command = `stty cols 100 rows 40; exec '${process.execPath}' '${DEMO}'`;
   const terminal = spawn("script", ["-qec", command, "/dev/null"], { env: { ...process.env, TERM: "xterm" } });
   onTestFinished(async () => {
+    if (terminal.exitCode !== null || terminal.signalCode !== null) return;
     terminal.stdin.write("q");
-    if (terminal.exitCode === null) await once(terminal, "exit");
+    await once(terminal, "exit");
   });
   let screen = "";
   for await (const part of terminal.stdout) {

@@ -31,17 +31,14 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
     await writePlayground(file);
     url = pathToFileURL(file).href;
     browser = await openBrowser();
+    return () => browser.close();
   });
-
-  afterAll(async () => {
-    await browser.close();
-    await rm(directory, { recursive: true });
-  });
+  afterAll(() => rm(directory, { recursive: true }));
 
   const acting = (page: Page): Promise<string[]> => page.locator('.dial[data-tone="acts"] b').allTextContents();
 
   async function waitFor(page: Page, text: string): Promise<void> {
-    await page.locator("#timeline li", { hasText: text }).first().waitFor({ timeout: 60_000 });
+    await page.locator("#timeline li", { hasText: text }).first().waitFor();
   }
 
   it("shows another pod taking over after the lease of a crashed leader expires", async () => {

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { startGroup } from "../../support/process-test.ts";
 import { waitFor } from "../../support/timeout.ts";
 import { BROWSER, openBrowser, openPage } from "../support/browser.ts";
@@ -16,8 +16,8 @@ describe.skipIf(needs !== "")(`the leader's program on the status page${needs}`,
 
   beforeAll(async () => {
     browser = await openBrowser();
+    return () => browser.close();
   });
-  afterAll(() => browser.close());
 
   it("shows readiness in another pod, and tells each kind of crash from a handover", async () => {
     const group = await startGroup({ size: 3 });
@@ -27,7 +27,7 @@ describe.skipIf(needs !== "")(`the leader's program on the status page${needs}`,
     const shows = (selector: string, hasText: string): Promise<void> =>
       page.locator(selector, { hasText }).first().waitFor();
     const reaches = (metric: string, value: number): Promise<void> =>
-      waitFor(async () => expect(await worker.metric(metric)).toBe(value), 20_000);
+      waitFor(async () => expect(await worker.metric(metric)).toBe(value));
     const marker = join(group.directory, "ready");
     const probe = { exec: { command: ["test", "-e", marker] }, periodSeconds: 1, failureThreshold: 1 };
 

@@ -6,7 +6,6 @@ import { waitFor } from "../../support/timeout.ts";
 import { BROWSER, openBrowser, openPage } from "../support/browser.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "../support/tenure-run.ts";
 
-const WAIT_MS = 30_000;
 const needs = BROWSER === null ? " (needs chromium)" : NEEDS;
 
 describe.skipIf(needs !== "")(`a verified rollout on the status page${needs}`, () => {
@@ -18,7 +17,7 @@ describe.skipIf(needs !== "")(`a verified rollout on the status page${needs}`, (
     });
     const old = await group.holder();
     startTenureRun(urlOf(old), ["sleep", "1000"]);
-    await waitFor(async () => expect(await old.metric('tenure_revision_state{state="proven"}')).toBe(1), WAIT_MS);
+    await waitFor(async () => expect(await old.metric('tenure_revision_state{state="proven"}')).toBe(1));
     const browser = await openBrowser();
     onTestFinished(() => browser.close());
     const page = await openPage(browser, `http://localhost:${old.ports.api}/`);
@@ -38,7 +37,7 @@ describe.skipIf(needs !== "")(`a verified rollout on the status page${needs}`, (
     const run = startTenureRun(urlOf(next), ["sleep", "1000"]);
     await waitForOutput(run, "waiting for the lock");
     expect(await runAt(next.ports.api, "transfer", "--to", "app-1")).toMatchObject({ status: 0 });
-    await waitFor(async () => expect((await next.ops("/readyz")).status).toBe(200), WAIT_MS);
+    await waitFor(async () => expect((await next.ops("/readyz")).status).toBe(200));
     await page.locator("#troubles li", { hasText: "revision" }).waitFor({ state: "detached" });
   });
 });

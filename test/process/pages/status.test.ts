@@ -2,7 +2,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Browser } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { buildStatusPage } from "../../../scripts/page.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
 import { BROWSER, openBrowser, openPage, takePicture } from "../support/browser.ts";
@@ -22,8 +22,8 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
 
   beforeAll(async () => {
     browser = await openBrowser();
+    return () => browser.close();
   });
-  afterAll(() => browser.close());
 
   it("shows the leader, and its successor after a crash", async () => {
     const group = await startGroup({ size: 3 });
@@ -47,19 +47,19 @@ describe.skipIf(BROWSER === null)("the status page (needs chromium)", () => {
     const [api = "", otherApi = ""] = group.members.map(({ ports }) => `http://127.0.0.1:${ports.api}/`);
     const page = await openPage(browser, api, { deviceScaleFactor: 1.5 });
     await page.getByText("holds the lock").first().waitFor();
-    await page.getByText("none yet").waitFor({ state: "hidden", timeout: 60_000 });
+    await page.getByText("none yet").waitFor({ state: "hidden" });
     const requests = [
       [otherApi, "orders/4711", "worker-7f3a"],
       [api, "nightly-report", "worker-91c2"],
     ] as const;
     const acquireAll = async (): Promise<readonly boolean[]> =>
       Promise.all(requests.map(([url, name, client]) => requestLock(url, name, client)));
-    await expect.poll(acquireAll, { timeout: 20_000 }).toEqual([true, true]);
+    await expect.poll(acquireAll).toEqual([true, true]);
     const firstRow = async (): Promise<string> => {
       await Promise.all([acquireAll(), requestLock(api, "orders/4711", "worker-91c2")]);
       return (await page.locator("#locks tr:first-child td").allTextContents()).join("|");
     };
-    await expect.poll(firstRow, { timeout: 20_000 }).toMatch(/^orders\/4711\|app-\d\|worker-7f3a\|\d+\|.+\|1 \(/u);
+    await expect.poll(firstRow).toMatch(/^orders\/4711\|app-\d\|worker-7f3a\|\d+\|.+\|1 \(/u);
     expect(await page.locator("#troubles li").count()).toBe(0);
     await page.setViewportSize({ width: 1280, height: 1020 });
     await takePicture(page, "status");

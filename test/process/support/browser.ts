@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
+import { WAIT_TIMEOUT_MS } from "../../support/timeout.ts";
 
 const PROGRAMS = ["chromium", "chromium-browser", "google-chrome"];
 const ROOT = join(import.meta.dirname, "..", "..", "..");
@@ -23,6 +24,7 @@ export function openBrowser(): Promise<Browser> {
 /** Opens a page that fails the test if it logs to the console, throws, or sends a request to another host. */
 export async function openPage(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<Page> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 860 }, ...options });
+  page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   const problems: string[] = [];
   page.on("console", (message) => problems.push(message.text()));
   page.on("pageerror", (error) => problems.push(String(error.stack)));

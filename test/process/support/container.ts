@@ -10,7 +10,6 @@ import { waitFor } from "../../support/timeout.ts";
 import { startTenureRun, urlOf } from "./tenure-run.ts";
 
 export const UNSHARE = ["unshare", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"];
-const WAIT_MS = 60_000;
 
 export const hasNamespaces = spawnSync("unshare", [...UNSHARE.slice(1), "true"]).status === 0;
 
@@ -114,11 +113,11 @@ export class Container {
   }
 
   async untilLine(file: string, line: string): Promise<void> {
-    await waitFor(() => expect(this.lines(file)).toContain(line), WAIT_MS);
+    await waitFor(() => expect(this.lines(file)).toContain(line));
   }
 
   async untilOutput(text: string): Promise<void> {
-    await waitFor(() => expect(this.output).toContain(text), WAIT_MS);
+    await waitFor(() => expect(this.output).toContain(text));
   }
 
   /** Returns the ID of the first process outside the namespace. */
@@ -127,6 +126,6 @@ export class Container {
       const pid = Number(spawnSync("pgrep", ["-P", String(this.#current.process.pid)]).stdout.toString());
       expect(pid).toBeGreaterThan(0);
       return pid;
-    }, WAIT_MS);
+    });
   }
 }

@@ -4,12 +4,10 @@ import { expect, onTestFinished } from "vitest";
 import { ProxyNetwork } from "../../../demo/network.ts";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { createGroup } from "../../support/process-test.ts";
-import { overlapsOf, type WorkInterval, workIntervalsOf } from "../../support/singletons.ts";
+import { type WorkInterval, workIntervalsOf } from "../../support/singletons.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
-import { checkSafetyAtEnd } from "../../support/safety.ts";
 import { freePort } from "./free-port.ts";
-
-export { freePort };
+import { checkJournalAtEnd } from "./work-journal.ts";
 
 const NAMES = ["app-0", "app-1", "app-2"];
 
@@ -35,13 +33,12 @@ export async function startFailoverFixture(
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   const journal = join(directory.path, "journal");
-  checkSafetyAtEnd(() => overlapsOf(journal));
+  checkJournalAtEnd(journal);
   const links = await ProxyNetwork.create(NAMES, directory.path);
   onTestFinished(() => links.close());
   const ports = new Map(await Promise.all(NAMES.map(async (name) => [name, await freePort()] as const)));
   const group = await createGroup({
     size: NAMES.length,
-    leaseDuration: "2s",
     env: (name) => ({ ...links.environment(name), TENURE_HTTP_PORT: String(ports.get(name)) }),
   });
   const start = async (name: string): Promise<void> => {

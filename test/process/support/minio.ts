@@ -3,12 +3,11 @@ import { execFile, spawn } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { promisify } from "node:util";
-import { vi } from "vitest";
 import { pathOf } from "../../../scripts/tools.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
+import { waitFor } from "../../support/timeout.ts";
 import { freePort } from "./free-port.ts";
 
-const START_MS = 30_000;
 const POLICY = JSON.stringify({
   Version: "2012-10-17",
   Statement: [
@@ -47,7 +46,7 @@ export async function startMinio(): Promise<Minio> {
   };
   const bucketUrl = `http://${address}/test`;
   try {
-    await vi.waitFor(() => put(bucketUrl, ""), START_MS);
+    await waitFor(() => put(bucketUrl, ""));
     await put(`${bucketUrl}?policy=`, POLICY);
   } catch (error) {
     await stop();

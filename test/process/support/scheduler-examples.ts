@@ -6,7 +6,8 @@ import { execFile, execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { INSTALL_TIMEOUT_MS, installPython, pythonWith, WORKER_PACKAGES } from "./python-packages.ts";
+import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
+import { installPython, pythonWith, WORKER_PACKAGES } from "./python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "examples");
@@ -142,7 +143,7 @@ function edit(file: string, replacements: Readonly<Record<string, string>>): voi
 /** Runs an installation command. Returns a skip reason if it fails, or null on success. */
 async function tryInstall(what: string, program: string, args: readonly string[], cwd: string): Promise<string | null> {
   try {
-    await run(program, args, { cwd, timeout: INSTALL_TIMEOUT_MS });
+    await run(program, args, { cwd, timeout: HANG_TIMEOUT_MS });
     return null;
   } catch (error) {
     return `needs ${what} (${String(error).split("\n")[0]})`;

@@ -1,12 +1,10 @@
 /** Pods that each run a sidecar and every scheduler example, and the faults that can be injected into them. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { LocalGroup } from "../../support/local-group.ts";
-import { waitFor } from "../../support/timeout.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
 import type { SchedulerExample } from "./scheduler-examples.ts";
 import { SchedulerProcess } from "./scheduler-process.ts";
 
-/** Long enough to start three Spring applications on a busy machine. */
-const START_MS = 120_000;
 /** Each check parses the output of every process. */
 const POLL_MS = 250;
 /** Longer than the leader lease, so that a paused leader is replaced. */
@@ -35,7 +33,7 @@ export class SchedulerPods {
     await waitFor(() => {
       const starting = this.processes.find(({ stoppedAt, requests }) => stoppedAt === null && requests.length === 0);
       if (starting !== undefined) throw new Error(`${starting.example.name} is not running in ${starting.pod}`);
-    }, START_MS);
+    });
   }
 
   async killSidecar(pod: string): Promise<void> {
@@ -84,7 +82,7 @@ export class SchedulerPods {
           if (!starts.some((dueAt) => dueAt > now)) throw new Error(`${example.name} no longer starts its job`);
         }
       },
-      START_MS,
+      WAIT_TIMEOUT_MS,
       POLL_MS,
     );
   }

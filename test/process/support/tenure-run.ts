@@ -8,7 +8,6 @@ import { Singleton } from "../../support/singletons.ts";
 import { waitFor } from "../../support/timeout.ts";
 
 export const TENURE_RUN = join(MAIN, "..", "tenure-run");
-const OUTPUT_TIMEOUT_MS = 40_000;
 
 const missing = existsSync(TENURE_RUN) ? missingProgram(["python3"]) : "go, and npm run build";
 /** The suffix for the title of a suite that has to be skipped, or "". */
@@ -33,7 +32,7 @@ export function startTenureRun(
 export const urlOf = (sidecar: Sidecar): string => `http://127.0.0.1:${sidecar.ports.api}`;
 
 export async function waitForOutput(singleton: Singleton, text: string): Promise<void> {
-  await waitFor(() => expect(singleton.output).toContain(text), OUTPUT_TIMEOUT_MS);
+  await waitFor(() => expect(singleton.output).toContain(text));
 }
 
 export function isAlive(pid: number): boolean {
