@@ -4,14 +4,13 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { type Action, claimsOf, violationsOf } from "../../support/oracle.ts";
-import { Singleton } from "../../support/singletons.ts";
+import { Singleton, withoutLateActions } from "../../support/singletons.ts";
 import { UNSHARE } from "../support/container.ts";
 import { type Environment, urlOf } from "../support/tenure-run.ts";
 
 const RESTART_DELAY_MS = 1_000;
 /** How long a pod that resumes from a freeze may take to notice that it has been replaced. */
 const LATE_MS = 2_000;
-const WAIT_MS = 60_000;
 
 /** A line of the journal; see task.sh. */
 export interface Entry extends Action {
@@ -26,7 +25,7 @@ export function uptimeMs(): number {
 
 export class Pods {
   readonly group: LocalGroup;
-  /** The tasks directly before and after each crash or freeze. A schedule skips the periods between them. */
+  /** The task that each crash, freeze or stall struck, and the first task that began after it. */
   readonly outages: (readonly [Entry, Entry])[] = [];
   readonly #containers = new Map<string, Singleton>();
   readonly #outputs: (readonly [string, Singleton])[] = [];
@@ -92,11 +91,15 @@ export class Pods {
     appendFileSync(join(this.group.directory, "journal"), `${atMs / 1_000} ${name} ${token} ${task} ${event}\n`);
   }
 
+  /** All work so far. */
+  journal(): readonly Entry[] {
+    return readFileSync(join(this.group.directory, "journal"), "utf8").split("\n").slice(0, -1).map(parseEntry);
+  }
+
   /** The work so far, without the late writes directly after a freeze, which only a fence can reject. */
   entries(): readonly Entry[] {
-    const lines = readFileSync(join(this.group.directory, "journal"), "utf8").split("\n").slice(0, -1);
     let highest = 0;
-    return lines.map(parseEntry).filter(({ name, token, atMs }) => {
+    return this.journal().filter(({ name, token, atMs }) => {
       highest = Math.max(highest, token);
       const isThawing = this.#thaws.some(
         (thaw) => thaw.name === name && atMs >= thaw.atMs && atMs < thaw.atMs + LATE_MS,
@@ -111,26 +114,26 @@ export class Pods {
       await delay(40);
       return this.entries().find((entry) => entry.atMs >= sinceMs && matches(entry)) ?? null;
     };
-    return this.group.until(what, find, WAIT_MS);
+    return this.group.until(what, find);
   }
 
-  completed(): readonly string[] {
-    return this.entries().flatMap(({ event, task }) => (event === "done" ? [task] : []));
+  /** Describes the overlapping and duplicate work that a stall of the machine does not explain. */
+  violations(): readonly string[] {
+    const entries = withoutLateActions(this.journal());
+    const ownDuplicates = [...Map.groupBy(entries, ({ token }) => token).values()].flatMap(duplicatesOf);
+    return [...violationsOf(claimsOf(entries)), ...ownDuplicates];
   }
 
   /**
-   * Describes overlapping and duplicate work.
+   * Describes all overlapping and duplicate work. A stall can cause some, by delaying the stop of a former holder.
    *
    * @param mayRepeatLast Whether a holder can be stopped between completing its last task and acknowledging it.
    */
-  violations(mayRepeatLast: boolean): readonly string[] {
+  conflicts(mayRepeatLast: boolean): readonly string[] {
     const entries = this.entries();
     const lastEntries = new Map(entries.map((entry) => [entry.token, entry]));
-    const duplicates = entries
-      .filter((entry) => entry.event === "done" && !(mayRepeatLast && lastEntries.get(entry.token) === entry))
-      .map(({ task }) => task)
-      .filter((task, index, all) => all.indexOf(task) < index);
-    return [...violationsOf(claimsOf(entries)), ...duplicates.map((task) => `task ${task} was completed twice`)];
+    const acknowledged = entries.filter((entry) => !(mayRepeatLast && lastEntries.get(entry.token) === entry));
+    return [...violationsOf(claimsOf(entries)), ...duplicatesOf(acknowledged)];
   }
 
   logs(): string {
@@ -148,6 +151,15 @@ export class Pods {
     for (const cleanup of this.#cleanups) await cleanup();
     await this.group.stop();
   }
+}
+
+export function completedIn(entries: readonly Entry[]): readonly string[] {
+  return entries.flatMap(({ event, task }) => (event === "done" ? [task] : []));
+}
+
+export function duplicatesOf(entries: readonly Entry[]): readonly string[] {
+  const duplicates = completedIn(entries).filter((task, index, all) => all.indexOf(task) < index);
+  return duplicates.map((task) => `task ${task} was completed twice`);
 }
 
 function parseEntry(line: string): Entry {

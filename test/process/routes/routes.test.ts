@@ -6,9 +6,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
-import { checkSafety } from "../../support/safety.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
-import { expectWithin } from "../../support/timeout.ts";
+import { expectWithin, WAIT_TIMEOUT_MS } from "../../support/timeout.ts";
+import { expectNoViolation } from "../../support/violation.ts";
 import { hasNamespaces } from "../support/container.ts";
 import { freePort } from "../support/free-port.ts";
 import { NEEDS } from "../support/tenure-run.ts";
@@ -51,7 +51,7 @@ const terminate: Fault = async (pods, task, route) => {
   const { exited } = pods.container(task.name);
   pods.signal(task.name, "SIGTERM");
   await resumed(pods, task);
-  expect(await Promise.race([exited, delay(10_000, "still running")])).toBe(0);
+  expect(await Promise.race([exited, delay(WAIT_TIMEOUT_MS, "still running", { ref: false })])).toBe(0);
   if (route.finishesOn.includes("SIGTERM")) expectFinished(pods, task);
 };
 
@@ -116,10 +116,10 @@ const stall: Fault = async (pods, task, route) => {
     // With a constant gap, each stall could begin just after a heartbeat, and delay the next one too little to count.
     await delay(route.isScheduled ? 800 : 800 + ((110 * round) % 400));
   }
-  const after = await pods.next("work after the stalls", ({ event }) => event === "done");
-  pods.outages.push([task, after]);
-  // This can be retried, because a busy machine adds its own stalls.
-  if (!route.isScheduled && after.token !== task.token) throw new Error("the leader did not survive the stalls");
+  const next = await pods.next("a task after the stalls", ({ event }) => event === "began");
+  pods.outages.push([task, next]);
+  const { token } = await pods.next("its completion", ({ event }) => event === "done", next.atMs);
+  if (!route.isScheduled) expect(token, "the leader survives the stalls").toBe(task.token);
 };
 
 /** The stalls come last, because the lease stays stretched for a minute. */
@@ -134,35 +134,31 @@ async function startGroup({ leaseDuration }: Route): Promise<LocalGroup> {
   return LocalGroup.start({ size: 3, secure: true, defaultTiming: true, env });
 }
 
-it.concurrent.for(ROUTES)(
-  "$file does its work once through every fault",
-  { timeout: 300_000 },
-  async (route, context) => {
-    const missing = missingProgram(route.needs);
-    context.skip(missing !== null, `needs ${missing}`);
-    context.skip(NEEDS !== "", NEEDS.slice(2, -1));
-    context.skip(!hasNamespaces, "needs root to create namespaces");
-    await delay(ROUTES.indexOf(route) * STAGGER_MS);
-    const pods = new Pods(await startGroup(route));
-    let stage = "start";
-    context.onTestFinished(() => pods.close());
-    context.onTestFinished(() => checkSafety(() => pods.violations(route.mayRepeatLast ?? false)));
-    context.onTestFailed(() => console.error(`${route.file} failed in or after "${stage}"\n${pods.logs()}`));
+it.concurrent.for(ROUTES)("$file does its work once through every fault", async (route, context) => {
+  const missing = missingProgram(route.needs);
+  context.skip(missing !== null, `needs ${missing}`);
+  context.skip(NEEDS !== "", NEEDS.slice(2, -1));
+  context.skip(!hasNamespaces, "needs root to create namespaces");
+  await delay(ROUTES.indexOf(route) * STAGGER_MS);
+  const pods = new Pods(await startGroup(route));
+  let stage = "start";
+  context.onTestFinished(() => pods.close());
+  context.onTestFinished(() => {
+    expectNoViolation([...pods.violations(), ...(route.violations?.(pods) ?? [])]);
+    expect(pods.conflicts(route.mayRepeatLast ?? false)).toEqual([]);
+  });
+  context.onTestFailed(() => console.error(`${route.file} failed in or after "${stage}"\n${pods.logs()}`));
 
-    await route.start(pods);
-    await pods.next("the first task", ({ event }) => event === "done", 0);
-    // A scheduled job has no leadership to hand over, and its faults take longest.
-    for (const [name, fault] of Object.entries(route.isScheduled ? FAULTS : { drain, freezeSidecar, ...FAULTS })) {
-      await route.settle?.(pods);
-      stage = name;
-      // Usually the first task of the previous fault's successor.
-      const current = pods.entries().findLast(({ event }) => event === "began");
-      const sinceMs = Math.max(current?.atMs ?? 0, uptimeMs() - 150);
-      await fault(pods, await pods.next("a new task", ({ event }) => event === "began", sinceMs), route);
-    }
-    const skipped = (await route.missing?.(pods)) ?? [];
-    // A busy machine can delay a run past its short period, but cannot lose a message or a write.
-    if (route.isScheduled && skipped.length > 0) throw new Error(`no run was completed for ${skipped.join(", ")}`);
-    expect(skipped).toEqual([]);
-  },
-);
+  await route.start(pods);
+  await pods.next("the first task", ({ event }) => event === "done", 0);
+  // A scheduled job has no leadership to hand over, and its faults take longest.
+  for (const [name, fault] of Object.entries(route.isScheduled ? FAULTS : { drain, freezeSidecar, ...FAULTS })) {
+    await route.settle?.(pods);
+    stage = name;
+    // Usually the first task of the previous fault's successor.
+    const current = pods.entries().findLast(({ event }) => event === "began");
+    const sinceMs = Math.max(current?.atMs ?? 0, uptimeMs() - 150);
+    await fault(pods, await pods.next("a new task", ({ event }) => event === "began", sinceMs), route);
+  }
+  expect((await route.missing?.(pods)) ?? [], "the work that was not completed").toEqual([]);
+});

@@ -11,9 +11,9 @@ import { promisify } from "node:util";
 import { expect } from "vitest";
 import { parse } from "yaml";
 import { Singleton } from "../../support/singletons.ts";
-import { waitFor } from "../../support/timeout.ts";
+import { WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
 import { TENURE_RUN } from "../support/tenure-run.ts";
-import { type Entry, type Pods, uptimeMs } from "./pods.ts";
+import { completedIn, duplicatesOf, type Entry, type Pods, uptimeMs } from "./pods.ts";
 
 const EXAMPLES = join(import.meta.dirname, "..", "..", "..", "examples");
 const TASK = join(import.meta.dirname, "task.sh");
@@ -42,7 +42,9 @@ export interface Route {
   settle?(pods: Pods): Promise<void>;
   /** Makes the work fail in this pod from now on. By default, task.sh does that. */
   breakPod?(name: string): Promise<unknown>;
-  /** Returns the work that was skipped or lost, for routes whose tasks are known in advance. */
+  /** Describes the breaches of the route's own guarantees, which hold on a machine of any speed. */
+  violations?(pods: Pods): readonly string[];
+  /** Returns the work that was skipped or lost, where a stall of the machine can be the cause. */
   missing?(pods: Pods): Promise<readonly string[]> | readonly string[];
 }
 
@@ -79,8 +81,8 @@ async function redis(host: string, ...words: readonly string[]): Promise<string>
 }
 
 /** Returns the numbers from the first completed task to the last that were not completed. */
-function gapsOf(pods: Pods, step: number): readonly string[] {
-  const completed = pods.completed();
+function gapsOf(entries: readonly Entry[], step: number): readonly string[] {
+  const completed = completedIn(entries);
   const [first, last] = [Math.min(...completed.map(Number)), Math.max(...completed.map(Number))];
   const all = Array.from({ length: (last - first) / step }, (_, index) => String(first + index * step));
   return all.filter((task) => !completed.includes(task));
@@ -126,7 +128,7 @@ const CONSUMER: Route = {
     const options = ["--bind", addressOf("queue"), "--protected-mode", "no", "--dir", pods.group.directory];
     const queue = new Singleton(["redis-server", ...options], "");
     pods.onClose(() => queue.stop());
-    await waitFor(() => expect(queue.output).toContain("Ready to accept connections"), 20_000);
+    await waitFor(() => expect(queue.output).toContain("Ready to accept connections"));
     await redis("queue", "rpush", "inbox", ...Array.from({ length: 500 }, (_, index) => String(index)));
     const env = {
       PATH: installBusyBox(pods),
@@ -148,7 +150,7 @@ const CONSUMER: Route = {
       () => env,
     );
   },
-  missing: (pods) => gapsOf(pods, 1),
+  violations: (pods) => gapsOf(pods.journal(), 1).map((task) => `message ${task} was lost`),
 };
 
 const SCHEDULE: Route = {
@@ -171,14 +173,16 @@ const SCHEDULE: Route = {
     const sinceMs = pods.entries().findLast(({ event }) => event === "began")?.atMs;
     await pods.next("a run that starts on time", (entry) => entry.event === "began" && isOnTime(entry), sinceMs);
   },
+  violations: (pods) => duplicatesOf(pods.journal()),
   missing(pods) {
-    const lastEvents = new Map(pods.entries().map(({ task, event }) => [task, event]));
-    const wasInterrupted = (due: string): boolean => ["began", "stepped"].includes(lastEvents.get(due) ?? "");
-    // The first run of a new group, or after an outage, may have waited for the lock since an earlier period.
-    const wasInOutage = (due: string): boolean =>
-      pods.entries().every((entry) => Number(due) < unixSecondsOf(entry)) ||
-      pods.outages.some(([before, after]) => before.task < due && Number(due) < unixSecondsOf(after));
-    return gapsOf(pods, PERIOD_SECONDS).filter((due) => !wasInterrupted(due) && !wasInOutage(due));
+    const entries = pods.entries();
+    // The first run of a new group, or after an outage, may have waited for the lock since an earlier period. An outage
+    // therefore lasts until that run begins, whatever its due time is. The run itself must be completed.
+    const precedes = (due: string, run: Entry): boolean => due !== run.task && Number(due) < unixSecondsOf(run);
+    const isExcused = (due: string): boolean =>
+      entries.slice(0, 1).some((first) => precedes(due, first)) ||
+      pods.outages.some(([struck, next]) => Number(struck.task) <= Number(due) && precedes(due, next));
+    return gapsOf(entries, PERIOD_SECONDS).filter((due) => !isExcused(due));
   },
 };
 
@@ -231,12 +235,15 @@ const STANDBY: Route = {
     for (const name of pods.group.names) void keepWriting(pods, name);
   },
   async settle(pods) {
-    const last = pods.completed().at(-1) ?? "";
-    const hasCopied = async (name: string): Promise<void> => {
+    const last = completedIn(pods.entries()).at(-1) ?? "";
+    const canTakeOver = async (name: string): Promise<void> => {
       expect(await redis(name, "lpos", "log", last)).toMatch(/\d/u);
       expect(await redis(name, "info", "replication")).toMatch(/role:master|master_link_status:up/u);
+      // The script requests the lock only after it has seen the link up, and otherwise waits for 30 s.
+      const states = pods.container(name).output.match(/(?<=tenure-run: )(?:waiting|acquired|stopping|killing)/gu);
+      expect(states?.at(-1)).toMatch(/waiting|acquired/u);
     };
-    await waitFor(() => Promise.all(pods.group.names.map(hasCopied)), 30_000, 300);
+    await waitFor(() => Promise.all(pods.group.names.map(canTakeOver)), WAIT_TIMEOUT_MS, 300);
   },
   breakPod: (name) => redis(name, "acl", "setuser", "default", "-ping"),
   async missing(pods) {
