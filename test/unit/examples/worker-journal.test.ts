@@ -45,6 +45,16 @@ describe("WorkerJournal", () => {
     }
   });
 
+  it("is certain of a write without a grant, and of more late writes than can be in flight", () => {
+    expect(record(5, 6, 2_000, TOKEN + 1).certainViolations()).toEqual(["app-0 with token 8 wrote without a grant"]);
+    const made = record(5, 6);
+    const late = { worker, atMs: 9_000, token: TOKEN, endedMs: 9_001 };
+    made.writes.push(late, late);
+    expect(made.certainViolations()).toEqual([]);
+    made.writes.push(late);
+    expect(made.certainViolations().join()).toContain("wrote 3 times after its deadline");
+  });
+
   it("ignores other workers' resignations and grants, and resignations before the grant", () => {
     const made = record(600, 605);
     made.resignations.push({ worker: "app-1", atMs: 599, status: 200 });
