@@ -63,7 +63,7 @@ const SETTINGS: Readonly<Record<Part, Settings>> = {
   nodes: { ...TIMED, maxWorkers: 1, sequence: { groupOrder: 4 } },
   extended: { ...TIMED, setupFiles: ["test/support/property-seed.ts"] },
   capacity: { ...TIMED, maxWorkers: 1, maxConcurrency: 12, sequence: { groupOrder: 5 } },
-  simulation: SIMULATED,
+  lengthy: { ...SIMULATED, isolate: true },
 };
 
 export default defineConfig({

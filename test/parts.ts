@@ -10,7 +10,7 @@ export const GATE = ["fast", "building", "computing", "fence"] as const;
 /** These parts measure real time, so a stall of the machine can fail them. */
 export const TIMED = ["sockets", "process", "clients", "cluster", "nodes", "extended", "capacity"] as const;
 /** All parts, in the order of a full run. .ci/run lists them too. */
-export const PARTS = [...GATE, ...TIMED, "simulation"] as const;
+export const PARTS = [...GATE, ...TIMED, "lengthy"] as const;
 
 export type Part = (typeof PARTS)[number];
 
@@ -26,16 +26,19 @@ const ROWS: readonly (readonly [Part, ...string[]])[] = [
   // Tests that need an idle machine. Most keep two cores busy while they renew leases.
   ["capacity", "process/{bad-peers,capacity,limits,quick-start,routes/routes,unauthenticated}", "clients/pauses/*"],
 
-  // Suites that need an API server or many downloads, or that keep every core busy with compilers.
-  ["extended", "chart/{api-server*,inject-values}", "clients/{go,openapi-generator,typescript-git}", "process/package"],
-  ["extended", "release/*", "fuzz/fuzz", "mutants/killers", "tidy/{bootstrap,spawn}"],
+  // Suites that start an API server or registries, or that keep every core busy with compilers.
+  ["extended", "chart/{api-server*,inject-values}", "clients/{go,openapi-generator}", "release/rehearsal"],
+  ["extended", "tidy/{bootstrap,spawn}"],
+
+  // Tests that measure no time, but take too long for the gate.
+  ["lengthy", "simulation/{recovery-times,rollouts/random,sample,simulation}", "{fuzz,model,unit/playground}/**/*"],
+  ["lengthy", "clients/{go-vet-large,typescript-git}", "mutants/killers", "process/package", "release/*"],
 
   // Charts, static checks of the libraries, and the project's tooling.
   ["building", "chart/*", "clients/{go-static,python-checks}", "mutants/*", "support/*"],
   ["building", "tidy/{build,closing-line,parts,purity,verdicts}"],
 
-  // The long searches in simulated time, and then the short ones. A few of those are part of `npm test`.
-  ["simulation", "simulation/{recovery-times,rollouts/random,sample,simulation}", "{fuzz,model,unit/playground}/**/*"],
+  // Whole groups in simulated time. A few of these are part of `npm test`.
   ["fast", "integration/{application,handover,holder,job-order,shares}"],
   ["computing", "{integration,simulation}/**/*"],
 

@@ -34,13 +34,20 @@ jobs:
             hashFiles('.ci/run', 'scripts/tools.ts', 'scripts/schemas.ts', 'test/clients/controller-runtime.*',
             'test/cluster/support/node-red/package-lock.json') }}
       # Tests that partition networks and break disks need root. The caches stay in the runner's home directory.
-      - run: |
+      - shell: bash
+        run: |
           mkdir -p ~/.npm ~/.cache/go-build ~/go/pkg/mod
           read -ra arguments <<<"$ARGUMENTS"
           sudo env "PATH=$PATH" "npm_config_cache=$HOME/.npm" "GOCACHE=$HOME/.cache/go-build" \
-            "GOMODCACHE=$HOME/go/pkg/mod" "TEST_FULL_SIZE=$FULL_SIZE" .ci/run "${arguments[@]}"
+            "GOMODCACHE=$HOME/go/pkg/mod" "TEST_FULL_SIZE=$FULL_SIZE" .ci/run "${arguments[@]}" |
+            tee "$RUNNER_TEMP/output"
         env:
           ARGUMENTS: ${{ inputs.arguments }}
           FULL_SIZE: ${{ inputs.arguments == 'full' }}
+      - name: Report inconclusive tests, which a release must not have
+        run: |
+          grep '^INCONCLUSIVE: ' "$RUNNER_TEMP/output" >"$RUNNER_TEMP/inconclusive" || exit 0
+          sed 's/^/::warning::/' "$RUNNER_TEMP/inconclusive"
+          [[ $GITHUB_WORKFLOW != release ]]
       - name: Make the caches readable for the steps that save them
         run: sudo chown -R "$USER" .cache/tools ~/.npm ~/.cache/go-build ~/go/pkg/mod

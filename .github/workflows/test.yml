@@ -1,5 +1,6 @@
 # Runs the gate on every change. For a pull request, it also runs the slower tests of the changed paths. Those measure
-# real time, so only the gate should be a required check.
+# real time, so only the gate should be a required check. Hosted runners skip the cluster tests; to test a change to the
+# chart on kind, start the workflow `full` on its branch.
 name: test
 on:
   push:

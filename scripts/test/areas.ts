@@ -6,27 +6,30 @@ import { filesOf, GATE, isPart, PART_OF, testFiles } from "../../test/parts.ts";
 /** A pattern for changed paths, followed by parts or by patterns for test files as in test/parts.ts. */
 const AREAS: readonly (readonly [paths: string, ...tests: string[]])[] = [
   ["{src,test/support}/**", "process/{group,drain,restart,membership}"],
-  ["src/{base,core,node,ports,features}/**", "simulation"],
+  ["src/{base,core,node,ports,features}/**", "{simulation,model}/**/*", "process/succession", "chaos/sample"],
   ["src/{features/locks,adapters/transport}/**", "process/{capacity,limits,bad-peers,unauthenticated}"],
   ["src/features/{jobs,programs,rollouts}/**", "process/{jobs,rollouts}"],
-  ["src/{{adapters,config,compat}/**,*.ts}", "sockets", "process/{tls,disk,metrics,configuration,released}"],
-  [
-    "{src/cli,clients/kubectl}/**",
-    "process/{commands,kubectl,pages/status}",
-    "chart/{inject-values,api-server-adoption}",
-  ],
+  ["src/{{adapters,config,compat}/**,*.ts}", "sockets", "unit/adapters/**/*", "fuzz/fuzz", "process/configuration"],
+  ["src/adapters/**", "process/{bad-clients,discovery,disk,metrics,storage-faults,tls}"],
+  ["{src/{adapters,config,compat},test/compat}/**", "process/released"],
+  ["src/cli/**", "process/{commands,dev,pages/status}", "chart/{inject-values,api-server-adoption}"],
+  ["clients/kubectl/**", "process/kubectl"],
   ["clients/{go,java,python,typescript,scenarios}/**", "clients/{scenarios,real-sidecars,released,released/*}"],
-  ["clients/go/**", "clients/{go,pauses/*}", "process/{tenure-run*,relay,rollouts,controller}"],
+  ["clients/go/**", "clients/{go*,pauses/*}", "process/{tenure-run*,relay,rollouts,controller}"],
   ["clients/java/**", "clients/{java*,pauses/*}"],
   ["clients/python/**", "clients/{python*,python-runtimes/*,pauses/*}"],
   ["clients/typescript/**", "clients/{typescript*,node-cron,older-node,pauses/*}"],
-  ["{sql/**,clients/**/*[fF]ence*}", "bank/*", "process/fencing-recipes"],
-  ["{{charts,manifests,clients/helm}/**,Dockerfile}", "chart/*", "process/chart", "cluster", "nodes"],
+  ["openapi.yaml", "clients/openapi-generator"],
+  ["{{sql,test/clients/fence}/**,clients/**/*[fF]ence*}", "{bank,clients/fence-timing}/*", "process/fencing-recipes"],
+  ["{{charts,manifests,clients/helm}/**,Dockerfile,.dockerignore}", "chart/*", "process/chart", "cluster", "nodes"],
   ["{examples,docs/getting-started}/**", "process/{examples,routes/*,quick-start,schedulers,compose}"],
   ["examples/**", "process/{once-per-schedule,orders,shared-queue,redis-example}"],
   ["{demo,playground}/**", "process/{demo*,pages/*}", "unit/playground/*"],
+  ["test/maelstrom/**", "process/maelstrom"],
   ["{{scripts,.github}/**,package*.json}", "release/*", "process/{package,bundle}", "tidy/*"],
 ];
+
+const IN_GATE: ReadonlySet<string> = new Set(GATE.flatMap(filesOf));
 
 /** Includes uncommitted and untracked files, and both names of a renamed one. */
 export function pathsChangedSince(commit: string, cwd: string): readonly string[] {
@@ -38,12 +41,12 @@ export function pathsChangedSince(commit: string, cwd: string): readonly string[
   ];
 }
 
-/** A changed test selects itself. Any other file in `test` selects the tests of the closest directory that has some. */
+/** A changed test selects itself. A helper selects the closest directory that has tests outside the gate. */
 function testsBeside(path: string): readonly string[] {
   if (PART_OF.has(path)) return [path];
   if (!path.startsWith("test/") || path.endsWith(".test.ts")) return [];
   for (let directory = dirname(path); directory !== "test"; directory = dirname(directory)) {
-    const tests = [...PART_OF.keys()].filter((file) => dirname(file) === directory);
+    const tests = [...PART_OF.keys()].filter((file) => dirname(file) === directory && !IN_GATE.has(file));
     if (tests.length > 0) return tests;
   }
   return [];
@@ -53,6 +56,5 @@ export function testsFor(paths: readonly string[]): ReadonlySet<string> {
   const ofAreas = AREAS.filter(([pattern]) => paths.some((path) => matchesGlob(path, pattern)))
     .flatMap(([, ...tests]) => tests)
     .flatMap((tests) => (isPart(tests) ? filesOf(tests) : testFiles([tests])));
-  const gate = new Set(GATE.flatMap(filesOf));
-  return new Set([...ofAreas, ...paths.flatMap(testsBeside)].filter((file) => !gate.has(file)));
+  return new Set([...ofAreas, ...paths.flatMap(testsBeside)].filter((file) => !IN_GATE.has(file)));
 }

@@ -16,6 +16,7 @@ import { randomInt } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { IS_FULL_SIZE } from "../../test/support/full-size.ts";
 import { type Plan, planOf, type Tests } from "./plan.ts";
 import { closingLine, failureLines, inconclusiveLines, tableLines, timeLines } from "./report.ts";
 import type { SkippedTest, TestSummary } from "./reporter.ts";
@@ -117,7 +118,10 @@ async function runPlan({ hasStaticChecks, stages, hasFreshSeeds, hasTools }: Pla
   const setupSeconds = process.env["TEST_SETUP_SECONDS"];
   const lines = [
     ...(hasTools ? timeLines(verdicts.flatMap(({ files }) => files)) : []),
-    ...inconclusiveLines(verdicts.flatMap(({ inconclusive }) => inconclusive)),
+    ...inconclusiveLines(
+      verdicts.flatMap(({ inconclusive }) => inconclusive),
+      IS_FULL_SIZE,
+    ),
     ...failureLines(verdicts.flatMap(({ failures }) => failures)),
     ...(setupSeconds === undefined ? [] : [`\n.ci/run installed the tools in ${setupSeconds} s`]),
     ...tableLines(outcomes, (performance.now() - startedMs) / 1000),

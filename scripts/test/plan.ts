@@ -29,7 +29,7 @@ const AFTER_GATE: readonly (readonly Part[])[] = [
   ["cluster", "nodes"],
   ["extended"],
   ["capacity"],
-  ["simulation"],
+  ["lengthy"],
 ];
 
 function testsOf(parts: readonly Part[], files: readonly string[] = []): Tests {

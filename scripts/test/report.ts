@@ -51,9 +51,10 @@ export function failureLines(failures: readonly Failure[]): readonly string[] {
 }
 
 /** The command runs the whole file, because a test may depend on the state that earlier ones leave. */
-export function inconclusiveLines(all: readonly Inconclusive[]): readonly string[] {
+export function inconclusiveLines(all: readonly Inconclusive[], isFullSize: boolean): readonly string[] {
   return [...Map.groupBy(all, ({ failure }) => failure.file)].flatMap(([file, own]) => {
-    const prefix = PART_OF.get(file) === "cluster" || PART_OF.get(file) === "nodes" ? `${CLUSTER} run -- ` : "";
+    const needsCluster = ["cluster", "nodes"].includes(PART_OF.get(file) ?? "");
+    const prefix = (isFullSize ? "TEST_FULL_SIZE=true " : "") + (needsCluster ? `${CLUSTER} run -- ` : "");
     return [
       "",
       ...own.map(({ failure, stall }) => `INCONCLUSIVE: ${nameOf(failure)}\n  it failed after ${stall.description}`),

@@ -6,6 +6,7 @@ import { freePort } from "../process/support/free-port.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { redirectEnv } from "../support/redirect-connections.ts";
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
+import { expectNoViolation } from "../support/violation.ts";
 import { Cable } from "./cable.ts";
 import { Pod } from "./pod.ts";
 import type { Program } from "./programs.ts";
@@ -118,11 +119,13 @@ export class Bank {
     await this.until("the workers to deposit", () => working() >= needed);
   }
 
-  /** Waits for the condition. Rejects after a timeout, or as soon as a worker has exited or misused the fence. */
+  /** Waits for the condition. Rejects after a timeout, or as soon as a process has exited or misused the fence. */
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     const { violations, errors } = this.journal;
     const { name, database } = this.options;
-    const isMet = await within(HANG_TIMEOUT_MS, () => violations.length > 0 || condition());
+    const crashes = (): readonly string[] => this.#group?.crashes ?? [];
+    const isMet = await within(HANG_TIMEOUT_MS, () => violations.length + crashes().length > 0 || condition());
+    expectNoViolation(crashes());
     if (violations.length > 0) throw new Error(`${name} on ${database.name}: ${violations.join("\n")}`);
     if (isMet) return;
     const details = [...errors.slice(-10), this.#group?.logs() ?? ""].join("\n");

@@ -17,6 +17,9 @@ const STALE_READ: Fault = { kind: "pause", pod: 0, deposit: 2, point: "read", re
 /** The holder begins a transaction only after a successor has made a deposit. */
 const LATE_START: Fault = { ...STALE_READ, point: "locked" };
 
+/** Each wait has its own limit, and a slow machine may need longer for all of them than a test may usually take. */
+const UNLIMITED = { timeout: 0 };
+
 const missing = missingPostgres() ?? missingProgram(["go", "javac", "mvn", "python3"]);
 
 describe.skipIf(missing !== null)(`a bank with default settings${missing === null ? "" : ` (${missing})`}`, () => {
@@ -37,7 +40,7 @@ describe.skipIf(missing !== null)(`a bank with default settings${missing === nul
     return bank;
   }
 
-  it("keeps every deposit when each library's holder is paused, and when one is killed", async () => {
+  it("keeps every deposit when each library's holder is paused, and when one is killed", UNLIMITED, async () => {
     const bank = await open("fence", workers);
     const pauses = workers.map((_, pod) => ({ ...STALE_READ, pod }));
     for (const fault of [...pauses, LATE_START, { ...STALE_READ, kind: "kill" } as const]) {

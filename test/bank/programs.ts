@@ -37,7 +37,11 @@ export async function buildWorkers(directory: string): Promise<Workers> {
   const [failure, jars] = await Promise.all([
     installPython(DATABASE_PACKAGES),
     downloadJars(JAVA_DRIVERS),
-    run("go", ["build", "-buildvcs=false", "-o", directory, "./..."], { cwd: pathOf("go") }),
+    // With these options, the workers share the build cache with tenure-run.
+    run("go", ["build", "-trimpath", "-buildvcs=false", "-o", directory, "./..."], {
+      cwd: pathOf("go"),
+      env: { ...process.env, CGO_ENABLED: "0" },
+    }),
   ]);
   if (failure !== null) throw new Error(`the Python worker ${failure}`);
   return [

@@ -80,7 +80,8 @@ describe("a failure after a stall", () => {
       failure: { ...failure, file },
       stall: stall(0, 1),
     }));
-    expect(inconclusiveLines(inconclusive).filter(Boolean)).toEqual([
+    expect(inconclusiveLines(inconclusive, true)).toContainEqual(expect.stringContaining("TEST_FULL_SIZE=true npm"));
+    expect(inconclusiveLines(inconclusive, false).filter(Boolean)).toEqual([
       "INCONCLUSIVE: test/process/drain.test.ts > holds\n  it failed after the machine paused",
       "  repeat it on an idle machine: npm test -- test/process/drain.test.ts",
       "INCONCLUSIVE: test/cluster/reboot.test.ts > holds\n  it failed after the machine paused",
