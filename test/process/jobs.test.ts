@@ -146,6 +146,7 @@ it("rolling updates from and to 0.6.0 keep the records", async () => {
   const { group, upgraded } = await startReleasedGroup(3);
   const old = await group.untilFormed();
   const order = [...group.othersThan(old).map(({ name }) => name), old.name];
+  const { groupId } = await old.cluster();
   const [dueAt, names] = [Date.now(), ["before"]];
   expect(await (await connect(old))("before", { dueAt })).toBe("started");
 
@@ -153,8 +154,14 @@ it("rolling updates from and to 0.6.0 keep the records", async () => {
     for (const name of order) {
       if (isUpgrade) upgraded.add(name);
       else upgraded.delete(name);
-      const run = await connect(await replace(group, name));
-      for (const job of names) expectAlreadyRan(await run(job, { dueAt, retryFailed: true }), job);
+      const pod = await replace(group, name);
+      const run = await connect(pod);
+      for (const job of names) {
+        const result = await run(job, { dueAt, retryFailed: true });
+        // After a stall, a pod that lacks the latest records may have bootstrapped a new group.
+        expect((await pod.cluster()).groupId, "the group").toBe(groupId);
+        expectAlreadyRan(result, job);
+      }
       names.push(`${isUpgrade ? "upgraded" : "rolled-back"}/${name}`);
       expect(await run(names.at(-1) ?? "", { dueAt }, "succeeded")).toBe("started");
     }

@@ -101,6 +101,7 @@ describe("a member that restarts with an empty data directory", () => {
     const token = await tokenOf(holder);
     const [follower, survivor] = group.othersThan(holder);
     if (follower === undefined || survivor === undefined) throw new Error("expected three members");
+    const { groupId } = await holder.cluster();
     await Promise.all([holder.crash(), follower.crash()]);
     const lostAtMs = monotonicMs();
     await group.emptyDirectory(follower.name);
@@ -109,6 +110,8 @@ describe("a member that restarts with an empty data directory", () => {
     const alone = (await refusals()) ?? 0;
     await group.until("several elections without a majority", async () => {
       const leaders = (await group.leaderResponses()).filter(({ isLeader }) => isLeader);
+      // After about 10 s, the survivor may bootstrap a new group with its recovery ticket.
+      expect((await survivor.cluster()).groupId, "the survivor's group").toBe(groupId);
       // Only a round that started before the crashes can have reached a majority.
       assertSafety(() => expect(leaders.filter((leader) => deadlineMs(leader) > lostAtMs + USABLE_MS)).toEqual([]));
       return ((await refusals()) ?? 0) > alone + 5 ? true : null;
