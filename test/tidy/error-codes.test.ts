@@ -40,6 +40,7 @@ const PRODUCED_BY: Readonly<Record<string, readonly ErrorCode[]>> = {
     "kubernetes_unreachable",
     "leader_service_stale",
     "manifest_invalid",
+    "not_holder",
     "pod_unavailable",
     "shutting_down",
     "storage_version",
@@ -55,7 +56,6 @@ const PRODUCED_BY: Readonly<Record<string, readonly ErrorCode[]>> = {
     "too_many_waiters",
   ],
   "process/mesh.test.ts": ["peer_unreachable"],
-  "process/resign-eligibility.test.ts": ["not_holder"],
   "process/tls.test.ts": ["peer_certificate", "tls_unusable"],
   // The real HTTP server or command, in the test's process.
   "contract/api.contract.ts": ["internal"],
