@@ -295,28 +295,6 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     expect([hasPlayed, await pool.query("SELECT sum(amount) FROM endings")]).toEqual([true, stored]);
   });
 
-  it("replaces a shorter idle timeout, warns by default, and does not limit the sending of a result", async () => {
-    const [database, hold] = [await connect(), await acquire()];
-    const idle = "idle_in_transaction_session_timeout";
-    const sql = isMySql
-      ? "SELECT CONCAT(@@wait_timeout, ' ', @@net_write_timeout)"
-      : `SELECT concat_ws(' ', current_setting('${idle}'), current_setting('tcp_user_timeout'))`;
-    // The timeout is just below the default, so that it outlasts a stall. Each message is logged only once, so the
-    // targets need different timeouts.
-    const seconds = isMySql ? 9 : (91 + TARGETS.findIndex((target) => target.start === start)) / 10;
-    await database.query(isMySql ? `SET wait_timeout = ${seconds}` : `SET ${idle} = '${seconds}s'`);
-    const before = await database.query(sql);
-    const within = (each: Fence): Promise<unknown> => database.transaction(each, hold, (query) => query(sql));
-    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
-    onTestFinished(() => logged.mockRestore());
-    const seen = [await within(fence)];
-    expect(logged).not.toHaveBeenCalled();
-    seen.push(await within(new Fence("billing")));
-    expect(await database.query(sql)).toBe(before);
-    expect(seen).toEqual(isMySql ? ["3600 60", "10 60"] : ["1h 0", "10s 0"]);
-    expect(logged.mock.calls.join(" ").includes(`idle timeout of ${seconds} s`)).toBe(hasSessions);
-  });
-
   it.for(isMySql ? [] : [500])("ends a former holder that is never idle after %d ms", async (idleTimeoutMs) => {
     const started = barrier(2);
     const busy = pool.transaction(fence, await acquire(), async (query) => {

@@ -134,16 +134,12 @@ func TestACancellationDoesNotHideACommit(t *testing.T) {
 }
 
 func TestReplacesAShorterIdleTimeoutAndWarnsIfItsOwnIsTheDefault(t *testing.T) {
-	if !hasSessions {
-		return
-	}
 	f := setUp(t)
 	var logged strings.Builder
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(&logged)
 	f.db.SetMaxOpenConns(1)
 	hold, _ := f.holder(1)
-	// The timeout is just below the default, so that it outlasts a stall.
 	f.exec(forDialect("SET idle_in_transaction_session_timeout = '9s'", "SET wait_timeout = 9"))
 	query := forDialect(
 		"SELECT concat_ws(' ', current_setting('idle_in_transaction_session_timeout'), "+
