@@ -10,7 +10,7 @@ import { ROOT } from "./tree.ts";
 
 const PROJECT = { name: "process", testTimeout: HANG_TIMEOUT_MS, hookTimeout: HANG_TIMEOUT_MS };
 
-/** @param source the body of `some.test.mjs`, which belongs to the project `process` */
+/** @param source the only test file of a project named `process` */
 export function summaryOfTests(source: string): TestSummary {
   const directory = mkdtempSync(join(tmpdir(), "tenure-vitest-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
