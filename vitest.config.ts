@@ -55,6 +55,7 @@ const SETTINGS: Readonly<Record<Part, Settings>> = {
   building: { ...UNTIMED, ...SHARED_PROCESS },
   computing: SIMULATED,
   fence: { ...UNTIMED, sequence: { groupOrder: 1 } },
+  installation: UNTIMED,
   sockets: { ...TIMED, ...SHARED_PROCESS },
   process: REAL_PROCESSES,
   clients: REAL_PROCESSES,

@@ -6,9 +6,11 @@ import { requireListed } from "./support/listed-files.ts";
 const ROOT = dirname(import.meta.dirname);
 
 /** These parts decide whether a change lands, so none of their verdicts may depend on the speed of the machine. */
-export const GATE = ["fast", "building", "computing", "fence"] as const;
+export const GATE = ["fast", "building", "computing", "fence", "installation"] as const;
 /** These parts measure real time, so a stall of the machine can fail them. */
 export const TIMED = ["sockets", "process", "clients", "cluster", "nodes", "extended", "capacity"] as const;
+/** The runner starts a Kubernetes cluster for these parts. */
+export const ON_CLUSTER: ReadonlySet<string> = new Set<Part>(["installation", "cluster", "nodes"]);
 /** All parts, in the order of a full run. .ci/run lists them too. */
 export const PARTS = [...GATE, ...TIMED, "lengthy"] as const;
 
@@ -22,6 +24,9 @@ const ROWS: readonly (readonly [Part, ...string[]])[] = [
   ["fence", "bank/gate", "process/fence-function", "clients/fence/*"],
   // This test replaces a module, and the other parts of the gate share their processes.
   ["fence", "unit/adapters/group-lease-store/file-group-lease-pauses"],
+
+  // One installation and failover on Kubernetes.
+  ["installation", "cluster/gate"],
 
   // Tests that need an idle machine. Most keep two cores busy while they renew leases.
   ["capacity", "process/{bad-peers,capacity,limits,quick-start,routes/routes,unauthenticated}", "clients/pauses/*"],

@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # Hosted runners have cgroup v2, so this job skips the parts `cluster` and `nodes`, and the cgroup v1 throttling test.
+  # Hosted runners have cgroup v2, so this job skips the tests on Kubernetes, and the cgroup v1 throttling test.
   full:
     uses: ./.github/workflows/run.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
     with: { arguments: full }

@@ -1,5 +1,5 @@
 /** Translates the arguments of `npm test` into the vitest runs that they request. */
-import { filesOf, GATE, isPart, type Part, PARTS } from "../../test/parts.ts";
+import { filesOf, isPart, ON_CLUSTER, type Part, PARTS } from "../../test/parts.ts";
 import { pathsChangedSince, testsFor } from "./areas.ts";
 import { ROOT } from "./spawn.ts";
 
@@ -36,12 +36,12 @@ function testsOf(parts: readonly Part[], files: readonly string[] = []): Tests {
   return {
     name: parts.join("+"),
     args: [...parts.map((part) => `--project=${part}`), ...files],
-    needsCluster: parts.includes("cluster") || parts.includes("nodes"),
+    needsCluster: parts.some((part) => ON_CLUSTER.has(part)),
   };
 }
 
-/** The tests on real databases mostly wait, so they run beside the others. */
-const GATE_STAGE = [testsOf(GATE.filter((part) => part !== "fence")), testsOf(["fence"])];
+/** The tests on real databases and on Kubernetes mostly wait, so they run beside the others. */
+const GATE_STAGE = [testsOf(["fast", "building", "computing"]), testsOf(["fence"]), testsOf(["installation"])];
 
 function stagesFor(files: ReadonlySet<string>): Plan["stages"] {
   return AFTER_GATE.flatMap((parts) => {

@@ -1,6 +1,6 @@
 /** Formats the end of the test runner's output, which may be the only part that a CI system keeps. */
 import { stripVTControlCharacters } from "node:util";
-import { PART_OF } from "../../test/parts.ts";
+import { ON_CLUSTER, PART_OF } from "../../test/parts.ts";
 import type { Failure, FileTime } from "./reporter.ts";
 import { CLUSTER } from "./spawn.ts";
 import type { Inconclusive, Outcome } from "./verdict.ts";
@@ -53,7 +53,7 @@ export function failureLines(failures: readonly Failure[]): readonly string[] {
 /** The command runs the whole file, because a test may depend on the state that earlier ones leave. */
 export function inconclusiveLines(all: readonly Inconclusive[], isFullSize: boolean): readonly string[] {
   return [...Map.groupBy(all, ({ failure }) => failure.file)].flatMap(([file, own]) => {
-    const needsCluster = ["cluster", "nodes"].includes(PART_OF.get(file) ?? "");
+    const needsCluster = ON_CLUSTER.has(PART_OF.get(file) ?? "");
     const prefix = (isFullSize ? "TEST_FULL_SIZE=true " : "") + (needsCluster ? `${CLUSTER} run -- ` : "");
     return [
       "",

@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
 # Builds the project's Dockerfile with buildah, and writes the image to a tar file that containerd can load:
-# `dockerfile.sh NAME [FILE]`. Needs root, buildah, busybox-static, Go and npm, but no container engine or image registry.
+# `dockerfile.sh NAME FILE`. Needs root, buildah, busybox-static, Go and npm, but no container engine or image registry.
 #
 # The three base images are stand-ins that are assembled from this machine's Node.js, npm and Go. Like the real one, the
 # runtime image has no shell and does not have Node.js on its PATH.
 #
 # The last few images are cached by their inputs, so that the cluster tests and the release rehearsal share one build.
-# Without FILE, the script only fills that cache.
 set -euo pipefail
-name=$1 file=${2:-}
+name=$1 file=$2
 project=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -26,9 +25,8 @@ mkdir -p "$images"
 # A second caller waits for the build that is in progress instead of repeating it.
 exec 3>"$images/lock"
 flock 3
-deliver() { [[ -z $file ]] || cp "$cached" "$file"; }
 if [[ -e $cached ]]; then
-  deliver
+  cp "$cached" "$file"
   exit
 fi
 
@@ -99,4 +97,4 @@ buildah push --quiet "$name" "docker-archive:$work/image.tar:$name"
 find "$images" -name '*.tar' -printf '%T@ %p\n' | sort -rn | tail -n +3 | cut -d ' ' -f 2- | xargs -r -d '\n' rm -f
 mv "$work/image.tar" "$cached.new"
 mv "$cached.new" "$cached"
-deliver
+cp "$cached" "$file"

@@ -14,9 +14,9 @@ import { waitFor } from "../../support/timeout.ts";
 
 const run = promisify(execFile);
 /** The timeout of a single command. It is longer than the timeouts passed to the commands. */
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 540_000;
 /** The limit of a wait for Kubernetes, such as for a pod to start. It only guards against a hang. */
-export const CLUSTER_TIMEOUT_MS = 240_000;
+export const CLUSTER_TIMEOUT_MS = 480_000;
 /** The same limit, as an option of kubectl and Helm. */
 export const TIMEOUT_FLAG = `--timeout=${CLUSTER_TIMEOUT_MS}ms`;
 
