@@ -6,5 +6,5 @@ import { simulate } from "./simulate.ts";
 
 it.each([1, 4, 5])("seed %i violates no invariant", async (seed) => {
   const { violation, transcript } = await outsideMicrotasks(() => simulate(seed, PROFILES.swarm));
-  expect(violation, transcript).toBeNull();
+  expect(violation, `${violation?.message}\n${transcript}`).toBeNull();
 });
