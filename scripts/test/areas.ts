@@ -31,12 +31,15 @@ const AREAS: readonly (readonly [paths: string, ...tests: string[]])[] = [
 
 const IN_GATE: ReadonlySet<string> = new Set(GATE.flatMap(filesOf));
 
-/** Includes uncommitted and untracked files, and both names of a renamed one. */
+/**
+ * Includes uncommitted and untracked files, and both names of a renamed one. If the commit is not an ancestor, its own
+ * changes are left out.
+ */
 export function pathsChangedSince(commit: string, cwd: string): readonly string[] {
   const list = (...args: readonly string[]): readonly string[] =>
     execFileSync("git", args, { cwd, encoding: "utf8", stdio: "pipe" }).split("\0").filter(Boolean);
   return [
-    ...list("diff", "--name-only", "--no-renames", "-z", "--end-of-options", commit, "--"),
+    ...list("diff", "--merge-base", "--name-only", "--no-renames", "-z", "--end-of-options", commit, "--"),
     ...list("ls-files", "--others", "--exclude-standard", "-z"),
   ];
 }

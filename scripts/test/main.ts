@@ -4,8 +4,8 @@
  * - `npm test` runs the type check, linter, format check and build, and then the fast tests.
  * - `npm test -- FILTER...` builds, and then runs the tests whose path contains a filter.
  * - `npm test -- --gate` adds the other parts of the gate to `npm test`.
- * - `npm test -- --all` runs everything, and starts a Kubernetes cluster for test/cluster.
- * - `npm test -- --changed=COMMIT` runs the tests outside the gate for the paths that differ from the commit.
+ * - `npm test -- --full`, or `--all`, runs everything, and starts a Kubernetes cluster for test/cluster.
+ * - `npm test -- --changed=COMMIT` runs the tests outside the gate for the paths changed since the commit.
  * - `npm test -- --part=NAME` runs one part. The static checks belong to the part `fast`.
  *
  * The last line of output is exactly `N passed, N failed` or `N passed, N failed, N skipped`. The exit status is 0 only

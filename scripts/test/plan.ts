@@ -20,7 +20,10 @@ export interface Plan {
   readonly hasTools?: true;
 }
 
-const USAGE = `usage: npm test -- [FILTER... | --gate | --all | --changed=COMMIT | --part=<${PARTS.join("|")}>]`;
+const USAGE = `usage: npm test -- [FILTER... | --gate | --full | --changed=COMMIT | --part=<${PARTS.join("|")}>]`;
+
+/** Includes the words of .ci/run, which as filters would select a few unrelated tests, and pass. */
+const OWN_WORD = /^(?:--(?:gate|full|all|changed|part|help)\b|(?:gate|full|changed)$)/u;
 
 /** The parts that measure real time have the machine to themselves. Those in one row can share its workers. */
 const AFTER_GATE: readonly (readonly Part[])[] = [
@@ -54,12 +57,13 @@ function stagesFor(files: ReadonlySet<string>): Plan["stages"] {
 export function planOf(options: readonly string[]): Plan {
   const [first = "", ...others] = options;
   if (options.length === 0) return { hasStaticChecks: true, stages: [[testsOf(["fast"])]] };
-  if (!options.some((option) => /^--(?:gate|all|changed|part)\b/u.test(option))) {
+  if (!options.some((option) => OWN_WORD.test(option))) {
     return { hasStaticChecks: false, stages: [[{ name: "tests", args: options }]] };
   }
-  if (others.length > 0) throw new Error(USAGE);
+  const invalid = new Error(`unknown arguments: ${options.join(" ")}\n${USAGE}`);
+  if (others.length > 0) throw invalid;
   if (first === "--gate") return { hasStaticChecks: true, stages: [GATE_STAGE], hasTools: true };
-  if (first === "--all") {
+  if (first === "--full" || first === "--all") {
     const stages = [GATE_STAGE, ...AFTER_GATE.map((parts) => [testsOf(parts)])];
     return { hasStaticChecks: true, stages, hasFreshSeeds: true, hasTools: true };
   }
@@ -67,6 +71,6 @@ export function planOf(options: readonly string[]): Plan {
   if (name === "changed") {
     return { hasStaticChecks: false, stages: stagesFor(testsFor(pathsChangedSince(value, ROOT))), hasTools: true };
   }
-  if (!isPart(value)) throw new Error(USAGE);
+  if (!isPart(value)) throw invalid;
   return { hasStaticChecks: value === "fast", stages: [[testsOf([value])]], hasTools: true };
 }

@@ -43,7 +43,7 @@ function nameOf({ file, title }: Failure): string {
 
 export function failureLines(failures: readonly Failure[]): readonly string[] {
   return failures.flatMap((failure, index) => [
-    `\nFAILED: ${nameOf(failure)}`,
+    `\nFAILED${failure.isViolation ? " with a violation of safety" : ""}: ${nameOf(failure)}`,
     ...failure.messages
       .slice(0, index < REPEATED_FAILURE_COUNT ? 2 : 0)
       .map((message) => summaryOf(message).replaceAll(/^/gmu, "  ")),

@@ -125,12 +125,14 @@ describe("the end of the output", () => {
     const failures = [
       { ...failure("a.test.ts", "expected 1\nreceived 2"), title: ["a pod", "holds"] },
       failure("", "socket hang up"),
+      { ...failure("b.test.ts"), isViolation: true },
     ];
     expect(failureLines(failures)).toEqual([
       "\nFAILED: a.test.ts > a pod > holds",
       "  expected 1\n  received 2",
       "\nFAILED: an error outside any test",
       "  socket hang up",
+      "\nFAILED with a violation of safety: b.test.ts",
     ]);
   });
 

@@ -32,7 +32,7 @@ describe("the test files", () => {
 
   it.for([
     ["the parts", PARTS.map((part) => `--part=${part}`)],
-    ["the full run", ["--all"]],
+    ["the full run", ["--full"]],
   ] as const)("each run exactly once in %s", ([, options]) => {
     const tests = globSync("test/**/*.test.ts", { cwd: ROOT, exclude: ["**/node_modules"] });
     const contracts = globSync("test/contract/**/*.contract.ts", { cwd: ROOT }).filter(
@@ -102,14 +102,20 @@ describe("the run for a change", () => {
     write("edited", "changed");
     write("größe");
     expect(pathsChangedSince("HEAD~", directory.path)).toEqual(["edited", "new", "old", "größe"]);
+    git("branch", "ahead");
+    git("checkout", "--quiet", "HEAD~");
+    expect(pathsChangedSince("ahead", directory.path), "on a branch that is behind").toEqual(["edited", "größe"]);
     expect(() => pathsChangedSince("typo", directory.path)).toThrow("typo");
   });
 });
 
 describe("invalid arguments", () => {
-  it.for([["--part=unit"], ["--changed"], ["--gate", "--all"], ["drain", "--all"]])("of npm test: %s", (options) => {
-    expect(() => planOf(options)).toThrow("usage: npm test");
-  });
+  it.for([["--part=unit"], ["--changed"], ["--gate", "--full"], ["full"], ["changed", "main"], ["--help"]])(
+    "of npm test: %s",
+    (options) => {
+      expect(() => planOf(options)).toThrow("usage: npm test");
+    },
+  );
 
   it.for([["unit"], ["fast building"], ["fast", "process"], ["changed"], [""]])("of .ci/run: %s", (args) => {
     // Without any programs on PATH, a script that accepts the arguments cannot start a second CI run.
