@@ -24,8 +24,8 @@ const SAMPLE_MS = 100;
 const MAX_PAUSE_MS = 250;
 /** The run queue is averaged over five seconds, because the start of a group fills it briefly. */
 const LOAD_SAMPLES = 50;
-/** The tests' own processes stay below this load on two cores. */
-const MAX_TASKS_PER_CORE = 8;
+/** The tests' own load must not excuse them. On two cores, it reaches 11 with real sidecars, and 22 on the cluster. */
+const MAX_TASKS_PER_CORE = 24;
 
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 

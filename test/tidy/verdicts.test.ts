@@ -93,7 +93,7 @@ describe("a failure after a stall", () => {
 describe("the measurement of stalls", () => {
   /** Ten seconds of samples, of which the first `busy` have a long run queue. */
   const samples = (busy: number): readonly Sample[] =>
-    Array.from({ length: 100 }, (_, index) => ({ atMs: index * 100, tasksPerCore: index < busy ? 20 : 1 }));
+    Array.from({ length: 100 }, (_, index) => ({ atMs: index * 100, tasksPerCore: index < busy ? 40 : 1 }));
 
   it("finds a pause, but not a timer that is slightly late", () => {
     const after = (gapMs: number): readonly Sample[] => [...samples(0), { atMs: 9_900 + gapMs, tasksPerCore: 1 }];
