@@ -74,6 +74,13 @@ describe("--values", () => {
     expect([overridden.output.text, ...unusedIn(overridden)]).toEqual([text, "lease.duration"]);
   });
 
+  it("reports that sidecar.env overrides --lease-duration", async () => {
+    const values = { sidecar: { env: [{ name: "TENURE_LEASE_DURATION", value: "9s" }] } };
+    expect((await withValues(values, [workload()], "--lease-duration=5s")).report).toContain(
+      "--lease-duration: TENURE_LEASE_DURATION in sidecar.env takes precedence.",
+    );
+  });
+
   it("accepts a file that only Helm can read, and reports that", async () => {
     expect((await withValues("replicas: 3\n---\nreplicas: 3\n")).report).toContain("Cannot check that every key");
   });

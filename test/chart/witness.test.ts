@@ -134,6 +134,7 @@ describe("tenure inject with witness.enabled", () => {
   it.each([
     [1, [], 1, []],
     [1, [autoscaler], 2, []],
+    [1, [{ ...autoscaler, spec: { scaleTargetRef: { kind: "StatefulSet", name: "wiki" } } }], 1, []],
     [3, [], 2, []],
     [5, [], 2, ["witness"]],
   ])("counts the witnesses for %i replicas (%#)", async (replicas, more, count, findings) => {

@@ -1,6 +1,7 @@
-/** Applies `--lease-duration` without Helm, and reports a lease that is too short for a singleton. */
+/** Applies `--lease-duration` without Helm, and reports a lease that differs from it or is too short. */
 import { durationMsOf } from "../../base/duration.ts";
 import type { Group } from "./group.ts";
+import type { Options } from "./options.ts";
 import type { Report } from "./report.ts";
 import { gracePeriodSecondsOf } from "./sidecar.ts";
 
@@ -24,9 +25,11 @@ export function setLease(group: Group, duration: string): void {
   variableOf(group).value = duration;
 }
 
-export function checkLease(group: Group, report: Report): void {
+export function checkLease(group: Group, { leaseDuration, isSingleton }: Options, report: Report): void {
   const { value } = variableOf(group);
-  if (!(msOf(value) < msOf(SINGLETON_LEASE))) return;
+  if (leaseDuration !== undefined && msOf(value) !== msOf(leaseDuration))
+    report.found("unused-values", "--lease-duration", "TENURE_LEASE_DURATION in sidecar.env takes precedence.");
+  if (!isSingleton || !(msOf(value) < msOf(SINGLETON_LEASE))) return;
   const problem = `With a lease of ${String(value)}, a short stall of a busy node restarts the program.`;
   report.found("short-lease", `group ${group.name}`, `${problem} Pass --lease-duration=${SINGLETON_LEASE}.`);
 }

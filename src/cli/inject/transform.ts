@@ -137,7 +137,7 @@ export function transform(objects: readonly Manifest[], context: Context): unkno
   const group = createGroup(rendered, { name: options.group, namespace: [...namespaces][0], image: options.image });
   // With --values, the chart has applied the option.
   if (options.leaseDuration !== undefined && options.valuesFile === undefined) setLease(group, options.leaseDuration);
-  if (options.isSingleton) checkLease(group, report);
+  checkLease(group, options, report);
   for (const workload of members) injectWorkload(workload, group, context);
   adaptWitness(group, members, options, report);
 

@@ -13,9 +13,9 @@ function podsOf(workload: Workload): number {
   const { manifest, spec } = workload;
   // The pods of a Job do not vote.
   if (manifest.group === "batch") return 0;
-  const isAutoscaled = neighborsOfKind(workload, "autoscaling/HorizontalPodAutoscaler").some(
-    (each) => each.as(Autoscaler).spec.scaleTargetRef.name === manifest.name,
-  );
+  const isAutoscaled = neighborsOfKind(workload, "autoscaling/HorizontalPodAutoscaler")
+    .map((each) => each.as(Autoscaler).spec.scaleTargetRef)
+    .some(({ kind, name }) => kind === manifest.kind && name === manifest.name);
   return isAutoscaled ? Number.NaN : spec.replicas || Number.NaN;
 }
 
