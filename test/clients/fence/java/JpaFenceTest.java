@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import jakarta.persistence.AttributeConverter;
 import jakarta.persistence.CascadeType;
 import jakarta.persistence.CollectionTable;
+import jakarta.persistence.Column;
 import jakarta.persistence.Convert;
 import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
@@ -14,6 +15,7 @@ import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
+import jakarta.persistence.IdClass;
 import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
@@ -25,11 +27,13 @@ import jakarta.persistence.Transient;
 import jakarta.persistence.Version;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.hibernate.FlushMode;
@@ -148,8 +152,41 @@ final class JpaFenceTest extends DatabaseTest {
     @Table(name = "account")
     public static class Profile {
         @Id int id;
+        @ManyToOne @JoinColumn(name = "parent_id") Customer editor;
         @OneToOne @JoinColumn(name = "balance") Customer customer;
     }
+
+    @Entity(name = "Subscriber")
+    @Table(name = "versioned")
+    public static class Subscriber {
+        @Id int id;
+        Wallet wallet;
+    }
+
+    @Embeddable
+    public static class Wallet {
+        Integer version;
+        @OneToOne(mappedBy = "subscriber", cascade = CascadeType.ALL, orphanRemoval = true) Card card;
+    }
+
+    @Entity(name = "Card")
+    @Table(name = "account")
+    public static class Card {
+        @Id int id;
+        String note;
+        @Column(name = "balance") int subscriberId;
+        @OneToOne @JoinColumn(name = "balance", insertable = false, updatable = false) Subscriber subscriber;
+    }
+
+    @Entity(name = "keyed")
+    @IdClass(Key.class)
+    public static class Keyed {
+        @Id int id;
+        @Id int part;
+        String note;
+    }
+
+    public record Key(int id, int part) {}
 
     /** Its hash code depends on a mutable field, as with Lombok's {@code @Data}. */
     @Entity(name = "Hashed")
@@ -182,7 +219,8 @@ final class JpaFenceTest extends DatabaseTest {
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
         bean.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName(), Dynamic.class.getName(),
                 Versioned.class.getName(), Summary.class.getName(), Document.class.getName(), Node.class.getName(),
-                Customer.class.getName(), Profile.class.getName(), Hashed.class.getName()));
+                Customer.class.getName(), Profile.class.getName(), Hashed.class.getName(), Keyed.class.getName(),
+                Subscriber.class.getName(), Card.class.getName()));
         bean.setJpaPropertyMap(Map.of("hibernate.generate_statistics", true, "hibernate.session.events.log", false));
         bean.afterPropertiesSet();
         factory = bean.getObject();
@@ -195,7 +233,7 @@ final class JpaFenceTest extends DatabaseTest {
 
     @BeforeEach
     void createAccounts() throws Exception {
-        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned, document, line, step, total, summary");
+        execute(observer, "DROP TABLE IF EXISTS account, tag, versioned, document, line, step, total, summary, keyed");
         execute(observer, "CREATE TABLE tag (id INT, tags VARCHAR(9))");
         execute(observer,
                 "CREATE TABLE account (id INT PRIMARY KEY, balance INT, parent_id INT, note TEXT, city TEXT)");
@@ -523,12 +561,7 @@ final class JpaFenceTest extends DatabaseTest {
         execute(observer, "CREATE TABLE versioned (id INT PRIMARY KEY, version INT)");
         execute(observer, "INSERT INTO versioned VALUES (1, 0)");
         try (EntityManager view = entities) {
-            Runnable add = () -> {
-                Profile profile = new Profile();
-                profile.id = 4;
-                profile.customer = view.find(Customer.class, 1);
-                profile.customer.profile = profile;
-            };
+            Runnable add = () -> addProfile(view.find(Customer.class, 1), 4);
             Runnable remove = () -> view.find(Customer.class, 1).profile = null;
             for (Runnable change : List.of(add, remove)) {
                 assertDropRefused(change, view::clear);
@@ -537,6 +570,199 @@ final class JpaFenceTest extends DatabaseTest {
                 fenced(view::clear);
             }
         }
+    }
+
+    /** Hibernate's loaded value of the property stays outdated after this session has saved a change. */
+    @Test
+    void followsAnInverseOneToOneThatAnotherTransactionChanges() throws Exception {
+        List<Consumer<Customer>> changes = List.of(customer -> {}, customer -> customer.profile = null,
+                customer -> addProfile(customer, 6));
+        for (int own = 0; own < changes.size(); own++) {
+            for (boolean hasProfile : List.of(false, true)) {
+                for (Integer other : Arrays.asList(null, 5)) {
+                    Consumer<Customer> change = changes.get(own);
+                    String scenario = "change " + own + ", " + hasProfile + ", " + other;
+                    Customer customer = loadCustomer(hasProfile);
+                    fenced(() -> change.accept(customer));
+                    execute(observer, "DELETE FROM account");
+                    if (other != null) execute(observer, "INSERT INTO account (id, balance) VALUES (5, 1)");
+                    fenced(() -> assertEquals(other, customer.profile == null ? null : customer.profile.id, scenario));
+                    assertEquals(other == null ? "0" : "5", sumOfProfileIds(), scenario);
+                    fenced(() -> customer.profile = null);
+                    assertEquals("0", sumOfProfileIds(), scenario);
+                }
+            }
+        }
+        entities.close();
+    }
+
+    @Test
+    void savesAnEarlierChangeOfAnInverseOneToOne() throws Exception {
+        try (EntityManager view = entities) {
+            List<Consumer<Customer>> removals = List.of(customer -> customer.profile = null, customer -> {
+                view.remove(customer.profile);
+                customer.profile = null;
+            }, customer -> {
+                customer.profile.customer = null;
+                customer.profile = null;
+            });
+            for (Consumer<Customer> removal : removals) {
+                for (boolean isAddedHere : List.of(false, true)) {
+                    Customer customer = loadCustomer(!isAddedHere);
+                    if (isAddedHere) fenced(() -> addProfile(customer, 4));
+                    // Hibernate itself overlooks the orphan if it has not loaded the property since it was added.
+                    if (isAddedHere && removal == removals.get(0)) fenced(() -> {});
+                    removal.accept(customer);
+                    fenced(() -> assertNull(customer.profile));
+                    assertEquals("0", sumOfProfileIds());
+                }
+            }
+            for (boolean isPersisted : List.of(false, true)) {
+                Customer customer = loadCustomer(true);
+                addProfile(customer, 6);
+                if (isPersisted) view.persist(customer.profile);
+                fenced(() -> assertEquals(6, customer.profile.id));
+                assertEquals("6", sumOfProfileIds());
+            }
+            assertDropRefused(() -> addProfile(view.find(Customer.class, 1), 7), view::clear);
+        }
+    }
+
+    @Test
+    void forgetsADeletedOwnerOfAnInverseOneToOne() throws Exception {
+        try (EntityManager view = entities) {
+            Customer customer = loadCustomer(false);
+            fenced(() -> addProfile(customer, 4));
+            execute(observer, "DELETE FROM account");
+            execute(observer, "DELETE FROM versioned");
+            fenced(() -> assertNull(view.find(Customer.class, 1)));
+        }
+        assertEquals("0", sumOfProfileIds());
+    }
+
+    @Test
+    void followsAMovedInverseOneToOneDespiteAnEarlierChangeOfAnotherColumn() throws Exception {
+        try (EntityManager view = entities) {
+            Customer customer = loadCustomer(true);
+            customer.profile.editor = customer;
+            execute(observer, "INSERT INTO versioned VALUES (2, 0)");
+            execute(observer, "UPDATE account SET balance = 2");
+            fenced(() -> assertNull(customer.profile));
+            assertEquals(4, view.find(Customer.class, 2).profile.id);
+        }
+        assertEquals("21", query(observer, "SELECT concat(balance, parent_id) FROM account"));
+    }
+
+    @Test
+    void followsAnInverseOneToOneThatIsMovedByItsIdDespiteAnEarlierChange() throws Exception {
+        try (EntityManager view = entities) {
+            Subscriber subscriber = loadSubscriber();
+            subscriber.wallet.card.note = "kept";
+            execute(observer, "INSERT INTO versioned VALUES (2, 0)");
+            execute(observer, "UPDATE account SET balance = 2");
+            fenced(() -> assertNull(subscriber.wallet.card));
+            assertEquals(4, view.find(Subscriber.class, 2).wallet.card.id);
+        }
+        assertEquals("2kept", query(observer, "SELECT max(concat(balance, note)) FROM account"));
+    }
+
+    @Test
+    void followsAReplacedInverseOneToOneInAnEmbeddedObject() throws Exception {
+        try (EntityManager view = entities) {
+            Wallet wallet = loadSubscriber().wallet;
+            execute(observer, "UPDATE account SET id = 5");
+            fenced(() -> assertEquals(5, wallet.card.id));
+            fenced(() -> {
+                view.remove(wallet.card);
+                wallet.card = null;
+            });
+            execute(observer, "INSERT INTO account (id, balance) VALUES (6, 1)");
+            fenced(() -> assertEquals(6, wallet.card.id));
+        }
+        assertEquals("6", sumOfProfileIds());
+    }
+
+    @Test
+    void followsAnInverseOneToOneInAnEmbeddedObjectThatLoadsAsNull() throws Exception {
+        try (EntityManager view = entities) {
+            loadCustomer(false);
+            view.clear();
+            execute(observer, "UPDATE versioned SET version = NULL");
+            Subscriber subscriber = view.find(Subscriber.class, 1);
+            fenced(() -> addCard(subscriber, 4));
+            fenced(() -> assertEquals(4, subscriber.wallet.card.id));
+            execute(observer, "DELETE FROM account");
+            fenced(() -> assertNull(subscriber.wallet.card));
+        }
+        assertEquals("0", sumOfProfileIds());
+    }
+
+    @Test
+    void forgetsADeletedOwnerOfAnEmbeddedInverseOneToOne() throws Exception {
+        try (EntityManager view = entities) {
+            loadCustomer(false);
+            fenced(() -> addCard(view.find(Subscriber.class, 1), 4));
+            execute(observer, "DELETE FROM account");
+            execute(observer, "DELETE FROM versioned");
+            fenced(() -> assertNull(view.find(Subscriber.class, 1)));
+        }
+        assertEquals("0", sumOfProfileIds());
+    }
+
+    @Test
+    void savesTheNewInverseOneToOneOfAReadOnlyEntity() throws Exception {
+        try (EntityManager view = entities) {
+            Customer customer = loadCustomer(false);
+            view.unwrap(Session.class).setReadOnly(customer, true);
+            addProfile(customer, 4);
+            fenced(() -> {});
+        }
+        assertEquals("4", sumOfProfileIds());
+    }
+
+    private static void addCard(Subscriber subscriber, int id) {
+        if (subscriber.wallet == null) subscriber.wallet = new Wallet();
+        subscriber.wallet.card = new Card();
+        subscriber.wallet.card.id = id;
+        subscriber.wallet.card.subscriber = subscriber;
+        subscriber.wallet.card.subscriberId = subscriber.id;
+    }
+
+    private Subscriber loadSubscriber() throws Exception {
+        loadCustomer(true);
+        entities.clear();
+        return entities.find(Subscriber.class, 1);
+    }
+
+    @Test
+    void forgetsADeletedEntityWithAnIdClass() throws Exception {
+        execute(observer, "CREATE TABLE keyed (id INT, part INT, note TEXT)");
+        execute(observer, "INSERT INTO keyed VALUES (1, 0, NULL)");
+        try (EntityManager view = entities) {
+            assertEquals(1, view.find(Keyed.class, new Key(1, 0)).id);
+            execute(observer, "DELETE FROM keyed");
+            fenced(() -> assertNull(view.find(Keyed.class, new Key(1, 0))));
+        }
+    }
+
+    private Customer loadCustomer(boolean hasProfile) throws Exception {
+        entities.clear();
+        execute(observer, "CREATE TABLE IF NOT EXISTS versioned (id INT PRIMARY KEY, version INT)");
+        execute(observer, "DELETE FROM versioned");
+        execute(observer, "DELETE FROM account");
+        execute(observer, "INSERT INTO versioned VALUES (1, 0)");
+        if (hasProfile) execute(observer, "INSERT INTO account (id, balance) VALUES (4, 1)");
+        return entities.find(Customer.class, 1);
+    }
+
+    private static void addProfile(Customer customer, int id) {
+        customer.profile = new Profile();
+        customer.profile.id = id;
+        customer.profile.customer = customer;
+    }
+
+    private String sumOfProfileIds() throws Exception {
+        return query(observer, "SELECT coalesce(sum(id), 0) FROM account WHERE balance = 1");
     }
 
     @Test

@@ -32,7 +32,20 @@ final class EntityValues {
         return is(type, "isComponentType") && !is(type, "isAnyType");
     }
 
-    /** Entities are the same if their IDs are. Collections are ignored. */
+    static Object unproxy(Object entity) {
+        if (entity == null || !has(entity, "getHibernateLazyInitializer")) return entity;
+        Object initializer = call(entity, "getHibernateLazyInitializer");
+        return is(initializer, "isUninitialized") ? entity : call(initializer, "getImplementation");
+    }
+
+    /** Either may be null or a proxy. Hibernate would compare an inverse one-to-one by its reference to the owner. */
+    boolean haveSameId(Object first, Object second) {
+        if (first == null || second == null) return first == second;
+        Object util = call(factory, "getPersistenceUnitUtil");
+        return Objects.deepEquals(call(util, "getIdentifier", first), call(util, "getIdentifier", second));
+    }
+
+    /** Entities are the same if the keys that refer to them are. Collections are ignored. */
     boolean isSame(Object type, Object first, Object second) {
         if (first == second || is(type, "isCollectionType")) return true;
         if (isEmbedded(type)) {
@@ -43,6 +56,7 @@ final class EntityValues {
             return IntStream.range(0, types.length).allMatch(i -> isSame(types[i], left[i], right[i]));
         }
         if (first == null || second == null) return false;
+        if (InverseValues.isInverse(type)) return haveSameId(first, second);
         if (is(type, "isAnyType")) return Arrays.equals(parts(type, first), parts(type, second));
         if (is(type, "isEqual", first, second, factory)) return true;
         // The class of a converted value may not define equals.
