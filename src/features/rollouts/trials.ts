@@ -13,7 +13,7 @@ import type { NodeOptions } from "../../node/options.ts";
 import type { Failure, PodState } from "../../node/pod-state.ts";
 import type { ChangeCause } from "../../ports/application.ts";
 import type { HandoverPolicy } from "../../ports/hooks.ts";
-import { describeProgram, hasCompleted, hasFailed } from "../programs/api.ts";
+import { describeProgram, hasCompleted, hasFailed, SUPERVISOR_ID_SUFFIX } from "../programs/api.ts";
 import type { ProgramRuns } from "../programs/runs.ts";
 import type { RolloutSettings } from "./api.ts";
 import type { VerdictExchange } from "./exchange.ts";
@@ -29,6 +29,8 @@ import {
 import { findRecord, type RevisionRecord } from "./rules/verdicts.ts";
 
 const DEFAULT_TRIAL_DURATION_MS = 10_000;
+/** The least that `tenure-run` allows its program to become ready. It applies until the first report arrives. */
+const UNREPORTED_TIMEOUT_MS = 600_000;
 /** The pause after a trial, in which its verdict reaches the next leader. It doubles with each interrupted trial. */
 const PAUSE_MS = 2 * STOP_SIGNAL_WAIT_MS;
 
@@ -177,17 +179,19 @@ export class Trials implements HandoverPolicy {
     const anonymousIdleMs =
       activity.sessions.hasSeenClient || !activity.hasSeenRequest ? Infinity : activity.idleMs(nowMs);
     const idleMs = status.client === null ? anonymousIdleMs : activity.sessions.idleMs(status.client, nowMs);
+    const isSupervised = run !== null || status.client?.endsWith(SUPERVISOR_ID_SUFFIX) === true;
+    const program = {
+      readySinceMs: run?.state === "ready" ? nowMs - run.forMs : null,
+      timeoutMs: run === null ? UNREPORTED_TIMEOUT_MS : programs.startTimeoutMs,
+      failure: isCrash ? `the program ${describeProgram(run)}` : null,
+    };
     return {
       isLeading: status.token === token,
       isPodStopping: pod.stopping,
       wantsLock: activity.wantsLock(nowMs) || activity.isPollingWithoutTimeout,
       activeAtMs: nowMs - idleMs >= tenure.sinceMs ? nowMs - idleMs : null,
       hasClientId: status.client !== null,
-      program: run && {
-        readySinceMs: run.state === "ready" ? nowMs - run.forMs : null,
-        timeoutMs: programs.startTimeoutMs,
-        failure: isCrash ? `the program ${describeProgram(run)}` : null,
-      },
+      program: isSupervised ? program : null,
       hasFailed: !hasExitStatus && this.#isToBlame(tenure, now),
     };
   }

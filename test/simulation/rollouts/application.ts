@@ -3,7 +3,7 @@ import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
-import type { ProgramExit } from "../../../src/features/programs/api.ts";
+import { type ProgramExit, SUPERVISOR_ID_SUFFIX } from "../../../src/features/programs/api.ts";
 import type { Host } from "./hosts.ts";
 import type { RolloutPod } from "./pod.ts";
 
@@ -39,7 +39,7 @@ export class Application {
   constructor(pod: RolloutPod, host: Host, id: string, now: () => number) {
     this.#pod = pod;
     this.#host = host;
-    this.#client = pod.template.kind === "poller" ? null : id;
+    this.#client = pod.template.kind === "poller" ? null : id + (this.#isSupervised ? SUPERVISOR_ID_SUFFIX : "");
     this.#now = now;
   }
 
@@ -104,7 +104,7 @@ export class Application {
     if (token === null || this.#hold === null) return;
     this.#hold.untilMs = nowMs + remainingMs;
     const state = this.isServing ? "ready" : "starting";
-    if (this.#isSupervised)
+    if (this.#isSupervised && nowMs - this.#hold.sinceMs >= (template.reportDelayMs ?? 0))
       this.#host.programs()?.reportProgram({ token, state, exit: null, startTimeoutMs: START_TIMEOUT_MS });
     if (nowMs - this.#hold.sinceMs < (template.failsAfterMs ?? POLL_MS / 2)) return;
     if (behavior === "resigns") this.#resign({ status: 0, cause: "self" });

@@ -22,6 +22,8 @@ export interface Template {
   readonly kind?: "tenure-run" | "library" | "poller";
   /** The time from the start of the container to the application's first request. */
   readonly startUpMs?: number;
+  /** How long the renewals of `tenure-run` arrive without a report of its program, as on a saturated node. */
+  readonly reportDelayMs?: number;
   /** Whether the application keeps working until the drain has timed out. */
   readonly ignoresDrain?: boolean;
   /** Whether the process exits when it loses its lease, as most controllers do. */

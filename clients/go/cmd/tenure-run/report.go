@@ -17,8 +17,10 @@ import (
 const (
 	// reportInterval is how often reports are repeated, which makes up for any that were lost.
 	reportInterval = 2 * time.Second
-	// reportTimeout is short, because the release of the lock waits for the report of an exit.
-	reportTimeout = 500 * time.Millisecond
+	// reportTimeout outlasts a stall of the sidecar, which discards a request whose connection has closed.
+	reportTimeout = 30 * time.Second
+	// exitReportWait is short, because the release of the lock waits for the report of an exit.
+	exitReportWait = 500 * time.Millisecond
 	// minTrialTimeout is the default progress deadline of a Deployment.
 	minTrialTimeout = 10 * time.Minute
 )
@@ -148,13 +150,21 @@ func (r *reporter) setReady(isReady bool) {
 	r.wake()
 }
 
-// exited waits for the sidecar's response. Call it before the lock is released, because the sidecar takes a release
-// without this report for a crash of tenure-run.
+// exited waits briefly for the sidecar's response. Call it before the lock is released, because the sidecar takes a
+// release without this report for a crash of tenure-run.
 func (r *reporter) exited(exit programExit) {
 	r.mu.Lock()
 	r.pending.State, r.pending.programExit = "exited", &exit
 	r.mu.Unlock()
-	r.sendProgram()
+	sent := make(chan struct{})
+	go func() {
+		defer close(sent)
+		r.sendProgram()
+	}()
+	select {
+	case <-sent:
+	case <-time.After(exitReportWait):
+	}
 }
 
 func (r *reporter) wake() {

@@ -134,6 +134,10 @@ var invalidIDCharacters = regexp.MustCompile("[^A-Za-z0-9._-]+")
 // newID returns an ID that operators can recognize, such as worker-17-9f86d081884c7d65.
 func (c *Client) newID() string {
 	program := invalidIDCharacters.ReplaceAllString(filepath.Base(c.program), "-")
+	if c.isSupervisor {
+		// The suffix tells the sidecar that renewals say nothing about the program's health.
+		return fmt.Sprintf("%.28s-%d-%s.tenure-run", program, os.Getpid(), RandomID())
+	}
 	return fmt.Sprintf("%.32s-%d-%s", program, os.Getpid(), RandomID())
 }
 

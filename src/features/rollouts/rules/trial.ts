@@ -26,7 +26,7 @@ export interface Conduct {
   /** When the application last showed that it is running as the leader. Null if it has not used the tenure. */
   readonly activeAtMs: number | null;
   readonly hasClientId: boolean;
-  /** Null unless `tenure-run` has reported a program. */
+  /** Null unless the application runs under `tenure-run`. */
   readonly program: {
     readonly readySinceMs: number | null;
     readonly timeoutMs: number | null;

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+)
+
+// A sidecar discards a request whose client has given up.
+func TestReportsOutlastAStallOfTheSidecar(t *testing.T) {
+	arrived, accepted, stall := make(chan string, 16), make(chan string, 16), make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		var report struct{ State string }
+		if body, _ := io.ReadAll(request.Body); json.Unmarshal(body, &report) != nil || report.State == "" {
+			return
+		}
+		arrived <- report.State
+		<-stall
+		if request.Context().Err() == nil {
+			accepted <- report.State
+		} else {
+			accepted <- "abandoned"
+		}
+		_, _ = io.WriteString(w, "{}")
+	}))
+	defer server.Close()
+
+	r := startReporter(server.URL, nil)
+	r.starting(7, time.Minute)
+	<-arrived
+	// This returns during the stall, because the lock must be released.
+	r.exited(programExit{Status: 3, Cause: exitedBySelf})
+	<-arrived
+	time.Sleep(200 * time.Millisecond)
+	close(stall)
+
+	if states := []string{<-accepted, <-accepted}; !slices.Contains(states, "starting") || !slices.Contains(states, "exited") {
+		t.Errorf("the sidecar accepted %v, want starting and exited", states)
+	}
+}
