@@ -25,7 +25,7 @@ export interface Membership {
 
 interface Contact {
   readonly id: MemberId;
-  readonly lastContactAt: MonotonicMs | null;
+  lastContactAt: MonotonicMs;
   readonly version: string | null;
   /** The revision of the peer protocol that the peer implements, or null before its handshake. */
   readonly protocolRevision: number | null;
@@ -82,8 +82,9 @@ export class Peers {
 
   recordMessage({ name, id }: Member, at: MonotonicMs): void {
     if (!this.#peerNames.has(name)) return;
-    const known = this.#contact({ name, id }) ?? { id, version: null, protocolRevision: null };
-    this.#contacts.set(name, { ...known, lastContactAt: at });
+    const contact = this.#contact({ name, id });
+    if (contact === null) this.#contacts.set(name, { id, lastContactAt: at, version: null, protocolRevision: null });
+    else contact.lastContactAt = at;
   }
 
   recordHandshake({ name, id }: Member, build: Pick<Contact, "version" | "protocolRevision">, at: MonotonicMs): void {
@@ -93,7 +94,7 @@ export class Peers {
   /** Records the response to a ping, which is the only traffic between two followers. */
   recordPong(name: string, at: MonotonicMs): void {
     const contact = this.#contacts.get(name);
-    if (contact !== undefined) this.#contacts.set(name, { ...contact, lastContactAt: at });
+    if (contact !== undefined) contact.lastContactAt = at;
   }
 
   lastContactOf(member: Member): MonotonicMs | null {

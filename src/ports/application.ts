@@ -224,7 +224,7 @@ export interface Application {
   trackConnection(client: string): () => void;
   /** Registers a pending long poll. Call the returned function exactly once, when it completes. */
   trackWait(client: string | null): () => void;
-  /** Becomes true once this node has joined a group and has had a group lease, and stays true. */
+  /** Latches once this node has a group lease or awaits incompatible peers. An unused witness is ready too. */
   ready(): boolean;
   /** Calls the listener after each change of `leader().index`. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;

@@ -25,7 +25,7 @@ export interface OpsServerOptions {
   readonly host: string;
   /** 0 selects a free port. */
   readonly port: number;
-  /** Latched: true once the node has been a member of a committed configuration. */
+  /** See `Application.ready`. */
   readonly ready: () => boolean;
   /** Whether the node is waiting for the group lease of a lost group to expire. */
   readonly recovering: () => boolean;

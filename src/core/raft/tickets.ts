@@ -27,7 +27,7 @@ import type { PledgeReply, PledgeRequest } from "./message.ts";
 import type { CoreState, Leadership } from "./state.ts";
 
 const NO_TICKETS: readonly string[] = [];
-/** Every poll computes the limit of R2, so the owners are parsed once for each list. */
+/** Every poll computes the limit of R2, so each list is parsed once, into IDs that compare faster than slices. */
 const OWNED_TICKETS = new WeakMap<readonly string[], readonly OwnedTicket[]>();
 
 export interface OwnedTicket {
@@ -42,11 +42,11 @@ export function ownerOf(ticket: string): MemberId {
 /** The listed tickets with their owners. */
 export function ownedTickets(state: CoreState): readonly OwnedTicket[] {
   const tickets = listedTickets(state);
-  let owned = OWNED_TICKETS.get(tickets);
-  if (owned === undefined) {
-    owned = tickets.map((ticket) => ({ ticket, owner: ownerOf(ticket) }));
-    OWNED_TICKETS.set(tickets, owned);
-  }
+  const known = OWNED_TICKETS.get(tickets);
+  if (known !== undefined) return known;
+  const idOf = (owner: MemberId): MemberId => state.voterIds.find((id) => id === owner) ?? owner;
+  const owned = tickets.map((ticket) => ({ ticket, owner: idOf(ownerOf(ticket)) }));
+  OWNED_TICKETS.set(tickets, owned);
   return owned;
 }
 

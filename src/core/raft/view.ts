@@ -58,6 +58,8 @@ export interface LockView {
   readonly leaderSeenAt: MonotonicMs | null;
   /** The lease duration of the most recent leader. */
   readonly leaderLeaseMs: number;
+  /** Whether this node follows a leader whose application is not polling for the lock. */
+  readonly isLeaderIdle: boolean;
 }
 
 export interface CoreView extends LockView {
@@ -77,8 +79,6 @@ export interface CoreView extends LockView {
   readonly hasBacklog: boolean;
   /** The ineligible members as reported by the leader. Null if it reports none, or if this node is the leader. */
   readonly ineligible: readonly MemberId[] | null;
-  /** Whether this node follows a leader whose application is not polling for the lock. */
-  readonly isLeaderIdle: boolean;
   /** Newest first. */
   readonly history: readonly Tenure[];
 }
@@ -90,15 +90,16 @@ export function lockViewOf(state: CoreState, now: Now): LockView {
     role: state.role,
     term: state.term,
     leader: state.leader,
+    isLeaderIdle: state.leadership === null && state.leader !== null && state.isLeaderIdle,
     held,
     current: held?.tenure ?? reported,
     currentUntil: reported === null ? null : (state.leaderHolding?.until ?? null),
     groupLeaseEnd: state.groupLeaseEnd,
-    ...(isGroupLeaseExpired(state, now) && { isGroupLeaseExpired: true }),
     isLeaseValid: isLeaseValid(state, now),
     revoked: state.leadership?.claimState.revoked ?? false,
     leaderSeenAt: state.leadership?.electedAt.monotonicMs ?? state.lastAppendAt ?? state.lastQuorumAt,
     leaderLeaseMs: state.leaderLeaseMs,
+    ...(isGroupLeaseExpired(state, now) && { isGroupLeaseExpired: true }),
     ...(awaitsRevocation(state, now) && { awaitsRevocation: true }),
   };
 }
@@ -118,7 +119,6 @@ export function viewOf(state: CoreState, now: Now): CoreView {
     isManual: leadership?.isManual ?? false,
     hasBacklog: hasBacklog(state, now),
     ineligible: leadership === null && state.leader !== null ? state.ineligible : null,
-    isLeaderIdle: leadership === null && state.leader !== null && state.isLeaderIdle,
     history: state.lock.state,
   };
 }

@@ -106,8 +106,8 @@ export class HandoverTriggers {
     const { pod, core } = this.#options;
     const { activity } = pod;
     const { monotonicMs } = now;
-    const { role, current } = core.lockView(now);
-    activity.observeLeader(role !== "leader" && core.view(now).isLeaderIdle ? (current?.token ?? null) : null);
+    const { role, current, isLeaderIdle } = core.lockView(now);
+    activity.observeLeader(isLeaderIdle ? (current?.token ?? null) : null);
     const holdsTrials = this.policy?.holdsTrials === true;
     // A trial could fail an application that only sends a few requests when it starts.
     const isStarting = !holdsTrials && activity.isStartingToPoll(monotonicMs);

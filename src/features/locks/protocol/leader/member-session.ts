@@ -174,9 +174,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
     const permits: PermitUpdateRow[] = [];
     const last = this.#sentSeq;
     let count = 0;
-    while (count < this.#maxRows && this.hasSendable) {
-      const item = this.#dequeue();
-      if (item === null) continue;
+    for (const item of this.#dequeue()) {
       if (typeof item !== "string" && "id" in item) permits.push(item);
       else if (typeof item !== "string") {
         // The table has dropped this set, and its row could contradict that of a new set with the same name.
@@ -191,6 +189,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
       // Deleting first moves the item to the end of the map, which keeps #unacked ordered.
       this.#unacked.delete(item);
       this.#unacked.set(item, { item, seq: last + 1, sentAt: now.monotonicMs });
+      if (count === this.#maxRows) break;
     }
     this.#lastRenewal = { origin, sentAt: now.monotonicMs };
     // An empty update only renews the lease, and consumes no sequence number.
@@ -207,12 +206,15 @@ export class MemberSession<Lock extends { readonly name: string }> {
     this.#isRetransmitting = true;
   }
 
-  #dequeue(): UpdateItem | null {
-    const queue: Set<UpdateItem> = this.#pendingGrants.size > 0 ? this.#pendingGrants : this.#pending;
-    const item = queue.values().next().value;
-    if (item === undefined) return null;
-    queue.delete(item);
-    this.#pending.delete(item);
-    return item;
+  /** One pass serves a whole update, because each new iterator over a set must skip its deleted entries. */
+  *#dequeue(): Generator<UpdateItem> {
+    for (const queue of [this.#pendingGrants, this.#pending]) {
+      for (const item of queue) {
+        if (!this.hasSendable) return;
+        queue.delete(item);
+        this.#pending.delete(item);
+        yield item;
+      }
+    }
   }
 }
