@@ -40,7 +40,7 @@ interface Client {
 interface Setup {
   readonly floorSidecar: string;
   readonly floorClient: string;
-  /** Node.js keeps compiling the heartbeat path for about two minutes. */
+  /** Node.js compiles a function after about 400 calls, so it compiles the heartbeat path in minutes three to five. */
   readonly warmUpMs: number;
   readonly measureMs: number;
 }
@@ -148,12 +148,25 @@ async function compare(group: LocalGroup, client: Client, setup: Setup): Promise
   }
 }
 
+/** The groups form one at a time and before any other process starts, because a large one needs the whole machine. */
+async function compareAll(
+  [client, ...others]: readonly Client[],
+  size: number,
+  setup: Setup,
+  formed: readonly (readonly [LocalGroup, Client])[] = [],
+): Promise<readonly Row[]> {
+  if (client === undefined) return (await Promise.all(formed.map((each) => compare(...each, setup)))).flat();
+  const next = (group: LocalGroup): Promise<readonly Row[]> =>
+    compareAll(others, size, setup, [...formed, [group, client]]);
+  return withGroup(next, { size, main: client.main ?? MAIN });
+}
+
 async function prepare(directory: string, quick: boolean): Promise<Setup> {
   const [floorSidecar, floorClient] = [join(directory, "floor.cjs"), join(directory, "floor-client")];
   // Stripping the types at run time would add a compiler to the floor's memory.
   await build({ entryPoints: [join(FLOOR, "sidecar.ts")], outfile: floorSidecar, platform: "node", format: "cjs" });
   execFileSync("go", ["build", "-buildvcs=false", "-o", floorClient, "."], { cwd: join(FLOOR, "client") });
-  return { floorSidecar, floorClient, warmUpMs: quick ? 30_000 : 150_000, measureMs: quick ? 30_000 : 60_000 };
+  return { floorSidecar, floorClient, warmUpMs: quick ? 30_000 : 300_000, measureMs: quick ? 30_000 : 60_000 };
 }
 
 export async function measureIdle(
@@ -182,18 +195,7 @@ export async function measureIdle(
     for (const size of sizes) {
       const batch = [...(size <= MAX_PODS_FOR_ALL_CLIENTS ? clients : go), ...older];
       log(`idle cost of ${size} pods with ${batch.map(({ name }) => name).join("; ")} …`);
-      const runs: Promise<readonly Row[]>[] = [];
-      for (const client of batch) {
-        // The groups form one at a time, because two large ones would starve each other.
-        const formed = Promise.withResolvers<void>();
-        const run = (group: LocalGroup): Promise<readonly Row[]> => {
-          formed.resolve();
-          return compare(group, client, setup);
-        };
-        runs.push(withGroup(run, { size, main: client.main ?? MAIN }));
-        await Promise.race([formed.promise, ...runs]);
-      }
-      rows.push(...(await Promise.all(runs)).flat());
+      rows.push(...(await compareAll(batch, size, setup)));
     }
     return rows;
   } finally {

@@ -21,6 +21,21 @@ import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./s
 import { LEASE_MS, measureFailovers, measureHandovers } from "./leader-changes.ts";
 import { measureSyncs } from "./sync.ts";
 
+const NAMES = [
+  "successor",
+  "leader",
+  "footprint",
+  "idle",
+  "members",
+  "processes",
+  "locks",
+  "scale",
+  "interference",
+  "clients",
+  "table",
+  "relay",
+] as const;
+
 const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--pods N] [--baseline FILE]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
@@ -29,8 +44,8 @@ a crash of the lock-holding process, named locks and client overhead. To compare
 installed.
 
   --quick       use fewer runs (takes a few minutes)
-  --only NAME   run one benchmark: successor, leader, footprint, idle, members, processes, locks, scale,
-                interference, clients, table, relay (needs haproxy)
+  --only NAME   run one benchmark, of which the last needs haproxy:
+                ${NAMES.join(", ")}
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30)
   --baseline FILE
@@ -49,7 +64,7 @@ const { values } = parseArgs({
   },
 });
 const quick = values.quick === true;
-const wants = (name: string): boolean => values.only === undefined || values.only === name;
+const wants = (name: (typeof NAMES)[number]): boolean => values.only === undefined || values.only === name;
 
 function log(text: string): void {
   console.log(`[${(performance.now() / 1_000).toFixed(0).padStart(4)} s] ${text}`);
@@ -177,6 +192,10 @@ function interference(): Promise<readonly Row[]> {
 
 async function main(): Promise<void> {
   if (values.help === true) return console.log(HELP);
+  if (!NAMES.some(wants)) {
+    process.exitCode = 2;
+    return console.error(`unknown benchmark "${values.only}"; expected one of ${NAMES.join(", ")}`);
+  }
   const syncs = await measureSyncs(200);
   log(`append and fdatasync: p50 ${median(syncs).toFixed(2)} ms, p99 ${percentile(syncs, 0.99).toFixed(2)} ms`);
   const rows: Row[] = [rowOf("append and fdatasync of 200 bytes", syncs, "ms", "")];
