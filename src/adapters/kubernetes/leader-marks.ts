@@ -4,7 +4,6 @@
  */
 import { TenureError } from "../../base/errors.ts";
 import type { KubernetesApi, V1ObjectMeta, Wire } from "./api.ts";
-import type { ElectionEventsOptions } from "./election-events.ts";
 import { patchPodMetadata } from "./patch-pod.ts";
 
 export interface MarkSettings {
@@ -19,7 +18,12 @@ export interface MarkSettings {
   readonly holder: () => string | null;
 }
 
-export type LeaderMarksOptions = MarkSettings & Pick<ElectionEventsOptions, "api" | "pod" | "token">;
+export interface LeaderMarksOptions extends MarkSettings {
+  readonly api: () => Promise<KubernetesApi>;
+  readonly pod: string;
+  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
+  readonly token: () => number | null;
+}
 
 const LEADER_LABEL = "tenure/leader";
 const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";

@@ -7,12 +7,15 @@ import type { V1Service, V1ServiceSpec } from "@kubernetes/client-node";
 import * as v from "valibot";
 import { messageOf, TenureError } from "../../base/errors.ts";
 import type { Fields, KubernetesApi, Wire } from "./api.ts";
-import type { ElectionEventsOptions } from "./election-events.ts";
 import { patchPodMetadata } from "./patch-pod.ts";
 
-export interface LeaderServiceOptions extends Pick<ElectionEventsOptions, "api" | "pod" | "token"> {
+export interface LeaderServiceOptions {
+  readonly api: () => Promise<KubernetesApi>;
   /** The name of the Service, in this pod's namespace. */
   readonly name: string;
+  readonly pod: string;
+  /** Returns the fencing token while this pod holds the lock, and null otherwise. */
+  readonly token: () => number | null;
 }
 
 const TOKEN_ANNOTATION = "tenure/token";

@@ -1,14 +1,17 @@
 /** Records the problems that features report as warnings on this pod, for `kubectl describe pod`. */
 import { TenureError } from "../../base/errors.ts";
+import type { KubernetesApi } from "./api.ts";
 import { createEvent, leaseSubject, type NewEvent } from "./create-event.ts";
-import type { ElectionEventsOptions } from "./election-events.ts";
 
 export interface PodWarning extends Pick<NewEvent, "reason" | "message"> {
   /** The warnings of one series replace each other. */
   readonly series: string;
 }
 
-export interface PodWarningsOptions extends Pick<ElectionEventsOptions, "api" | "lease" | "pod"> {
+export interface PodWarningsOptions {
+  readonly api: () => Promise<KubernetesApi>;
+  readonly lease: string;
+  readonly pod: string;
   /** Without the UID, the Events are attached to the Lease. */
   readonly podUid?: string | null | undefined;
 }

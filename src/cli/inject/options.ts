@@ -66,7 +66,25 @@ const CHECK_FLAGS = new Set(["check", "workload", "values", "ignore"]);
 
 type Flags = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>["values"];
 
-export type Options = Readonly<ReturnType<typeof optionsOf>>;
+export interface Options {
+  readonly group: string | undefined;
+  readonly image: string | undefined;
+  readonly workloads: readonly string[];
+  readonly namespace: string | undefined;
+  readonly valuesFile: string | undefined;
+  readonly leaseDuration: string | undefined;
+  readonly opensPorts: boolean;
+  readonly replacesRecreate: boolean;
+  readonly ignored: readonly string[];
+  readonly isCheck: boolean;
+  readonly isSingleton: boolean;
+  readonly replicas: number | undefined;
+  readonly container: string | undefined;
+  readonly command: readonly string[] | undefined;
+  readonly stopSignal: string | undefined;
+  readonly runOptions: readonly string[];
+  readonly verifiesRollouts: boolean;
+}
 
 export interface Context {
   readonly options: Options;
@@ -170,7 +188,7 @@ export function parseOptions(args: readonly string[]): Invocation {
   return problem === undefined ? { kind: "run", options: optionsOf(flags, ignored) } : { kind: "invalid", problem };
 }
 
-function optionsOf(flags: Flags, ignored: readonly string[]) {
+function optionsOf(flags: Flags, ignored: readonly string[]): Options {
   return {
     group: flags.group,
     image: flags.image,

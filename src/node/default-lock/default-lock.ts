@@ -8,9 +8,11 @@
  */
 import type { FencingToken, MonotonicMs, Now } from "../../base/types.ts";
 import type { Extension } from "../../core/lease/issued-deadline.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { NodeEvent } from "../../ports/observer.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { PodState } from "../pod-state.ts";
-import { Drainer, type DrainerOptions } from "./drain.ts";
+import { Drainer } from "./drain.ts";
 import {
   DeadlineIssuer,
   type LeaderStatus,
@@ -21,10 +23,15 @@ import {
   statusOf,
 } from "./status.ts";
 
-export interface DefaultLockOptions extends Omit<DrainerOptions, "issued"> {
+export interface DefaultLockOptions {
   readonly core: Core;
+  readonly clock: Clock;
   /** The usable part of the configured lease duration. */
   readonly usableMs: number;
+  readonly pod: PodState;
+  readonly observe: (event: NodeEvent) => void;
+  /** Called when the lock status may have changed. */
+  readonly changed: () => void;
 }
 
 /**

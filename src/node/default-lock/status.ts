@@ -59,7 +59,17 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
   const name = view.current?.holder.name ?? null;
   const holderToken = view.current?.token ?? null;
   if (held === null || context.draining || !context.eligible) {
-    return { ...STARTING, name, holderToken, term, reason: reasonOf(view, context, now) };
+    return {
+      isLeader: false,
+      name,
+      holderToken,
+      token: null,
+      term,
+      remainingMs: 0,
+      deadline: null,
+      reason: reasonOf(view, context, now),
+      client: null,
+    };
   }
   const { owner } = context;
   const { deadline, remainingMs } = deadlineOf(held.end, now, context.maxLeftMs);
