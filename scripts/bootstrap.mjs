@@ -35,6 +35,7 @@ const TASKS = {
   "set-owner": [["scripts/release/set-owner.ts"]],
   "set-version": [["scripts/release/set-version.ts"]],
   "base-images": [["scripts/release/base-images.ts"]],
+  record: [["scripts/release/record.ts"]],
   release: [["scripts/release/artifacts.ts"]],
   tools: [["scripts/tools.ts"]],
   // npm runs this task before it packs the project or installs it from a Git URL.
@@ -54,7 +55,7 @@ const VERIFY_TASKS = {
 };
 
 /** These tasks start sidecars, which run only on Linux. */
-const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "chaos", "bank", "rollout"]);
+const LINUX_TASKS = new Set(["dev", "demo", "bench", "test", "record", "chaos", "bank", "rollout"]);
 
 /** npm passes its own options to `prepare` in the environment. These would keep `npm ci` from installing here. */
 const LOCAL_NPM = { npm_config_global: "false", npm_config_dry_run: "false" };

@@ -8,7 +8,7 @@ import { missingProgram } from "../support/example-worker.ts";
 import { sampleOfReleases } from "../support/full-size.ts";
 import { LocalGroup } from "../support/local-group.ts";
 import { type Claim, violationsOf } from "../support/oracle.ts";
-import { unpackClients, unpackProgram } from "../support/released.ts";
+import { releasesSince, unpackClients, unpackProgram } from "../support/released.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -43,7 +43,7 @@ const currentPrograms = new Map<string, readonly string[]>();
 const currentBuild = await createTemporaryDirectory();
 afterAll(() => currentBuild.remove());
 
-const RELEASES = sampleOfReleases(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const);
+const RELEASES = sampleOfReleases(releasesSince("0.5.0"));
 
 describe.each([
   ...RELEASES.map((sidecar) => ({ clients: "current", sidecar }) as const),

@@ -15,26 +15,26 @@ import { issue, makeCa, writeTlsDir } from "../support/ca.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";
 import { createGroup, expectHigherToken, incarnationOf, journalOf, tokenOf } from "../support/process-test.ts";
 import { NO_OBSERVER } from "../support/memory-storage.ts";
-import { copyDirectory, type Released, unpackProgram } from "../support/released.ts";
+import { copyDirectory, type Released, releasesSince, unpackProgram } from "../support/released.ts";
 import { MAIN } from "../support/sidecar.ts";
 import { hardState, IDENTITY, snapshotAt } from "../support/storage-sequences.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { assertSafety } from "../support/violation.ts";
 import { expectWithin } from "../support/timeout.ts";
 
-type Version = Released | "current";
+/** A release, or "current". */
+type Version = Released;
 /** Uses peer protocol 2, and rejects the settings of later versions. */
 const FIRST = "0.1.0-cf04f66";
 const COMMAND_OF_FIRST = ["env", "-u", "TENURE_GROUP_LEASE", "-u", "TENURE_APPLICATION_TIMEOUT", "TENURE_REPLICAS=3"];
 /** Uses peer protocol 4, like the current version. */
 const SECOND = "0.1.0-dfe0d0e";
-const LATER = ["0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const;
-const ALL: readonly Released[] = [FIRST, SECOND, ...LATER];
+const LATER = releasesSince("0.2.0");
 
 const programs = new Map<Version, string>();
 beforeAll(async () => {
   const temporary = await createTemporaryDirectory();
-  for (const version of ALL) programs.set(version, await unpackProgram(version, temporary.path));
+  for (const version of VERSIONS) programs.set(version, await unpackProgram(version, temporary.path));
   return () => temporary.remove();
 });
 
@@ -107,16 +107,12 @@ class Pods {
   }
 }
 
-it("covers every recorded release", () => {
-  expect(ALL).toEqual(VERSIONS);
-});
-
 it("rolling updates to and from each release since dfe0d0e preserve the group", async () => {
   const pods = await Pods.create();
   await pods.startAll("current");
   const { groupId } = await (await pods.group.holder()).cluster();
   let token = await pods.token();
-  for (const version of ALL.slice(1)
+  for (const version of releasesSince(SECOND)
     .toReversed()
     .flatMap<Version>((each) => [each, "current"])) {
     await pods.roll(version);

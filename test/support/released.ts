@@ -6,20 +6,16 @@ import { execFileSync } from "node:child_process";
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
+import { VERSIONS } from "../compat/released/support/versions.ts";
 
-/** The first two use disk format 1 with peer protocol 2, and disk format 3 with peer protocol 4. */
-export type Released =
-  | "0.1.0-cf04f66"
-  | "0.1.0-dfe0d0e"
-  | "0.2.0"
-  | "0.3.0"
-  | "0.4.0"
-  | "0.5.0"
-  | "0.6.0"
-  | "0.7.0"
-  | "0.8.0"
-  | "0.9.0"
-  | "0.10.0";
+/** The name of a directory in test/compat/released. */
+export type Released = string;
+
+/** The recorded releases from `first` on, oldest first. */
+export function releasesSince(first: Released): readonly Released[] {
+  if (!VERSIONS.includes(first)) throw new Error(`${first} is not a recorded release`);
+  return VERSIONS.slice(VERSIONS.indexOf(first));
+}
 
 export const releasedPath = (version: Released, part: string): string =>
   join(import.meta.dirname, "../compat/released", version, part);

@@ -7,14 +7,13 @@ export interface Exclusion {
   readonly reason: `${"Uses internals" | "Corrected result" | "Counts exports"}: ${string}`;
 }
 
-export const EXCLUDED_FILES: readonly Exclusion[] = [
+/** These apply to every release that has the file. */
+export const EXCLUDED_FILES: readonly Omit<Exclusion, "versions">[] = [
   {
-    versions: ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"],
     name: "clients/go/hold_test.go",
     reason: "Uses internals: builds a hold on an internal backend.",
   },
   {
-    versions: ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"],
     name: "clients/go/gocron/scheduler_test.go",
     reason: "Uses internals: schedulerLocker and lockName.",
   },

@@ -5,18 +5,16 @@ import { join, relative } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { archiveLibraries, archiveTests } from "../../../scripts/release/client-archives.ts";
 import { namesOf, readNames } from "../../../scripts/release/names.ts";
-import { VERSIONS } from "../../compat/released/support/versions.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { sampleOfReleases } from "../../support/full-size.ts";
 import { LocalGroup } from "../../support/local-group.ts";
-import { clientArchivePath } from "../../support/released.ts";
+import { clientArchivePath, releasesSince } from "../../support/released.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { JVM_OPTIONS } from "../java.ts";
 import { EXCLUDED_FILES, EXCLUDED_TESTS, type Exclusion } from "./exclusions.ts";
 import { RUNNERS } from "./runners.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const WITH_TESTS = VERSIONS.filter((version) => version.localeCompare("0.6.0", "en", { numeric: true }) >= 0);
 const CURRENT_TESTS = /_test\.go$|^clients\/python\/tests/u;
 
 let shared = "";
@@ -46,11 +44,11 @@ function assemble(root: string, archive: string): void {
   writeFileSync(join(root, "package.json"), '{"type":"module"}');
 }
 
-describe.each(sampleOfReleases(WITH_TESTS))("the current libraries pass the tests of %s", (version) => {
+describe.each(sampleOfReleases(releasesSince("0.6.0")))("the current libraries pass the tests of %s", (version) => {
   let env: NodeJS.ProcessEnv;
   beforeAll(async () => {
     assemble(join(shared, version), clientArchivePath(version, "tests"));
-    for (const path of namesFor(version, EXCLUDED_FILES)) rmSync(join(shared, version, path));
+    for (const { name } of EXCLUDED_FILES) rmSync(join(shared, version, name), { force: true });
     const group = await LocalGroup.start({ size: 1 });
     const url = `http://127.0.0.1:${group.member("app-0").ports.api}`;
     env = {

@@ -11,7 +11,7 @@ import { DiskStorage, openDiskStorage } from "../../../src/adapters/storage/disk
 import type { Files } from "../../../src/adapters/storage/files.ts";
 import { CrashDisk, EVERYTHING_SURVIVES, pickerOf, NOTHING_SURVIVES } from "../../support/crash-files.ts";
 import { NO_OBSERVER } from "../../support/memory-storage.ts";
-import { copyDirectory, type Released, releasedPath } from "../../support/released.ts";
+import { copyDirectory, type Released, releasedPath, releasesSince } from "../../support/released.ts";
 import { NEXT_IDENTITY } from "../../support/storage-sequences.ts";
 import { EMPTY_STATE } from "../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
@@ -42,16 +42,13 @@ it("loads a dfe0d0e directory as a member with its group and log", async () => {
   expect(hardState.largestPromiseMs).toBe(2_000);
 });
 
-it.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"] as const)(
-  "loads a %s directory as a member with its group and log",
-  async (version) => {
-    const { identity, snapshot, entries, hardState } = await open(version);
-    expect(identity?.name).toBe("app-0");
-    expect(snapshot?.tokenBase).toBeGreaterThan(LEGACY_GROUP.tokenBase);
-    expect(entries.map(({ kind }) => kind)).toContain("claim");
-    expect(hardState.largestPromiseMs).toBe(1_000);
-  },
-);
+it.each(releasesSince("0.5.0"))("loads a %s directory as a member with its group and log", async (version) => {
+  const { identity, snapshot, entries, hardState } = await open(version);
+  expect(identity?.name).toBe("app-0");
+  expect(snapshot?.tokenBase).toBeGreaterThan(LEGACY_GROUP.tokenBase);
+  expect(entries.map(({ kind }) => kind)).toContain("claim");
+  expect(hardState.largestPromiseMs).toBe(1_000);
+});
 
 describe("a cf04f66 directory", () => {
   const load = (files: Files): Promise<StoredState> =>

@@ -11,6 +11,7 @@ import { ungroupedLegacyPeerOf } from "../../../src/adapters/transport/codec.ts"
 import { type PeerMessage, PROTOCOL_REVISION } from "../../../src/ports/transport.ts";
 import { createHandshake, protocolRevisionOf, createWelcome } from "../../../src/adapters/transport/handshake.ts";
 import type { Hello, WireFrame } from "../../../src/adapters/transport/wire.ts";
+import { RELEASES } from "../../simulation/upgrade/releases.ts";
 import { DECODERS, type GoldenFrame, goldenFrames, messageOf, readFrames } from "../../support/golden-frames.ts";
 import { appendReply, appendRequest } from "../../support/messages.ts";
 import type { Released } from "../../support/released.ts";
@@ -98,30 +99,24 @@ describe("dfe0d0e", () => {
   });
 });
 
-describe.each([
-  { version: "0.3.0", revision: 2, what: "named locks but not shares" },
-  { version: "0.4.0", revision: 3, what: "named locks and shares" },
-  { version: "0.5.0", revision: 3, what: "named locks and shares" },
-  { version: "0.6.0", revision: 4, what: "named locks and shares" },
-  { version: "0.7.0", revision: 5, what: "named locks, shares and permits" },
-  { version: "0.8.0", revision: 6, what: "named locks, shares and permits" },
-  { version: "0.9.0", revision: 7, what: "named locks, shares and permits" },
-  { version: "0.10.0", revision: 8, what: "named locks, shares and permits" },
-] as const)("$version", ({ version, revision, what }) => {
-  const theirs = framesOf(version);
+describe.each([{ version: "0.3.0", revision: 2 }, { version: "0.4.0", revision: 3 }, ...RELEASES])(
+  "$version",
+  ({ version, revision }) => {
+    const theirs = framesOf(version);
 
-  it(`is sent the fields for ${what}`, () => {
-    const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
-    const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
-    const sent = ofLocks.flatMap((frame) => fieldsOf(sentTo(revision, messageOf(frame))));
-    expect(sent.filter((field) => !known.has(field))).toEqual([]);
-    expect(sent.some((field) => field.includes("share"))).toBe(revision >= 3);
-  });
+    it("is sent the fields for named locks that it knows", () => {
+      const known = new Set(theirs.flatMap(({ value }) => fieldsOf(value)));
+      const ofLocks = goldenFrames().filter(({ value }) => value.kind.startsWith("lock"));
+      const sent = ofLocks.flatMap((frame) => fieldsOf(sentTo(revision, messageOf(frame))));
+      expect(sent.filter((field) => !known.has(field))).toEqual([]);
+      expect(sent.some((field) => field.includes("share"))).toBe(revision >= 3);
+    });
 
-  it.each(theirs)("sends a frame that still decodes: $what", (frame) => {
-    expect(DECODERS[frame.by](Buffer.from(frame.body))).toEqual(messageOf(frame));
-  });
-});
+    it.each(theirs)("sends a frame that still decodes: $what", (frame) => {
+      expect(DECODERS[frame.by](Buffer.from(frame.body))).toEqual(messageOf(frame));
+    });
+  },
+);
 
 describe("0.5.0", () => {
   const theirs = framesOf("0.5.0");
@@ -137,16 +132,13 @@ describe("0.5.0", () => {
   });
 });
 
-it.each([
-  ["0.6.0", 4],
-  ["0.7.0", 5],
-  ["0.8.0", 6],
-  ["0.9.0", 7],
-  ["0.10.0", 8],
-] as const)("%s is sent every field that it knows, and no other", (version, revision) => {
-  const sent = goldenFrames().map((frame) => sentTo(revision, messageOf(frame)));
-  expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf(version).map(({ value }) => value))));
-});
+it.each(RELEASES.filter(({ revision }) => revision >= 4))(
+  "$version is sent every field that it knows, and no other",
+  ({ version, revision }) => {
+    const sent = goldenFrames().map((frame) => sentTo(revision, messageOf(frame)));
+    expect(new Set(fieldsOf(sent))).toEqual(new Set(fieldsOf(framesOf(version).map(({ value }) => value))));
+  },
+);
 
 it("0.8.0 is sent no pledge request with the last part of a snapshot", () => {
   const frame = goldenFrames().find(({ what }) => what === "installSnapshot with a pledge request");

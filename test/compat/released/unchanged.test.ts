@@ -14,9 +14,9 @@ describe("the fixtures of a released version", () => {
     expect(Object.fromEntries(VERSIONS.map((version) => [version, sumOf(version)]))).toEqual(checksums());
   });
 
-  it("exist once the changelog has a release date", () => {
+  it("exist once the changelog has a release date, except for a pre-release", () => {
     const changelog = readFileSync(join(RELEASED, "../../../CHANGELOG.md"), "utf8");
-    const dated = [...changelog.matchAll(/^## (\d\S*) - \d{4}-/gmu)].map(([, version]) => version);
+    const dated = [...changelog.matchAll(/^## (\d+\.\d+\.\d+) - \d{4}-/gmu)].map(([, version]) => version);
     expect(dated.filter((version) => !VERSIONS.includes(version ?? ""))).toEqual([]);
   });
 

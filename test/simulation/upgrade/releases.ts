@@ -1,49 +1,25 @@
 /**
- * The versions of a rolling update behind one interface: the current source, and the programs that were released as
- * 0.5.0 or later. Such a program is a bundle without exports, so it is evaluated with its entry point replaced by a
- * list of its classes. The adapter for 0.5.0 only renames methods.
+ * The versions of a rolling update behind one interface: the current source, and the releases from 0.5.0 on.
+ *
+ * The records of releases after 0.10.0 have a bundle of current.ts. The earlier ones have only the program, a bundle
+ * without exports, so it is evaluated with its entry point replaced by a list of its classes. The adapter for 0.5.0
+ * only renames methods.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { compileFunction } from "node:vm";
 import { brotliDecompressSync } from "node:zlib";
 import { assert } from "../../../src/base/assert.ts";
-import { TenureError } from "../../../src/base/errors.ts";
-import { KubernetesGroupLease } from "../../../src/adapters/group-lease-store/kubernetes.ts";
-import type { KubernetesApi } from "../../../src/adapters/kubernetes/api.ts";
-import { TenureNode } from "../../../src/node/node.ts";
-import { type SidecarOptions, attachFeatures } from "../features.ts";
-import { NodeApplication } from "../../../src/node/services/application.ts";
-import type { NodeLocks } from "../../../src/features/locks/service.ts";
-import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
 import type { LockRequest, LockResponse } from "../../../src/features/locks/api.ts";
-import { type LocalPeer, PROTOCOL_REVISION, type TransportHandlers } from "../../../src/ports/transport.ts";
-import { DiskStorage } from "../../../src/adapters/storage/disk-storage.ts";
-import { type Released, releasedPath } from "../../support/released.ts";
-import { decodeDiallerFrame, encode, downgradeMessage } from "../../support/codec.ts";
+import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { ProgramReports } from "../../../src/features/programs/api.ts";
+import type { TenureNode } from "../../../src/node/node.ts";
+import type { NodeApplication } from "../../../src/node/services/application.ts";
+import type { LocalPeer, TransportHandlers } from "../../../src/ports/transport.ts";
+import { type Released, releasedPath, releasesSince } from "../../support/released.ts";
+import type { Release, Services } from "./current.ts";
 
-/** The part of a sidecar that main.ts and an application use. */
-export interface Services {
-  readonly node: Pick<TenureNode, "start" | "leave" | "close" | "groupId">;
-  readonly application: Pick<NodeApplication, "leader" | "resign" | "ready" | "onChange">;
-  readonly locks: Pick<NodeLocks, "resign">;
-  /** From 0.8.0 on. */
-  readonly programs?: ProgramReports;
-  readonly requestLock: (request: LockRequest) => LockResponse;
-}
-
-export interface Release {
-  readonly version: string;
-  readonly revision: number;
-  readonly TenureError: typeof TenureError;
-  readonly DiskStorage: typeof DiskStorage;
-  readonly KubernetesGroupLease: new (api: KubernetesApi, name: string, group: string) => GroupLeaseStore;
-  readonly downgradeMessage: typeof downgradeMessage;
-  readonly encode: typeof encode;
-  readonly decodeDiallerFrame: typeof decodeDiallerFrame;
-  readonly createServices: (options: SidecarOptions) => Services;
-}
+export { CURRENT, type Release, type Services } from "./current.ts";
 
 /** The classes and functions that are taken from a version. */
 interface Program<L> extends Omit<Release, "version" | "createServices"> {
@@ -51,23 +27,6 @@ interface Program<L> extends Omit<Release, "version" | "createServices"> {
   readonly NodeApplication: typeof NodeApplication;
   readonly NodeLocks: new (node: TenureNode, application: NodeApplication) => Services["locks"] & L;
 }
-
-export const CURRENT: Release = {
-  version: "current",
-  revision: PROTOCOL_REVISION,
-  TenureError,
-  DiskStorage,
-  KubernetesGroupLease,
-  downgradeMessage,
-  encode,
-  decodeDiallerFrame,
-  createServices(options) {
-    const node = new TenureNode(options);
-    const application = new NodeApplication(node);
-    const { locks, programs } = attachFeatures(node, options, false);
-    return { node, application, locks, programs, requestLock: (request) => locks.requestLock(request).response };
-  },
-};
 
 /** The releases that a simulated group can start on. */
 export const RELEASES: readonly Release[] = [
@@ -77,6 +36,7 @@ export const RELEASES: readonly Release[] = [
   createRelease("0.8.0", loadProgram("0.8.0", 6, "init_kubernetes", "downgradeMessage")),
   loadWithFeatures("0.9.0", 7),
   loadWithFeatures("0.10.0", 8),
+  ...releasesSince("0.10.0").slice(1).map(loadRecorded),
 ];
 
 /** Consecutive seeds take turns, so every campaign covers the releases equally. */
@@ -84,6 +44,13 @@ export function releaseOfSeed(seed: number): Release {
   const release = RELEASES.at((seed - 1) % RELEASES.length);
   assert(release !== undefined, "there must be a release");
   return release;
+}
+
+function loadRecorded(version: Released): Release {
+  const { CURRENT: release } = run(version, `${unpack(version, "simulation.js.br")}\nreturn simulation;`) as {
+    readonly CURRENT: Release;
+  };
+  return { ...release, version };
 }
 
 function createRelease(version: string, program: Program<Pick<NodeLocks, "requestLock">>): Release {
@@ -116,7 +83,7 @@ function loadProgram<L>(version: Released, revision: number, leaseModule: string
   ) as Program<L>;
 }
 
-/** Loads a version from 0.9.0 on, which attaches its features as `attachFeatures` does. */
+/** Loads 0.9.0 or 0.10.0, which attach their features as `attachFeatures` does. */
 function loadWithFeatures(version: Released, revision: number): Release {
   return evaluate(
     version,
@@ -143,12 +110,19 @@ function loadWithFeatures(version: Released, revision: number): Release {
 
 /** Runs the statements in place of the released program's entry point, and returns their result. */
 function evaluate(version: Released, statements: string): unknown {
-  const program = brotliDecompressSync(readFileSync(releasedPath(version, "main.js.br"))).toString();
+  const program = unpack(version, "main.js.br");
   const entryPoint = program.lastIndexOf("\nmain().catch(");
   assert(entryPoint > 0, "the released program must end with a call of main");
-  const source = `${program.slice(program.indexOf("\n"), entryPoint)}\n${statements}`;
-  const run = compileFunction(source, ["require"], { filename: `tenure-${version}.cjs` });
-  return (run as (require: NodeJS.Require) => unknown)(createRequire(import.meta.url));
+  return run(version, `${program.slice(program.indexOf("\n"), entryPoint)}\n${statements}`);
+}
+
+function unpack(version: Released, file: string): string {
+  return brotliDecompressSync(readFileSync(releasedPath(version, file))).toString();
+}
+
+function run(version: Released, source: string): unknown {
+  const compiled = compileFunction(source, ["require"], { filename: `tenure-${version}.cjs` });
+  return (compiled as (require: NodeJS.Require) => unknown)(createRequire(import.meta.url));
 }
 
 interface Version05Locks {
