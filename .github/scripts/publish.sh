@@ -91,7 +91,7 @@ npm_packages() {
 python_package() {
   local file existing
   existing=$(lookup 'error: 404' request "${PYPI_INDEX:?}/$(name .pypi)/")
-  for file in files/*.whl files/*.tar.gz; do
+  for file in files/tenure_client-*; do
     [[ $existing == *"${file#files/}"* ]] || twine upload --non-interactive --repository-url "${PYPI_UPLOAD:?}" "$file"
   done
 }

@@ -1,13 +1,14 @@
 /**
  * `npm run release`: builds every artifact of the current commit into dist/release, for .github/scripts/publish.sh.
- * It needs Docker with Buildx, Helm, Maven and Python, but no credentials, and it uploads nothing.
+ * It needs Docker with Buildx, Go, Helm, Maven and Python, but no credentials, and it uploads nothing.
  *
  * - image/ is an OCI layout, and charts/ has the packaged charts.
- * - files/ has the packages and the other files of the GitHub release.
+ * - files/ has the packages and the other files of the GitHub release, with their checksums.
  * - names.json identifies the release, and the release notes are beside it.
  */
 import { spawnSync } from "node:child_process";
-import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
 import { installPython, pythonWith } from "../../test/process/support/python-packages.ts";
@@ -20,6 +21,7 @@ const OUT = join(ROOT, "dist", "release");
 const FILES = join(OUT, "files");
 const STAGING = join(OUT, "staging");
 export const PYTHON_BUILDER = ["build==1.6.1", "setuptools==84.2.1"];
+const ARCHITECTURES = ["amd64", "arm64"];
 const KUBECTL_PLUGIN = "clients/kubectl/kubectl-tenure";
 /** The fields of package.json that only a clone needs. The command's bundle contains its dependencies. */
 const DEVELOPMENT_FIELDS = new Set(["private", "scripts", "allowScripts", "dependencies", "devDependencies"]);
@@ -51,7 +53,7 @@ function problemsOf({ repository, version }: Names): readonly string[] {
     repository === null ? "no owner is set: run `npm run set-owner -- OWNER`" : null,
     ...unpinned.map(({ name }) => `the base image ${name} has no digest: run \`npm run base-images -- --write\``),
     notesOf(read("CHANGELOG.md"), version) === ""
-      ? `CHANGELOG.md has no entries under the heading "## ${version} - YYYY-MM-DD": add them, and the date`
+      ? `CHANGELOG.md has no entries under the heading "## ${version} - YYYY-MM-DD": run \`npm run record\``
       : null,
     // Go users get the commit itself, so the other artifacts must match it.
     run(ROOT, "git", "status", "--porcelain") === "" ? null : "there are uncommitted changes: commit or remove them",
@@ -60,7 +62,8 @@ function problemsOf({ repository, version }: Names): readonly string[] {
 }
 
 function buildImage({ version }: Names, revision: string): void {
-  const options = ["--platform=linux/amd64,linux/arm64", "--sbom=true", "--provenance=mode=max"];
+  const platforms = ARCHITECTURES.map((architecture) => `linux/${architecture}`).join(",");
+  const options = [`--platform=${platforms}`, "--sbom=true", "--provenance=mode=max"];
   const labels = [`--build-arg=VERSION=${version}`, `--build-arg=REVISION=${revision}`];
   run(ROOT, "docker", "buildx", "build", ...options, ...labels, `--output=type=oci,tar=false,dest=${OUT}/image`, ".");
 }
@@ -81,6 +84,35 @@ async function packCommand(): Promise<void> {
   const bin = { ...manifest.bin, [basename(KUBECTL_PLUGIN)]: KUBECTL_PLUGIN };
   writeFileSync(join(directory, "package.json"), `${JSON.stringify({ ...fields, bin, files }, null, 2)}\n`);
   run(directory, "npm", "pack", `--pack-destination=${FILES}`);
+}
+
+/** Builds tenure-run with the options of the Dockerfile. Its only dependency is Go's standard library. */
+function packTenureRun(): void {
+  const [directory, source] = [join(STAGING, "tenure-run"), join(ROOT, "clients/go")];
+  const [goRoot = "", goVersion = ""] = run(source, "go", "env", "GOROOT", "GOVERSION").split("\n");
+  const notices = [
+    `tenure-run (Apache-2.0)\n\n${read("LICENSE")}`,
+    `tenure-run contains the runtime and standard library of ${goVersion} (BSD-3-Clause).\n`,
+    readFileSync(join(goRoot, "LICENSE"), "utf8"),
+  ];
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "tenure-run.LICENSES.txt"), notices.join("\n"));
+  for (const architecture of ARCHITECTURES) {
+    const target = ["CGO_ENABLED=0", "GOOS=linux", `GOARCH=${architecture}`];
+    run(source, "env", ...target, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", directory, "./cmd/tenure-run");
+    const archive = `${FILES}/tenure-run-linux-${architecture}.tar.gz`;
+    run(directory, "tar", "--owner=0", "--group=0", "-czf", archive, ...readdirSync(directory));
+  }
+}
+
+/** Uses the format of `sha256sum`. */
+function writeChecksums(): void {
+  const hashOf = (name: string): string =>
+    createHash("sha256")
+      .update(readFileSync(join(FILES, name)))
+      .digest("hex");
+  const lines = readdirSync(FILES).map((name) => `${hashOf(name)}  ${name}\n`);
+  writeFileSync(join(FILES, "SHA256SUMS"), lines.join(""));
 }
 
 async function packPython(): Promise<void> {
@@ -113,7 +145,7 @@ async function buildRelease(): Promise<void> {
   const revision = run(ROOT, "git", "rev-parse", "HEAD").trim();
   rmSync(OUT, { recursive: true, force: true });
   mkdirSync(FILES, { recursive: true });
-  const steps = { buildImage, packCharts, packCommand, packPython, packTypeScript, packJava };
+  const steps = { buildImage, packCharts, packCommand, packTenureRun, packPython, packTypeScript, packJava };
   for (const [name, step] of Object.entries(steps)) {
     const startedMs = performance.now();
     await step(names, revision);
@@ -121,6 +153,7 @@ async function buildRelease(): Promise<void> {
   }
   rmSync(STAGING, { recursive: true });
   for (const path of ["sql/fence.sql", KUBECTL_PLUGIN]) cpSync(join(ROOT, path), join(FILES, basename(path)));
+  writeChecksums();
   writeFileSync(join(OUT, "notes.md"), `${notesOf(read("CHANGELOG.md"), names.version)}\n`);
   // publish.sh starts by reading this file, so it cannot upload an unfinished build.
   writeFileSync(join(OUT, "names.json"), `${JSON.stringify({ ...names, revision }, null, 2)}\n`);

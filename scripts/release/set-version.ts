@@ -25,19 +25,23 @@ function contextsOf({ goPrefix, mavenGroup }: Names): readonly (readonly [files:
     [DOCUMENTS, /app\.kubernetes\.io\/version"?: "?|name: tenure\n(?: +newName: .*\n)? +(?:version|newTag): /u],
     [DOCUMENTS, /\bVERSION=|\/charts\/tenure[\w-]* --version |placeholder: tenure /u],
     [DOCUMENTS, new RegExp(`${maven}</groupId>\\s+<artifactId>[\\w-]+</artifactId>\\s+<version>`, "u")],
-    [DOCUMENTS, new RegExp(`${go}/clients/go[\\w/]*[ @]v|${go}/(?:blob|tree|releases/\\w+)/v`, "u")],
+    [DOCUMENTS, new RegExp(`${go}/clients/go[\\w/]*[ @]v|${go}/(?:blob|tree|raw|releases/\\w+)/v`, "u")],
     // Git tags.
     [/\.md$/u, /(?:\.git#|\brefs\/tags\/|\/releases\/download\/|\bclients\/go[\w/]*\/)v/u],
-    [/\.md$/u, /\b(?:git (?:tag|push|clone)|gh (?:release|workflow)) .* v?|npm run set-version -- /u],
+    [/\.md$/u, /\b(?:git (?:tag|push|clone)|gh (?:release|workflow)) .* v?/u],
   ];
 }
 
-/** Renames the section of an unreleased version, or starts a section above that of a released one. */
-function withSection(changelog: string, from: string, to: string): string {
-  const [heading, next] = [`\n## ${from} - unreleased\n`, `\n## ${to} - unreleased\n`];
+/** Renames the section of an unreleased version or of a pre-release, or starts a section above that of a release. */
+function withSection(changelog: string, path: string, from: Names, to: string): string {
   if (changelog.includes(`\n## ${to} `)) return changelog;
-  if (!changelog.includes(heading)) return changelog.replace("\n## ", `${next}\n## `);
-  return changelog.replace(heading, next).replace(`is updated to ${from}.`, `is updated to ${to}.`);
+  const heading = new RegExp(`\n## ${literal(from.version)} - ${from.isPrerelease ? ".+" : "unreleased"}\n`, "u");
+  const next = `\n## ${to} - unreleased\n`;
+  if (heading.test(changelog)) {
+    return changelog.replace(heading, next).replace(`is updated to ${from.version}.`, `is updated to ${to}.`);
+  }
+  const entries = path.startsWith("charts/") ? `\n- The sidecar is updated to ${to}.\n` : "";
+  return changelog.replace("\n## ", `${next}${entries}\n## `);
 }
 
 export function withVersion(tree: Tree, version: string): Tree {
@@ -52,7 +56,7 @@ export function withVersion(tree: Tree, version: string): Tree {
       to.pythonVersion,
     ),
     ...contextsOf(from).map(([files, before]) => replacing(files, after(before, from.version), version)),
-    [/CHANGELOG\.md$/u, (text) => withSection(text, from.version, version)],
+    [/CHANGELOG\.md$/u, (text, path) => withSection(text, path, from, version)],
   ];
   return rewrite(tree, rules);
 }

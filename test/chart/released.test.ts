@@ -92,7 +92,7 @@ describe("an upgrade from a released chart", () => {
     expect(notes(CHART, old).match(/^Note: .*/gmu)).toEqual([
       "Note: sidecar.gate: the application now always waits until its pod has joined the group.",
       "Note: workload.serviceAccountName: use serviceAccount.name instead.",
-      expect.stringMatching(/^Note: image\.tag: the pods run 0\.1\.0, but this chart is for \d+\.\d+\.\d+\.$/u),
+      expect.stringMatching(/^Note: image\.tag: the pods run 0\.1\.0, but this chart is for \d+\.\d+\.\d\S*\.$/u),
     ]);
   });
 

@@ -1,6 +1,7 @@
 /**
- * Rehearses a release against registries on loopback, and then uses each artifact outside the checkout as its first
- * user would. Each test continues where the previous one ended. Stand-ins in ./support replace Docker, cosign and gh.
+ * Follows the release checklist in a clone, against registries on loopback: sets an owner, and releases a candidate,
+ * its final version and a patch. It uses each artifact of the candidate outside the clone, as its first user would.
+ * Each test continues where the previous one ended. Stand-ins replace Docker, cosign, gh and the long suites.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { copyFileSync, readdirSync, readFileSync } from "node:fs";
@@ -8,16 +9,18 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PYTHON_BUILDER } from "../../scripts/release/artifacts.ts";
-import { readNames, ROOT } from "../../scripts/release/names.ts";
+import { baseImagesIn } from "../../scripts/release/base-images.ts";
+import { type Names, readNames, ROOT } from "../../scripts/release/names.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { CONTROLLER_RUNTIME } from "../clients/controller-runtime.ts";
 import { pythonWith } from "../process/support/python-packages.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
-import { NAMES, Rehearsal, REPOSITORY, shareCache } from "./support/rehearsal.ts";
+import { OWNER_CHECKS, releaseChecks } from "./support/checks.ts";
+import { CANDIDATE, FINALS, Rehearsal, REPOSITORY, shareCache } from "./support/rehearsal.ts";
 
-const { version, pythonVersion, goPrefix, mavenGroup } = NAMES;
-const IMAGE = `ghcr.io/rehearsal-owner/tenure:${version}`;
+const { version, pythonVersion, goPrefix, mavenGroup } = CANDIDATE;
+const IMAGE = `${CANDIDATE.image}:${version}`;
 /** Allows for the first compilation of client-go, and for building the image. */
 const TIMEOUT_MS = 1_200_000;
 const DEPLOYMENT = JSON.stringify({
@@ -42,10 +45,26 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
   let rehearsal: Rehearsal;
   let sidecar: ChildProcess | undefined;
   let sidecarUrl = "";
-  const build = (): Promise<string> => rehearsal.run("checkout", "node scripts/release/artifacts.ts");
-  const baseImages = (args = ""): Promise<string> =>
-    rehearsal.run("checkout", `node scripts/release/base-images.ts ${args}`);
-  const inOci = (path: string): string => `${rehearsal.registries.oci}/rehearsal-owner/${path}`;
+  const inClone = (path: string): string => readFileSync(rehearsal.pathOf("checkout", path), "utf8");
+  const inOci = (path: string): string =>
+    `${rehearsal.registries.oci}/${REPOSITORY.toLowerCase().split("/")[0]}/${path}`;
+  const distTagsOf = async (name: string): Promise<unknown> =>
+    Reflect.get((await (await fetch(`${rehearsal.registries.url}/npm/${name}`)).json()) as object, "dist-tags");
+  const pushBaseImages = async (text: string): Promise<void> => {
+    const commands = baseImagesIn(inClone("Dockerfile")).map(({ name }) => `crane append -f layer.tar -t ${name}`);
+    await rehearsal.run("base", ["tar -cf layer.tar a", ...commands].join("\n"), { a: text });
+  };
+
+  /** Follows the checklist up to the tag, with the workflow's tests and build. */
+  const prepare = async (names: Names): Promise<void> => {
+    await rehearsal.follow("version", names.version);
+    await rehearsal.run("checkout", `sed -i '/^## ${names.version} - /a\\\\nNews of ${names.version}.' CHANGELOG.md`);
+    await rehearsal.follow("test");
+    await rehearsal.follow("record", names.version);
+    await rehearsal.check(releaseChecks(names.version));
+    await rehearsal.build(names);
+    await rehearsal.follow("tag", names.version);
+  };
 
   beforeAll(async () => {
     directory = await createTemporaryDirectory();
@@ -58,55 +77,54 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
     await directory.remove();
   });
 
-  it("is refused without digests, a date or a commit", async () => {
-    const base = `${rehearsal.registries.oci}/base:1`;
-    await rehearsal.run("checkout", `sed -i -E 's|^(ARG \\w+_IMAGE)=.*|\\1=${base}|' Dockerfile`);
-    await expect(build()).rejects.toThrow(/(?:base:1 has no digest.*\n.*){3}YYYY-MM-DD.*\n.*uncommitted/u);
+  it("passes the tests once the owner is set", async () => {
+    if (readNames().repository === null) await rehearsal.follow("owner");
+    expect(await rehearsal.check(OWNER_CHECKS)).toMatch(/^\d+ passed, 0 failed/mu);
   });
 
-  it("pins its base images, and reports a newer build of one", async () => {
-    const pushBase = (text: string): Promise<string> =>
-      rehearsal.run("base", `tar -cf layer.tar a && crane append -f layer.tar -t ${rehearsal.registries.oci}/base:1`, {
-        a: text,
-      });
-    await pushBase("old");
-    await baseImages("--write");
-    expect(await baseImages()).toBe("");
-    await pushBase("new");
-    await expect(baseImages()).rejects.toThrow("base:1 has a newer build");
-  });
-
-  it("is built by one command, which changes no source", async () => {
-    await rehearsal.run(
-      "checkout",
-      `sed -i 's/^## ${version} - .*/## ${version} - 2030-01-01\\n\\nA rehearsal./' CHANGELOG.md
-      git add --all && git commit -qm release`,
+  it("is refused without digests or a commit", async () => {
+    await expect(rehearsal.run("checkout", "trap 'rm a' EXIT; npm run release", { a: "" })).rejects.toThrow(
+      /(?:has no digest.*\n.*){3}[^]*uncommitted/u,
     );
-    await build();
+  });
+
+  it("passes the tests as a candidate, and is built without a change to the source", async () => {
+    await pushBaseImages("old");
+    await prepare(CANDIDATE);
     const revision = (await rehearsal.run("checkout", "git status --porcelain && git rev-parse HEAD")).trim();
     expect(rehearsal.calls("docker")).toEqual([
       expect.stringContaining(`--build-arg=VERSION=${version} --build-arg=REVISION=${revision} `),
     ]);
-    expect(readFileSync(rehearsal.pathOf("checkout/dist/release/notes.md"), "utf8")).toMatch(/^A rehearsal\.\n/u);
+    expect(inClone("dist/release/notes.md")).toMatch(/^News of /u);
+    expect(inClone("test/compat/released/checksums.json")).not.toContain(version);
+  });
+
+  it("reports a newer build of a base image", async () => {
+    expect(await rehearsal.run("checkout", "npm run --silent base-images")).toBe("");
+    await pushBaseImages("new");
+    await expect(rehearsal.run("checkout", "npm run base-images")).rejects.toThrow("has a newer build");
   });
 
   it("fails before anything is public if Maven Central does not know the signing key", async () => {
-    await expect(rehearsal.publish()).rejects.toThrow(/Central rejected the upload[^]*cannot verify the signature/u);
+    await expect(rehearsal.publish(CANDIDATE)).rejects.toThrow(
+      /Central rejected the upload[^]*cannot verify the signature/u,
+    );
     expect(rehearsal.registries.published).toEqual([]);
-    expect(await rehearsal.run(".", `crane catalog ${rehearsal.registries.oci}`)).toBe("base\n");
+    expect(await rehearsal.run(".", `crane catalog ${rehearsal.registries.oci}`)).not.toContain("tenure");
   });
 
   it("uploads and signs every artifact when it is re-run", async () => {
     copyFileSync(rehearsal.pathOf("public.gpg"), rehearsal.registries.keyring);
-    await rehearsal.publish();
+    await rehearsal.publish(CANDIDATE);
+    const programs = ["amd64", "arm64"].map((architecture) => `tenure-run-linux-${architecture}.tar.gz`);
     const packages = [`tenure-client-${version}.tgz`, `tenure-${version}.tgz`];
     packages.push(`tenure_client-${pythonVersion}-py3-none-any.whl`, `tenure_client-${pythonVersion}.tar.gz`);
     expect(rehearsal.registries.published.map((path) => path.split("/").at(-1))).toEqual([
       ...packages,
-      ...NAMES.mavenArtifacts.map((artifact) => `${artifact}-${version}.pom`).toSorted(),
+      ...CANDIDATE.mavenArtifacts.map((artifact) => `${artifact}-${version}.pom`).toSorted(),
     ]);
-    expect(readdirSync(rehearsal.pathOf("github", REPOSITORY, NAMES.tag)).toSorted()).toEqual(
-      [...packages, `tenure-java-${version}.zip`, "fence.sql", "kubectl-tenure"].toSorted(),
+    expect(readdirSync(rehearsal.pathOf("github", REPOSITORY, CANDIDATE.tag)).toSorted()).toEqual(
+      [...packages, `tenure-java-${version}.zip`, "fence.sql", "kubectl-tenure", "SHA256SUMS", ...programs].toSorted(),
     );
     const pushed = ["tenure", "charts/tenure", "charts/tenure-inject"].map(inOci);
     const digests = await rehearsal.run(".", pushed.map((name) => `crane digest ${name}:${version}`).join("\n"));
@@ -118,15 +136,16 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
 
   it("uploads nothing a second time", async () => {
     const published = [...rehearsal.registries.published];
-    await rehearsal.publish();
+    await rehearsal.publish(CANDIDATE);
     expect(rehearsal.registries.published).toEqual(published);
-    expect(rehearsal.calls("gh").map((call) => call.split(" ")[2])).toEqual("view create upload edit view".split(" "));
+    expect(rehearsal.calls("gh release").map((call) => call.split(" ")[2])).toEqual(
+      "view create upload edit view".split(" "),
+    );
   });
 
   it("is a pre-release for npm, Helm, GitHub and the image", async () => {
-    for (const name of [NAMES.npmClient, NAMES.npmCommand]) {
-      const response = await fetch(`${rehearsal.registries.url}/npm/${name}`);
-      expect(await response.json()).toHaveProperty("dist-tags", { next: version });
+    for (const name of [CANDIDATE.npmClient, CANDIDATE.npmCommand]) {
+      expect(await distTagsOf(name)).toEqual({ next: version });
     }
     const show = `helm show chart --plain-http oci://${inOci("charts/tenure-inject")}`;
     await expect(rehearsal.run(".", show)).rejects.toThrow("could not locate a version");
@@ -200,6 +219,26 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
     expect(await page.text()).toContain("<title>");
   });
 
+  it("has tenure-run for both architectures, which works as the reference describes", async () => {
+    const [, commands = ""] = /^```sh\n(release=[^]*?)^```/mu.exec(inClone("docs/reference/tenure-run.md")) ?? [];
+    const local = commands.replace(
+      `${CANDIDATE.url}/releases/download`,
+      `file://${rehearsal.pathOf("github", REPOSITORY)}`,
+    );
+    expect(local).toMatch(/^release=file:/u);
+    for (const architecture of ["amd64", "arm64"]) {
+      const script = `${local.replaceAll("amd64", architecture)} go version -m tenure-run && cat *.LICENSES.txt`;
+      expect(await rehearsal.run(architecture, script)).toMatch(
+        new RegExp(`: OK\\n[^]*CGO_ENABLED=0[^]*GOARCH=${architecture}[^]*Apache License[^]*The Go Authors`, "u"),
+      );
+    }
+    const output = await rehearsal.run(
+      process.arch === "arm64" ? "arm64" : "amd64",
+      `./tenure-run --version && TENURE_URL=${sidecarUrl} ./tenure-run --lock run -- echo held`,
+    );
+    expect(output).toBe(`tenure-run ${version}\nheld\n`);
+  });
+
   it.each([
     ["the index", (): string => `--index-url ${rehearsal.registries.url}/pypi/simple tenure-client==${pythonVersion}`],
     ["a Git URL", (): string => `--no-index "git+file://$REHEARSAL/checkout#subdirectory=clients/python"`],
@@ -266,8 +305,8 @@ func main() {
 	fmt.Println(err, hold.Token() > 0, controller.Configure != nil, gocron.Locker{}.Keep)
 }`;
     // Go never fetches a cached version again, so the rehearsed modules must stay out of the machine's cache.
-    const owner = "github.com/!rehearsal-!owner";
-    const own = [owner, `cache/download/${owner}`, "cache/vcs"];
+    const escaped = goPrefix.replaceAll(/[A-Z]/gu, (letter) => `!${letter.toLowerCase()}`);
+    const own = [escaped, `cache/download/${escaped}`, "cache/vcs"];
     shareCache((await rehearsal.run(".", "go env GOMODCACHE")).trim(), rehearsal.pathOf("modules"), own);
     const output = await rehearsal.run(
       "go",
@@ -319,5 +358,28 @@ func main() {
       { "pom.xml": pom, "App.java": program },
     );
     expect(output).toMatch(/^class tenure\.shedlock\.TenureLockProvider true\n(?:META-INF\/LICENSE.*\n){3}$/u);
+  });
+
+  it.each(FINALS)("passes the tests as $version, is recorded, and becomes the latest version", async (names) => {
+    await prepare(names);
+    await rehearsal.publish(names);
+    expect(inClone("test/compat/released/checksums.json")).toContain(`"${names.version}"`);
+    // The first final version inherits the notes of its candidate.
+    expect(inClone("dist/release/notes.md").includes(`News of ${version}.`)).toBe(names === FINALS[0]);
+    for (const name of [names.npmClient, names.npmCommand]) {
+      expect(await distTagsOf(name)).toEqual({ next: version, latest: names.version });
+    }
+    const chart = await rehearsal.run(".", `helm show chart --plain-http oci://${inOci("charts/tenure")}`);
+    expect(chart).toContain(`\nversion: ${names.version}\n`);
+    expect(rehearsal.calls(`gh release create ${names.tag}`)).toEqual([expect.stringContaining("--prerelease=false")]);
+    expect(rehearsal.registries.published.filter((path) => path.endsWith(`-${names.version}.pom`))).toHaveLength(3);
+    expect(rehearsal.registries.strayRequests).toEqual([]);
+  });
+
+  it("is not recorded twice, or before its changes are described", async () => {
+    await expect(rehearsal.run("checkout", "npm run record")).rejects.toThrow("run `npm run set-version`");
+    await rehearsal.follow("version", version.replace(/0-rc.*/u, "2"));
+    await expect(rehearsal.run("checkout", "npm run record")).rejects.toThrow("describe the changes");
+    await expect(rehearsal.run("checkout", "npm run release")).rejects.toThrow("YYYY-MM-DD");
   });
 });

@@ -136,6 +136,14 @@ describe("set-version", () => {
     });
   });
 
+  it("gives a release the entries of its candidate", () => {
+    const example = treeOf({
+      "package.json": '{ "name": "tenure", "version": "1.0.0-rc.1" }',
+      "CHANGELOG.md": "\n## 1.0.0-rc.1 - 2027-01-01\n\nNews.\n",
+    });
+    expect(withVersion(example, "1.0.0").get("CHANGELOG.md")).toBe("\n## 1.0.0 - unreleased\n\nNews.\n");
+  });
+
   it.each(["1.0", "1.0.0rc1", "1.0.0-next.1", "1.0.0+build", "1.01.0", "2.0.0"])("rejects %s", (text) => {
     expect(() => parseVersion(text)).toThrow(text);
   });

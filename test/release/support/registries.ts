@@ -128,7 +128,12 @@ export class Registries {
     }
     // A registry assigns the address of each tarball.
     const text = JSON.stringify(document).replaceAll(/("tarball":")[^"]*\/-\//gu, `$1${this.url}/npm/${name}/-/`);
-    this.#npm.set(name, JSON.parse(text) as NpmDocument);
+    const [old, added] = [this.#npm.get(name), JSON.parse(text) as NpmDocument];
+    this.#npm.set(name, {
+      ...added,
+      "dist-tags": { ...old?.["dist-tags"], ...added["dist-tags"] },
+      versions: { ...old?.versions, ...added.versions },
+    });
     return [200, "{}"];
   }
 

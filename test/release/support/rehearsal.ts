@@ -1,22 +1,41 @@
-/** A copy of the checkout with an owner and a pre-release version, and the environment in which it is released. */
+/** A clone of the checkout, and the environment in which it is released. */
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { namesOf, readNames, ROOT } from "../../../scripts/release/names.ts";
+import { type Names, namesOf, readNames, ROOT } from "../../../scripts/release/names.ts";
 import { pathOf } from "../../../scripts/tools.ts";
+import { recipe } from "../../chart/support/recipes.ts";
 import { installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { EARLY_CHECKS } from "./checks.ts";
 import { Registries } from "./registries.ts";
 
-/** No request is ever sent to this repository. Go keeps the case of its name, and the registries do not. */
-export const REPOSITORY = "Rehearsal-Owner/elector";
-export const NAMES = namesOf(
-  { owner: "Rehearsal-Owner", name: "elector" },
-  `${readNames().version.split("-")[0]}-rc.99`,
+const OWN = readNames();
+/**
+ * No request is ever sent to this repository. Go keeps the case of its name, and the registries do not. A checkout that
+ * has an owner keeps it, because its recorded releases promise their image's name.
+ */
+const OWNER = OWN.repository ?? { owner: "Rehearsal-Owner", name: "elector" };
+export const REPOSITORY = `${OWNER.owner}/${OWNER.name}`;
+/** The rehearsed versions start with 1.0, or with the next minor version once the checkout has reached that. */
+const MINOR = OWN.version.startsWith("0.") ? 0 : Number(OWN.version.split(".")[1]) + 1;
+export const CANDIDATE = namesOf(OWNER, `1.${MINOR}.0-rc.1`);
+export const FINALS = [0, 1].map((patch) => namesOf(OWNER, `1.${MINOR}.${patch}`));
+/** The tests in the clone must not take themselves for a part of this run. */
+const ENVIRONMENT = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(?:VITEST|TEST_|NODE_ENV$)/u.test(name)),
 );
+/** Replaces the long suites of the checklist. */
+const STAND_INS = `
+  .ci/run() { ${EARLY_CHECKS}; }
+  npm() { case $* in "run verify "* | "run test:cluster") ;; *) command npm "$@" ;; esac; }
+  export GNUPGHOME=$REHEARSAL/keys
+  trap 'gpgconf --kill gpg-agent' EXIT`;
 const TWINE = readFileSync(join(ROOT, ".github/scripts/requirements.txt"), "utf8").match(/^twine==.*/mu) ?? [];
 const WORKFLOW = readFileSync(join(ROOT, ".github/workflows/release.yml"), "utf8");
-const STEPS = [...WORKFLOW.matchAll(/- run: .*publish\.sh (\w+)$/gmu)].map(([, step = ""]) => step);
+const [BUILD_JOB = "", PUBLISH_JOB = ""] = WORKFLOW.split("\n  publish:\n");
+const BUILD = BUILD_JOB.match(/(?<=- run: ).*/gu) ?? [];
+const STEPS = [...PUBLISH_JOB.matchAll(/- run: .*publish\.sh (\w+)$/gmu)].map(([, step = ""]) => step);
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -48,7 +67,7 @@ export class Rehearsal {
     const cwd = this.pathOf(directory);
     mkdirSync(cwd, { recursive: true });
     for (const [name, text = ""] of Object.entries(files)) writeFileSync(join(cwd, name), text);
-    const options = { cwd, env: env ?? { ...process.env, ...this.#tools() } };
+    const options = { cwd, env: env ?? { ...ENVIRONMENT, ...this.#tools() }, maxBuffer: 2 ** 26 };
     try {
       return (await promisify(execFile)("bash", ["-euo", "pipefail", "-c", script], options)).stdout;
     } catch (error) {
@@ -79,8 +98,25 @@ export class Rehearsal {
     ]);
   }
 
-  /** Runs the steps of the workflow's second job, with all registries enabled. */
-  async publish(): Promise<void> {
+  /** Runs a block of the checklist. */
+  async follow(step: "owner" | "version" | "test" | "record" | "tag", version = ""): Promise<void> {
+    const commands = recipe(step, "docs/internals/release.md");
+    await this.run("checkout", `${STAND_INS}\nrepository=${REPOSITORY} version=${version}\n${commands}`);
+  }
+
+  /** Runs tests on the last commit. They get neither the stand-ins nor the files that Git ignores, as on a runner. */
+  async check(commands: string): Promise<string> {
+    await this.run("checkout", "git diff --exit-code origin/main && git clean -qdxf -e /node_modules -e /.cache");
+    return this.run("checkout", commands, {}, ENVIRONMENT);
+  }
+
+  /** Runs the commands of the workflow's job `build`. */
+  async build({ tag }: Names): Promise<void> {
+    await this.run("checkout", `export GITHUB_REF_NAME=${tag} GITHUB_REPOSITORY=${REPOSITORY}\n${BUILD.join("\n")}`);
+  }
+
+  /** Runs the steps of the workflow's job `publish`, with all registries enabled. */
+  async publish({ tag }: Names): Promise<void> {
     const { url, oci } = this.registries;
     const home = this.pathOf("runner");
     mkdirSync(home, { recursive: true });
@@ -95,7 +131,7 @@ export class Rehearsal {
       ...Object.fromEntries(["http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"].map((name) => [name, url])),
       no_proxy: "127.0.0.1",
       GIT_ALLOW_PROTOCOL: "file",
-      GITHUB_REF_NAME: NAMES.tag,
+      GITHUB_REF_NAME: tag,
       GITHUB_REPOSITORY: REPOSITORY,
       GITHUB_SERVER_URL: `file://${this.pathOf("github")}`,
       OCI_REGISTRY: oci,
@@ -129,15 +165,20 @@ export class Rehearsal {
       mkdirSync(dirname(this.pathOf("checkout", path)), { recursive: true });
       cpSync(join(ROOT, path), this.pathOf("checkout", path), { verbatimSymlinks: true });
     }
-    // The copy runs the scripts directly, because `npm run` would reinstall the node_modules that it shares.
+    // A new version changes the lock file but no dependency, so a later date on npm's record saves a reinstall.
     await this.run(
       "checkout",
-      `ln -s "${ROOT}/node_modules" "${ROOT}/.cache" .
-      git init -q && printf '%s\\n' node_modules .cache >.git/info/exclude
+      `cp -al "${ROOT}/node_modules" . 2>/dev/null || cp -aT --remove-destination "${ROOT}/node_modules" node_modules
+      cp --remove-destination "${ROOT}/node_modules/.package-lock.json" node_modules
+      touch -d tomorrow node_modules/.package-lock.json
+      ln -s "${ROOT}/.cache" .
+      git init -q -b main && echo .cache >.git/info/exclude
       git config user.name test && git config user.email test@example.com && git config commit.gpgsign false
-      git init -q --bare "../github/${REPOSITORY}.git"
-      node scripts/release/set-owner.ts ${REPOSITORY}
-      node scripts/release/set-version.ts ${NAMES.version}
+      git config gpg.format openpgp && git config user.signingkey test@example.com
+      git init -q --bare -b main "../github/${REPOSITORY}.git"
+      git remote add origin "$REHEARSAL/github/${REPOSITORY}.git"
+      sed -i -E 's|^(ARG \\w+_IMAGE=)([^@]*).*|\\1${this.registries.oci}/\\2|' Dockerfile
+      git add --all && git commit -qm clone && git push -q origin main
       export GNUPGHOME=$REHEARSAL/keys && mkdir -m 700 "$GNUPGHOME"
       gpg --batch --passphrase '' --quick-generate-key test@example.com ed25519
       gpg --armor --export-secret-keys >../secret.asc && gpg --export >../public.gpg
