@@ -55,7 +55,7 @@ witness:
   podAnnotations: {}
 
 image:
-  # Sidecar image repository. There is no public image yet.
+  # Sidecar image repository.
   # @schema {minLength: 1}
   repository: tenure
   # Sidecar image tag. Defaults to the chart's appVersion.

@@ -10,7 +10,7 @@ components:
   - ../cert-manager
 # Creates the components' objects in the application's namespace.
 namespace: worker
-# Add `newName` with the repository to which you pushed the image.
+# `newName` selects the repository from which the nodes pull the image.
 images:
   - name: tenure
     newTag: 0.11.0

@@ -1,8 +1,8 @@
 /**
  * `npm run set-owner -- OWNER[/REPOSITORY]`: makes the repository refer to the artifacts that it publishes from GitHub.
  *
- * The first run also replaces the instructions for installing from a clone. In a page, the text between
- * `<!-- once published: COMMAND -->` and `<!-- end -->` becomes that command.
+ * The first run also replaces the instructions for installing from a clone: commands by their patterns, and prose by
+ * the blocks that docs/internals/release.md describes.
  */
 import { posix } from "node:path";
 import type { Tree } from "../../test/tidy/support/tree.ts";
@@ -12,34 +12,25 @@ import { EVERY_FILE, literal, type Rule, replacing, rewrite, runCommand } from "
 /** Changelogs and decision records describe the past. */
 const CURRENT = /^(?!.*CHANGELOG\.md$|docs\/adr\/)/u;
 const PAGES = /^(?!.*CHANGELOG\.md$|docs\/adr\/).*\.md$/u;
+const PAGES_AND_PRESETS = new RegExp(`${PAGES.source}|^charts/tenure/values-`, "u");
+/** The admission policy's messages suggest commands. */
+const POLICY = /^charts\/tenure-inject\/templates\/validation\.yaml$/u;
 /** Registries display these pages outside the repository, where relative links do not work. */
 const PACKAGED_PAGES = /^(?:clients\/(?:python|typescript)|charts\/[\w-]+)\/README(?:\.template)?\.md$/u;
 
-/** Sentences that are true only while no image is published, and their replacements. */
-const SENTENCES: readonly (readonly [before: string, after: string])[] = [
-  ["There is no public image yet, so build one:", "Install the chart:"],
-  [" There is no public image yet.", ""],
-  [
-    "\n- The sidecar image in your own registry. There is no public image yet, so build and push it as described in " +
-      "the [project README](../../README.md).",
-    "",
-  ],
-  [
-    "There is no public image. [Build and push it](../../README.md#install), and set `image.repository`.",
-    "Allow the nodes to reach `ghcr.io`, or mirror the image and set `image.repository`.",
-  ],
-  [", and the [sidecar's image](../../README.md#install) in a registry.", "."],
-  [", then [build and push](../../README.md#install) the new image.", ", if you use one."],
-  ["Add the chart from your clone as", "Add the chart as"],
-  [
-    "push both images to your registry, and set `image.repository` and `workload.image`",
-    "push the poller's image to your\nregistry, and set `workload.image`",
-  ],
-  ["Set its `newName` to [your image](../README.md#install), and run", "Run"],
-  ["# Add `newName` with the repository to which you pushed the image.\n", ""],
-  ["In a clone of this repository, run `mvn install -f clients/java`. Then add", "Add"],
-  ["Run that command in your CI too, or deploy the artifacts to your own Maven repository.\n\n", ""],
-];
+/** A marker in a code span only describes the syntax. */
+const PUBLICATION_BLOCK = /(?<!`)<!-- once published:\s(.*?)-->.*?<!-- end -->(\n\n)?/gsu;
+
+/** Replaces each block with the text of its first comment, in which the lines that start with `$ ` are commands. */
+function withPublishedBlocks(page: string): string {
+  return page.replaceAll(PUBLICATION_BLOCK, (_, text: string, gap: string | undefined, offset: number) => {
+    const published = text
+      .trim()
+      .replaceAll(/^\$ .*(?:\n\$ .*)*/gmu, (lines) => `\`\`\`sh\n${lines.replaceAll(/^\$ /gmu, "")}\n\`\`\``);
+    const isRemovedParagraph = published === "" && page.endsWith("\n\n", offset);
+    return isRemovedParagraph ? "" : published + (gap ?? "");
+  });
+}
 
 /** The source metadata of each kind of package, and the position at which it is inserted. */
 function metadataOf(names: Names): readonly (readonly [files: RegExp, position: RegExp, text: string])[] {
@@ -78,25 +69,33 @@ function withAbsoluteLinks(page: string, path: string, { url, tag }: Names): str
   );
 }
 
+/** Makes each Helm command use the published chart, and download any values file of the repository. */
+function withPublishedCharts(text: string, { chartRepository, url, tag, version }: Names): string {
+  return text.replaceAll(
+    /(helm (?:install|upgrade)(?: --install)? [\w-]+) charts\/(tenure[\w-]*)((?:\\\n|[^`\n])*)/gu,
+    (_, command: string, chart: string, options: string) => {
+      const remote = options.replaceAll(/ -f (?=charts\/|examples\/)/gu, ` -f ${url}/raw/${tag}/`);
+      return `${command} oci://${chartRepository}/${chart} --version ${version}${remote}`;
+    },
+  );
+}
+
 /** Replaces the instructions and defaults for a clone with those for the published artifacts. */
 function publicationRules(to: Names): readonly Rule[] {
   const { image, version, goPrefix, mavenGroup } = to;
   const [charts, current] = [`oci://${to.chartRepository}`, literal(version)];
-  const wrapped = (sentence: string): RegExp => new RegExp(literal(sentence).replaceAll(" ", "(?: |\\n *)"), "gu");
   return [
-    replacing(PAGES, /<!-- once published: (.+?) -->\n[^]*?<!-- end -->/gu, "```sh\n$1\n```"),
-    ...SENTENCES.map(([before, after]) => replacing(/\.(?:md|yaml|json)$/u, wrapped(before), after)),
+    [PAGES, withPublishedBlocks],
     replacing(PAGES, /^docker (?:build .*-t|push) (?:registry\.example\.com\/)?tenure:\d.*\n/gmu, ""),
     replacing(PAGES, /(kind load docker-image) tenure:\d\S+/gu, "$1"),
     replacing(PAGES, /(?: \\\n)? +--set (?:tenure\.)?image\.repository=registry\.example\.com\/tenure\b/gu, ""),
     replacing(PAGES, /,? "?--image=registry\.example\.com\/tenure:[\w.-]+"?/gu, ""),
     replacing(PAGES, "registry.example.com/tenure", image),
-    // A command that reads a values file from the clone uses the clone's chart too.
-    replacing(
-      PAGES,
-      /(helm (?:install|upgrade)(?: --install)? [\w-]+) charts\/(tenure[\w-]*)(?![\w-]|.* -f (?:charts|examples)\/)/gu,
-      `$1 ${charts}/$2 --version ${version}`,
-    ),
+    [PAGES_AND_PRESETS, (text) => withPublishedCharts(text, to)],
+    replacing(POLICY, ",image.repository=<registry>/tenure", ""),
+    replacing(POLICY, / charts\/tenure(?= )/gu, ` ${charts}/tenure --version {{ .Chart.Version }}`),
+    replacing(PAGES, "pip install ./clients/python", `pip install ${to.pypi}`),
+    replacing(PAGES, "mvn install -f clients/java && ", ""),
     replacing(PAGES, "file://../tenure/charts/tenure", charts),
     replacing(PAGES, /git\.example\.com\/team\/tenure|github\.com\/OWNER\/(?:tenure|REPOSITORY)/gu, goPrefix),
     replacing(PAGES, "ghcr.io/OWNER", posix.dirname(image)),

@@ -11,6 +11,7 @@ import { type ApiResponse, ApiServer } from "./support/api-server.ts";
 import { at, CHART, environmentOf, type KubeObject, ROOT } from "./support/helm.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
+import { withLocalCharts } from "./support/recipes.ts";
 
 const NAMESPACE = "shop";
 const RBAC = "rbac.authorization.k8s.io";
@@ -139,7 +140,9 @@ describe.skipIf(skipReason !== null)(`an API server with tenure-inject${skipReas
     const follow = async (verb: "install" | "upgrade", account: string): Promise<void> => {
       const message = String(at(parse(await admitDeployment({ group, account })), "message"));
       const command = message.split("`").find((part) => part.startsWith(`helm ${verb} `)) ?? message;
-      const filled = command.replace("<registry>", "registry.example.org").replace("charts/tenure", CHART);
+      const filled = withLocalCharts(command)
+        .replace("<registry>", "registry.example.org")
+        .replace("charts/tenure", CHART);
       server.helm(NAMESPACE, ...filled.split(" ").slice(1));
     };
     await follow("install", "default");

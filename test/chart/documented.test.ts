@@ -9,7 +9,7 @@ import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { filesOf, readTree } from "../tidy/support/tree.ts";
 import { conform } from "./support/conform.ts";
 import { needs, ROOT, runHelm } from "./support/helm.ts";
-import { recipe, singletonLease } from "./support/recipes.ts";
+import { recipe, singletonLease, withLocalCharts } from "./support/recipes.ts";
 
 const COMMAND =
   /\bhelm (?:install|upgrade(?: --install)?) (?<release>[\w-]+) charts\/(?<chart>tenure[\w-]*)(?<options>[^\n`]*)/gu;
@@ -21,11 +21,6 @@ function splitArguments(options: string): readonly string[] {
   const filled = options.replaceAll(/<[^>]*>/gu, "images.example.org");
   const words = [...filled.matchAll(/(?:'[^']*'|[^'\s])+/gu)].map(([word]) => word.replaceAll("'", ""));
   return words.filter((word) => !UPGRADE_FLAGS.has(word));
-}
-
-/** Substitutes the charts of this checkout for the published ones. */
-function withLocalCharts(page: string): string {
-  return page.replaceAll(/oci:\/\/\S+\/(charts\/[\w-]+) --version [\w.-]+/gu, "$1");
 }
 
 const commands = filesOf(readTree(), /\.md$|(?:^|\/)values-\w+\.yaml$/u).flatMap(([page, text]) =>

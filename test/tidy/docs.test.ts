@@ -2,7 +2,10 @@
 import { posix } from "node:path";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
-import { readNames } from "../../scripts/release/names.ts";
+import { namesIn } from "../../scripts/release/names.ts";
+import { literal } from "../../scripts/release/rewrite.ts";
+import { withOwner } from "../../scripts/release/set-owner.ts";
+import { VERSIONS } from "../compat/released/support/versions.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGE = /\.md$/u;
@@ -12,7 +15,7 @@ const LINK = /\]\((?<inline>[^)\s]+)(?:\s+"[^"]*")?\)|^\[[^\]]+\]:\s*(?<referenc
 
 /** Blanks code blocks and spans, whose contents are not links. Offsets are preserved. */
 function withoutCode(text: string): string {
-  return text.replaceAll(/^(?<fence>```+|~~~+)[^]*?^\k<fence>|(?<ticks>`+)[^`\n]+\k<ticks>/gmu, (code) =>
+  return text.replaceAll(/^ *(?<fence>```+|~~~+)[^]*?^ *\k<fence>|(?<ticks>`+)[^`\n]+\k<ticks>/gmu, (code) =>
     code.replaceAll(/[^\n]/gu, " "),
   );
 }
@@ -31,11 +34,7 @@ function anchorsOf(text: string): ReadonlySet<string> {
   return anchors;
 }
 
-/** The pages that registries display link to the repository with this prefix. */
-const OWN_FILES = `${readNames().url}/blob/${readNames().tag}`;
-
 function problemWithLink(tree: Tree, page: string, link: string): string | null {
-  if (link.startsWith(OWN_FILES)) return problemWithLink(tree, page, link.slice(OWN_FILES.length));
   if (/^[a-z][a-z0-9+.-]*:/iu.test(link)) return null;
   const [target = "", anchor = ""] = decodeURIComponent(link).split("#", 2);
   const path = target === "" ? page : posix.join(target.startsWith("/") ? "." : posix.dirname(page), target);
@@ -46,10 +45,12 @@ function problemWithLink(tree: Tree, page: string, link: string): string | null 
 }
 
 export function findBrokenLinks(tree: Tree): readonly Finding[] {
+  const { url, tag } = namesIn(tree.get("package.json") ?? '{ "version": "" }');
   return filesOf(tree, PAGE).flatMap(([page, text]) =>
     [...withoutCode(text).matchAll(LINK)].flatMap(({ index, groups }) => {
       const link = groups?.["inline"] ?? groups?.["reference"] ?? "";
-      const problem = problemWithLink(tree, page, link);
+      // The pages that registries display link to the repository with this prefix.
+      const problem = problemWithLink(tree, page, link.replace(`${url}/blob/${tag}`, ""));
       return problem === null ? [] : [`${at(page, text, index)}: ${link} ${problem}`];
     }),
   );
@@ -86,12 +87,15 @@ export function findUnescapedBraces(tree: Tree): readonly Finding[] {
 const VERSIONED_PAGE =
   /^README|CHANGELOG|^clients\/scenarios\/|^docs\/(?:adr\/|internals\/|operations\/upgrading|reference\/benchmarks)/u;
 
+/** A version after `/v` belongs to an address, and one on a line with `$` to a command of a `once published` block. */
+const VERSION = new RegExp(`(?<![\\d.]|/v)(?:0\\.\\d+\\.0|${VERSIONS.map(literal).join("|")})\\b(?<!^\\$ .*)`, "gmu");
+
 /** Finds versions of tenure in the manual's prose. Generated pages repeat comments from the source, and are exempt. */
 export function findVersionConditions(tree: Tree): readonly Finding[] {
   return filesOf(tree, PAGE)
     .filter(([page, text]) => !VERSIONED_PAGE.test(page) && !GENERATED.test(text))
     .flatMap(([page, text]) =>
-      [...withoutCode(text).matchAll(/(?<![\d.])0\.\d+\.0\b/gu)].map(
+      [...withoutCode(text).matchAll(VERSION)].map(
         ({ 0: version, index }) => `${at(page, text, index)}: move the condition on ${version} to the upgrade guide`,
       ),
     );
@@ -111,6 +115,12 @@ describe("documentation", () => {
 
   it("has no dead links", () => {
     expect(findBrokenLinks(tree)).toEqual([]);
+  });
+
+  it("passes the same checks once it has an owner", () => {
+    const owned = withOwner(tree, { owner: "some-org", name: "tenure" });
+    const checks = [findBrokenLinks, findMissingPaths, findPlaceholders, findVersionConditions, findMissingCommands];
+    expect(checks.flatMap((check) => check(owned))).toEqual([]);
   });
 
   it("reports dead links", () => {
@@ -158,7 +168,7 @@ describe("documentation", () => {
 
   it("leaves conditions on older versions to the upgrade guide", () => {
     expect(findVersionConditions(tree)).toEqual([]);
-    const text = "`tenure:0.7.0` listens on 127.0.0.0 from 0.6.0.";
+    const text = "`tenure:0.7.0` listens on 127.0.0.0 from 0.6.0. [a](/blob/v0.8.0/a.md)\n  ```\n  0.9.0\n  ```";
     const example = treeOf({ "docs/a.md": text, "docs/operations/upgrading.md": text });
     expect(findVersionConditions(example)).toEqual(["docs/a.md:1: move the condition on 0.6.0 to the upgrade guide"]);
   });

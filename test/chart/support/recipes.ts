@@ -3,12 +3,19 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./helm.ts";
 
+/** Substitutes the charts and values files of this checkout for the published ones. */
+export function withLocalCharts(text: string): string {
+  return text
+    .replaceAll(/oci:\/\/\S+\/(charts\/[\w-]+) --version [\w.-]+/gu, "$1")
+    .replaceAll(/(?<= -f )https:\S+\/raw\/v[^/]+\//gu, "");
+}
+
 /** Returns the code block after the comment `<!-- run: NAME -->`. */
 export function recipe(name: string, page = "docs/install/sidecar-injection.md"): string {
   const text = readFileSync(join(ROOT, page), "utf8");
   const block = new RegExp(`<!-- run: ${name} -->\n *\`\`\`\\w+\n([^]*?) *\`\`\``, "u").exec(text)?.[1];
   if (block === undefined) throw new Error(`${page} has no block named ${name}`);
-  return block;
+  return withLocalCharts(block);
 }
 
 /** Returns the lease that the reference recommends for a singleton. */
