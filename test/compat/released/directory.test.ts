@@ -47,7 +47,8 @@ it.each(releasesSince("0.5.0"))("loads a %s directory as a member with its group
   expect(identity?.name).toBe("app-0");
   expect(snapshot?.tokenBase).toBeGreaterThan(LEGACY_GROUP.tokenBase);
   expect(entries.map(({ kind }) => kind)).toContain("claim");
-  expect(hardState.largestPromiseMs).toBe(1_000);
+  // The records up to 0.10.0 were made with a lease of 1 s, and later ones with the default.
+  expect(hardState.largestPromiseMs).toBeGreaterThanOrEqual(1_000);
 });
 
 describe("a cf04f66 directory", () => {
