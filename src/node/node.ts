@@ -38,7 +38,7 @@ import { revisionInName } from "./pod-name.ts";
 import { PodState } from "./pod-state.ts";
 import { ReplicaManager } from "./replica-manager.ts";
 import type { Replica } from "./replica.ts";
-import { shutDown } from "./shutdown.ts";
+import { shutDown } from "./shutdown/departure.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
 
 /** The messages that are valid only within the group of their sender. */
@@ -158,7 +158,7 @@ export class TenureNode {
   /** Restores the state from disk, opens the peer port and starts to join. Throws storage and listen errors. */
   async start(): Promise<void> {
     for (const loading of this.features.flatMap((feature) => feature.load?.() ?? [])) await loading;
-    const unfinishedRelease = await this.replicas.resume();
+    const unfinishedEnding = await this.replicas.resume();
     this.#search.incompatiblePeers.recordLocalPredecessor(
       this.replicas.legacyGroup?.promiseMs ?? 0,
       this.options.clock.monotonic(),
@@ -166,7 +166,7 @@ export class TenureNode {
     this.peers.syncConnections(this.options.clock.monotonic());
     await this.options.transport.start(this.replicas.localPeer(), this.#handlers());
     this.replicas.current?.start();
-    this.#leaseManager.start(unfinishedRelease);
+    this.#leaseManager.start(unfinishedEnding);
     this.notifyChange();
   }
 
@@ -448,7 +448,7 @@ export class TenureNode {
 
   // Leaving
 
-  /** Shuts down gracefully; see shutdown.ts. */
+  /** Shuts down gracefully; see shutdown/policy.ts. */
   leave(drainTimeoutMs: number): Promise<void> {
     const { options, replicas, features } = this;
     this.#leaving = true;

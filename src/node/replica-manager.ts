@@ -11,11 +11,12 @@ import { logIndex, type Member, type MonotonicMs, type Now, term } from "../base
 import type { JobRecord } from "../core/job-records/table.ts";
 import { tokenBaseAfter } from "../core/lease/token.ts";
 import type { Effects } from "../core/raft/effect.ts";
-import type { GroupRecord, Release } from "../ports/group-lease.ts";
+import type { GroupRecord } from "../ports/group-lease.ts";
 import type { LegacyGroup, HardState, Identity, Snapshot, StoredState } from "../ports/storage.ts";
 import type { LocalPeer, MembershipMessage } from "../ports/transport.ts";
 import { NEW_GROUP_MS, UNKNOWN_GROUP_MS } from "./group-lease/duration.ts";
 import type { Bootstrap } from "./group-lease/manager.ts";
+import { type Ending, fromStored, toStored } from "./group-lease/release.ts";
 import type { Validity } from "./group-lease/tracker.ts";
 import { capacityLimits, type NodeOptions } from "./options.ts";
 import type { Membership } from "./peers.ts";
@@ -117,9 +118,9 @@ export class ReplicaManager {
 
   /**
    * Loads the identity and, if this pod was in a group, restores its replica. Throws `storage_*` errors. Resolves to
-   * the release that the previous process stored before it exited, if any.
+   * the release or notice that the previous process stored before it exited, if any.
    */
-  async resume(): Promise<Release | null> {
+  async resume(): Promise<Ending | null> {
     const { storage, podUid } = this.#options.node;
     const stored = await storage.load();
     this.#legacyGroup = stored.legacyGroup ?? null;
@@ -129,7 +130,7 @@ export class ReplicaManager {
     const identity = isOwn && !isInterrupted ? stored.identity : null;
     await this.#adoptIdentity(identity);
     const { snapshot } = stored;
-    if (identity === null || snapshot === null) return stored.release ?? null;
+    if (identity === null || snapshot === null) return stored.release === undefined ? null : fromStored(stored.release);
     this.#createReplica(snapshot, stored, null, null);
     const lastIndex = stored.entries.at(-1)?.index ?? snapshot.index;
     this.#options.observe({ kind: "rejoined", groupId: snapshot.groupId, term: stored.hardState.term, lastIndex });
@@ -214,11 +215,11 @@ export class ReplicaManager {
   }
 
   /** Replaces the retired member on disk. A restart begins as a new incarnation, and first completes the release. */
-  async storeRelease(release: Release): Promise<"stored" | "wiped"> {
+  async storeEnding(ending: Ending): Promise<"stored" | "wiped"> {
     const { storage } = this.#options.node;
     if (this.#isWiped) return "wiped";
     try {
-      await storage.saveIdentity(this.#newIdentity(), release);
+      await storage.saveIdentity(this.#newIdentity(), toStored(ending));
       return "stored";
     } catch (error) {
       if (!(error instanceof TenureError)) throw error;

@@ -67,9 +67,11 @@ export interface ReleaseTerms {
   readonly overhangMs: number;
 }
 
-/** States that a group will never have a holder again. That remains true, so a restart can still write it. */
-export interface Release extends ReleaseTerms, Pick<GroupRecord, "groupId" | "tokenBase"> {
-  /** If not null, the statement holds only while the Lease has this recovery ticket (R6), or after a wait (G9). */
+/** The terms on which one particular group ends. */
+export interface FinalTerms extends ReleaseTerms, Pick<GroupRecord, "groupId" | "tokenBase"> {}
+
+/** The disk format of a release or a notice, which src/node/group-lease/release.ts reads and writes. */
+export interface StoredRelease extends FinalTerms {
   readonly ticket: string | null;
 }
 

@@ -7,7 +7,7 @@
 import type { MemberId } from "../base/types.ts";
 import type { Append, HardState } from "../core/raft/effect.ts";
 import type { CoreSnapshot, Entry } from "../core/raft/entry.ts";
-import type { Release } from "./group-lease.ts";
+import type { StoredRelease } from "./group-lease.ts";
 
 export type { Append, HardState } from "../core/raft/effect.ts";
 
@@ -38,7 +38,7 @@ export interface StoredState {
   readonly legacyGroup?: LegacyGroup;
   readonly identity: Identity | null;
   /** The release of the previous incarnation's group, which may not have reached the Lease. Gone after a snapshot. */
-  readonly release?: Release;
+  readonly release?: StoredRelease;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;
   /** Contiguous, and starting directly after the snapshot. May be empty. */
@@ -52,7 +52,7 @@ export interface Storage {
    */
   load(): Promise<StoredState>;
   /** Starts a new incarnation, and atomically erases all state of the previous one. */
-  saveIdentity(identity: Identity, release?: Release): Promise<void>;
+  saveIdentity(identity: Identity, release?: StoredRelease): Promise<void>;
   /** Replaces the snapshot atomically, and drops log entries up to its index. */
   saveSnapshot(snapshot: Snapshot): Promise<void>;
   append(batch: Append): Promise<void>;

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../src/base/assert.ts";
 import { messageOf, TenureError } from "../../src/base/errors.ts";
-import type { Release } from "../../src/ports/group-lease.ts";
+import type { StoredRelease } from "../../src/ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../../src/ports/storage.ts";
 import { EMPTY_STATE, stateAfter, type StorageCall } from "./storage-model.ts";
 
@@ -89,7 +89,7 @@ class MemoryStorage implements Storage {
     return structuredClone(state);
   }
 
-  async saveIdentity(identity: Identity, release?: Release): Promise<void> {
+  async saveIdentity(identity: Identity, release?: StoredRelease): Promise<void> {
     assert(this.#cells.read().identity?.id !== identity.id, "an incarnation starts only once");
     return this.#write({ kind: "saveIdentity", identity, ...(release !== undefined && { release }) });
   }

@@ -3,12 +3,12 @@
  * code with src/adapters/storage, so that the two cannot share a bug.
  */
 import { term } from "../../src/base/types.ts";
-import type { Release } from "../../src/ports/group-lease.ts";
+import type { StoredRelease } from "../../src/ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StoredState } from "../../src/ports/storage.ts";
 import type { Entry } from "../../src/core/raft/entry.ts";
 
 export type StorageCall =
-  | { readonly kind: "saveIdentity"; readonly identity: Identity; readonly release?: Release }
+  | { readonly kind: "saveIdentity"; readonly identity: Identity; readonly release?: StoredRelease }
   | { readonly kind: "saveSnapshot"; readonly snapshot: Snapshot }
   | { readonly kind: "append"; readonly batch: Append }
   | { readonly kind: "wipe" };

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { fencingToken, logIndex, memberId, term } from "../../src/base/types.ts";
 import type { TenureHistory } from "../../src/core/lease/register.ts";
-import type { Release } from "../../src/ports/group-lease.ts";
+import type { StoredRelease } from "../../src/ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../../src/ports/storage.ts";
 import type { Entry, Member } from "../../src/core/raft/entry.ts";
 import { EMPTY_STATE, stateAfter, statesOf, type StorageCall } from "./storage-model.ts";
@@ -100,7 +100,7 @@ export const JOINED: readonly StorageCall[] = [
   { kind: "saveSnapshot", snapshot: snapshotAt(40, 7) },
 ];
 
-export const RELEASE: Release = {
+export const RELEASE: StoredRelease = {
   groupId: snapshotAt(0, 0).groupId,
   tokenBase: snapshotAt(0, 0).tokenBase,
   ticket: "a ticket",

@@ -50,7 +50,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["default-lock"],
   ["replica.ts"],
   ["replica-manager.ts", "leader-wait.ts"],
-  ["shutdown.ts"],
+  ["shutdown"],
   ["node.ts"],
   ["services"],
 ];

@@ -14,7 +14,7 @@
 import { assert, present } from "../../base/assert.ts";
 import { messageOf } from "../../base/errors.ts";
 import { WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR } from "../../base/limits.ts";
-import type { Release } from "../../ports/group-lease.ts";
+import type { StoredRelease } from "../../ports/group-lease.ts";
 import type { Append, Identity, Snapshot, Storage, StorageObserver, StoredState } from "../../ports/storage.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { migrateFromV1 } from "./migrate-v1.ts";
@@ -94,7 +94,7 @@ export class DiskStorage implements Storage {
     });
   }
 
-  async saveIdentity(identity: Identity, release?: Release): Promise<void> {
+  async saveIdentity(identity: Identity, release?: StoredRelease): Promise<void> {
     return this.#runExclusive(async () => {
       assert(this.#isLoaded, "storage must be loaded before it is written");
       assert(identity.id !== this.#log?.start.identity.id, "an incarnation must not start twice");

@@ -4,14 +4,14 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Term } from "../../base/types.ts";
-import type { Release } from "../../ports/group-lease.ts";
+import type { StoredRelease } from "../../ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, StoredState } from "../../ports/storage.ts";
 import type { Entry } from "../../core/raft/entry.ts";
 
 /** The first record of the WAL. A log without a snapshot cannot have entries. */
 export interface LogStart {
   readonly identity: Identity;
-  readonly release?: Release;
+  readonly release?: StoredRelease;
   readonly snapshot: Snapshot | null;
   readonly hardState: HardState;
 }

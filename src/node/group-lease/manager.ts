@@ -17,7 +17,6 @@ import {
   type VersionedGroupRecord,
   type GroupRecord,
   GUARD_GROUP_ID,
-  type Release,
 } from "../../ports/group-lease.ts";
 import type { TicketPlan } from "../../core/raft/ticket-state.ts";
 import { Debouncer, RunningTimeout, Sleeper } from "../timers.ts";
@@ -32,7 +31,7 @@ import {
   planBootstrap,
   type PolicyInput,
 } from "./policy.ts";
-import { noticeOver, releaseOver, restartWaitMs } from "./release.ts";
+import { type Ending, type Notice, noticeOver, type Release, releaseOver, restartWaitMs } from "./release.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
 
 /** The delay of `wakeDebounced`, which lets a takeover finish before the Lease is written. */
@@ -112,6 +111,7 @@ export class GroupLeaseManager {
   /** Drawn again after each successful request. */
   #random: number;
   #isStopped = false;
+  #isGivingNotice = false;
   #isReleasing = false;
   #running: Promise<void> = Promise.resolve();
 
@@ -182,9 +182,9 @@ export class GroupLeaseManager {
     return this.#tracker.validityOf(groupId);
   }
 
-  /** @param unfinishedRelease A release that this pod may have failed to write before it restarted. */
-  start(unfinishedRelease: Release | null = null): void {
-    this.#running = this.#run(unfinishedRelease).catch((error: unknown) => this.#options.fail(error));
+  /** @param unfinished The ending of a group that this pod may have failed to release before it restarted. */
+  start(unfinished: Ending | null = null): void {
+    this.#running = this.#run(unfinished).catch((error: unknown) => this.#options.fail(error));
   }
 
   /** Re-evaluates the policy, because its input may have changed. */
@@ -207,18 +207,20 @@ export class GroupLeaseManager {
   /** Stops the loop. Only the result of a bootstrap is awaited, because its group would otherwise have no member. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#isGivingNotice = false;
     this.wake();
     if (this.#attempt === null) this.#requests.cancel();
     await this.#requests.withTimeout(SHUTDOWN_TIMEOUT_MS, () => this.#running);
   }
 
   /** Shortens the Lease of a closed group (G9), in the background until the next `stop`. The loop must have stopped. */
-  giveNotice(release: Release, durationMs: number): void {
-    this.#isStopped = false;
+  giveNotice(notice: Notice, durationMs: number): void {
+    this.#isGivingNotice = true;
     // The backoff from an earlier outage could outlast the pod.
     this.#retryMs = MIN_RETRY_MS;
-    const notice = (record: GroupRecord): GroupRecord | null => noticeOver(record, release, durationMs);
-    this.#running = this.#endGroup(notice, () => this.#isStopped).catch((error: unknown) => this.#options.fail(error));
+    const shortened = (record: GroupRecord): GroupRecord | null => noticeOver(record, notice, durationMs);
+    const written = this.#endGroup(shortened, () => !this.#isGivingNotice);
+    this.#running = written.catch((error: unknown) => this.#options.fail(error));
   }
 
   /**
@@ -281,7 +283,7 @@ export class GroupLeaseManager {
     }
   }
 
-  async #run(unfinished: Release | null): Promise<void> {
+  async #run(unfinished: Ending | null): Promise<void> {
     if (unfinished !== null) {
       const released = (record: GroupRecord): GroupRecord | null => releaseOver(record, unfinished);
       const writeAtMs = this.#options.clock.monotonic() + restartWaitMs(unfinished);

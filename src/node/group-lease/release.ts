@@ -4,19 +4,44 @@
  */
 import { namedLockTtlMs, usableLeaseMs } from "../../core/lease/timing.ts";
 import {
+  type FinalTerms,
   type GroupRecord,
   GUARD_GROUP_ID,
   NOTICE_GROUP_ID,
-  type Release,
   type ReleaseTerms,
+  type StoredRelease,
 } from "../../ports/group-lease.ts";
 import { hasPublishedTicket } from "./policy.ts";
 
+/** States that a group will never have a holder again. That remains true, so a restart can still write it. */
+export interface Release extends FinalTerms {
+  readonly kind: "release";
+  /** If not null, the statement holds only while the Lease has this recovery ticket (R6). */
+  readonly ticket: string | null;
+}
+
+/** States that a group is closed. A restart may release the group once the earlier process's deadlines have passed. */
+export interface Notice extends FinalTerms {
+  readonly kind: "notice";
+}
+
+export type Ending = Release | Notice;
+
 /**
- * Marks a stored release that becomes true only one lease duration after a restart. Version 0.9.0 takes it for a
- * recovery ticket that the Lease does not have, and so does not write that release too early.
+ * Marks a notice on the disk. Version 0.9.0 takes it for a recovery ticket that the Lease does not have, and so does not
+ * release the group too early.
  */
 const NOTICE_TICKET = "notice";
+
+export function toStored(ending: Ending): StoredRelease {
+  const { groupId, tokenBase, inheritance, leaseDurationMs, overhangMs } = ending;
+  const ticket = ending.kind === "notice" ? NOTICE_TICKET : ending.ticket;
+  return { groupId, tokenBase, ticket, inheritance, leaseDurationMs, overhangMs };
+}
+
+export function fromStored({ ticket, ...terms }: StoredRelease): Ending {
+  return ticket === NOTICE_TICKET ? { kind: "notice", ...terms } : { kind: "release", ticket, ...terms };
+}
 
 export function releaseOf(
   record: GroupRecord,
@@ -31,25 +56,22 @@ export function releaseOf(
 }
 
 /** Returns the record that releases the group, or null if `record` needs or allows no release. */
-export function releaseOver(record: GroupRecord, release: Release): GroupRecord | null {
-  const { groupId, tokenBase, ticket } = release;
+export function releaseOver(record: GroupRecord, ending: Ending): GroupRecord | null {
+  const { groupId, tokenBase } = ending;
+  const ticket = ending.kind === "release" ? ending.ticket : null;
   if (record.isReleased) return null;
-  if (record.groupId === NOTICE_GROUP_ID && record.tokenBase === tokenBase + 1 && !needsTicket(release))
+  if (record.groupId === NOTICE_GROUP_ID && record.tokenBase === tokenBase + 1 && ticket === null)
     // The token base must not fall, because waiting pods remember the record with the highest.
-    return { ...releaseOf({ ...record, groupId }, release), tokenBase: record.tokenBase };
-  const isAllowed = ticket === null || !needsTicket(release) || hasPublishedTicket({ groupId, ticket }, record);
-  return isAllowed && record.groupId === groupId ? releaseOf(record, release) : null;
-}
-
-function needsTicket({ ticket }: Release): boolean {
-  return ticket !== null && ticket !== NOTICE_TICKET;
+    return { ...releaseOf({ ...record, groupId }, ending), tokenBase: record.tokenBase };
+  const isAllowed = ticket === null || hasPublishedTicket({ groupId, ticket }, record);
+  return isAllowed && record.groupId === groupId ? releaseOf(record, ending) : null;
 }
 
 /** Returns the notice of the group, or null if `record` no longer names that group. */
-export function noticeOver(record: GroupRecord, release: Release, durationMs: number): GroupRecord | null {
-  if (record.isReleased || record.groupId !== release.groupId) return null;
+export function noticeOver(record: GroupRecord, notice: Notice, durationMs: number): GroupRecord | null {
+  if (record.isReleased || record.groupId !== notice.groupId) return null;
   const { tickets: _, ...withoutTickets } = record;
-  const { jobs } = release.inheritance;
+  const { jobs } = notice.inheritance;
   const ended = { groupId: NOTICE_GROUP_ID, tokenBase: record.tokenBase + 1, leader: null, holder: null, pair: null };
   return { ...withoutTickets, ...ended, ...(jobs !== undefined && { jobs }), durationMs };
 }
@@ -59,16 +81,16 @@ export function noticeDurationMs(longestLeaseMs: number, drainTimeoutMs: number,
   return wholeSecondsMs(Math.max(namedLockTtlMs(longestLeaseMs), drainTimeoutMs / usableLeaseMs(1, clockDrift)));
 }
 
-/** The release that is stored with a notice. Its group can still grant named locks under its longest lease. */
-export function asNotice(release: Release, longestMs: number): Release {
-  const inheritance = { ...release.inheritance, longestLeaseMs: Math.ceil(longestMs) };
-  const overhangMs = Math.max(release.overhangMs, namedLockTtlMs(longestMs - release.leaseDurationMs));
-  return { ...release, ticket: NOTICE_TICKET, inheritance, overhangMs };
+/** A closed group can still grant named locks under its longest lease, so the terms of its notice cover that. */
+export function noticeOf(terms: FinalTerms, longestMs: number): Notice {
+  const inheritance = { ...terms.inheritance, longestLeaseMs: Math.ceil(longestMs) };
+  const overhangMs = Math.max(terms.overhangMs, namedLockTtlMs(longestMs - terms.leaseDurationMs));
+  return { ...terms, kind: "notice", inheritance, overhangMs };
 }
 
-/** For how long a restarted pod's application may still act on a deadline from the process that stored the release. */
-export function restartWaitMs({ ticket, inheritance }: Release): number {
-  return ticket === NOTICE_TICKET ? (inheritance.longestLeaseMs ?? 0) : 0;
+/** For how long a restarted pod's application may still act on a deadline from the process that stored the ending. */
+export function restartWaitMs({ kind, inheritance }: Ending): number {
+  return kind === "notice" ? (inheritance.longestLeaseMs ?? 0) : 0;
 }
 
 function wholeSecondsMs(durationMs: number): number {

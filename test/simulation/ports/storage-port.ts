@@ -9,7 +9,7 @@
 import { assert } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { type LogIndex, logIndex, type Term, term } from "../../../src/base/types.ts";
-import type { Release } from "../../../src/ports/group-lease.ts";
+import type { StoredRelease } from "../../../src/ports/group-lease.ts";
 import type { Append, HardState, Identity, Snapshot, Storage, StoredState } from "../../../src/ports/storage.ts";
 import type { Entry } from "../../../src/core/raft/entry.ts";
 import type { NodeProcess } from "../node-process.ts";
@@ -26,7 +26,7 @@ const REWRITE_SYNCS = 2;
 /** The durable state, which is all that survives a restart. */
 export class Disk {
   identity: Identity | null = null;
-  release: Release | undefined;
+  release: StoredRelease | undefined;
   snapshot: Snapshot | null = null;
   hardState: HardState = NO_STATE;
   /** Contiguous, from the snapshot's index + 1 on. */
@@ -111,7 +111,7 @@ export class SimulatedStorage implements Storage {
     return { identity, ...(release !== undefined && { release }), snapshot, hardState, entries: [...entries] };
   }
 
-  saveIdentity(identity: Identity, release?: Release): Promise<void> {
+  saveIdentity(identity: Identity, release?: StoredRelease): Promise<void> {
     return this.#write(() => {
       if (this.#disk.identity !== null) this.#disk = this.#sidecar.machine.wipe();
       this.#disk.identity = identity;

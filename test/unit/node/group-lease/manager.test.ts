@@ -74,6 +74,7 @@ it("does not count a write that leaves the version unchanged as a renewal (G2)",
 it("releases its group even if it has not read the Lease yet", async () => {
   const store = new MemoryGroupLease((_delayMs, action) => void setImmediate(action));
   await managerFor(store).release({
+    kind: "release",
     ...GROUP,
     ticket: null,
     inheritance: { longestLeaseMs: 2_000 },

@@ -1,0 +1,50 @@
+/** Collects the facts about the application, the group and the Lease from which policy.ts chooses a step. */
+import type { Now } from "../../base/types.ts";
+import { allMembers } from "../../core/raft/entry.ts";
+import type { GroupLeaseManager } from "../group-lease/manager.ts";
+import { hasPublishedTicket } from "../group-lease/policy.ts";
+import type { Replica } from "../replica.ts";
+import type { ApplicationFacts, GroupFacts, LeaseFacts } from "./policy.ts";
+
+export function applicationFacts({ lock }: Replica, usesNamedLocks: boolean, now: Now): ApplicationFacts {
+  return { usesNamedLocks, isDraining: lock.drainer.isWaiting, hasDeadline: lock.outstandingDeadline(now) !== null };
+}
+
+export function groupFacts(replica: Replica, name: string, drainTimeoutMs: number, now: Now): GroupFacts {
+  const { core, lock, hasLeft } = replica;
+  const { role, peers, revoked } = core.view(now);
+  return {
+    hasLeft,
+    role: role === "leader" ? "leader" : lock.isLeaderless(now) ? "leaderless" : "follower",
+    leaderlessMs: lock.leaderlessMs(now),
+    isVoter: core.configuration.voters.some((voter) => voter.name === name),
+    isSoleVoter: core.isSoleVoter,
+    isClosed: core.isClosed,
+    size: core.members.length,
+    committedSize: allMembers(core.committedConfiguration).length,
+    isWaitOver: core.isWaitOver(now),
+    canHandOver: !revoked && core.transferTarget(null, now) !== null,
+    drainMs: Math.max(drainTimeoutMs, ...peers.map(({ drainMs = 0 }) => drainMs)),
+    peers: peers.map(({ leaving, lastContactAt }) => ({
+      isLeaving: leaving,
+      silentMs: now.monotonicMs - (lastContactAt ?? -Infinity),
+    })),
+  };
+}
+
+export function leaseFacts(replica: Replica, groupLease: GroupLeaseManager, now: Now): LeaseFacts {
+  const nowMs = now.monotonicMs;
+  const { observed, isTicketInUse } = groupLease;
+  const { id: ticket, pledgeEnd, recoveryAt } = replica.core.ticket;
+  const isPublished = hasPublishedTicket({ groupId: replica.groupId, ticket }, observed?.object?.record ?? null);
+  const isUsable = !isTicketInUse && nowMs >= Math.max(pledgeEnd, recoveryAt);
+  return {
+    hasGroupEnded: groupLease.hasGroupEnded(now),
+    leftMs: replica.groupLeaseLeftMs(now) ?? 0,
+    sinceResponseMs: nowMs - (observed?.lastResponseAt ?? -Infinity),
+    hasError: groupLease.lastError !== null,
+    failingMs: groupLease.failingMs(now),
+    ticket: isPublished ? (isUsable ? "usable" : "pending") : "none",
+    isPledged: nowMs < pledgeEnd,
+  };
+}
