@@ -62,8 +62,6 @@ export class TenureNode {
   #reportedExpiry: HolderMs | null = null;
   #failed = false;
   #leaving = false;
-  /** The replica that was removed from its group during the shutdown. */
-  #removedReplica: Replica | null = null;
   #hasBeenMember = false;
 
   constructor(options: NodeOptions) {
@@ -460,7 +458,7 @@ export class TenureNode {
   #onRemoved(): void {
     if (this.replicas.isInTransition) return;
     if (this.#leaving) {
-      this.#removedReplica = this.replicas.current;
+      if (this.replicas.current !== null) this.replicas.current.isRemoved = true;
       return;
     }
     this.observe({ kind: "removed" });
@@ -485,7 +483,7 @@ export class TenureNode {
     this.options.groupLease.close();
     for (const saving of this.features.flatMap((feature) => feature.flush?.() ?? [])) await saving;
     // Otherwise this pod would take itself for a member after a restart, and `recover` would count it as a survivor.
-    if (this.replica !== null && this.replica === this.#removedReplica) await this.options.storage.wipe();
+    if (this.replica?.isRemoved === true) await this.options.storage.wipe();
     await this.options.storage.close();
   }
 

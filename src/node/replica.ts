@@ -93,6 +93,8 @@ export class Replica {
   readonly recoveryTiming: RecoveryTiming;
   /** Woken after each batch of the core. Only the shutdown sleeps on it. */
   readonly changes: Sleeper;
+  /** Set when the log or a peer shows that this member has been removed during its shutdown. */
+  isRemoved = false;
   readonly #options: ReplicaOptions;
   readonly #limits: CapacityLimits;
   readonly #clock: Clock;
@@ -114,7 +116,6 @@ export class Replica {
   /** The features that have entered the group. */
   #features: readonly Hooks[] = [];
   #isStopped = false;
-  #isRemoved = false;
 
   constructor(options: ReplicaOptions) {
     const { node, pod, snapshot, changed, fail } = options;
@@ -127,7 +128,7 @@ export class Replica {
     this.#clock = clock;
     this.#transport = transport;
     this.#unsent = new UnsentMessages(transport, clock, timing.heartbeatIntervalMs);
-    this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration, node.locksOnly);
+    this.#groupLeaseDuration = new GroupLeaseDuration(node.groupLeaseDurationMs, configuration);
     this.recoveryTiming = recoveryTimingOf(node);
     const { pledgeMs } = this.recoveryTiming;
     const initialPolicy = { pledgeMs, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
@@ -269,7 +270,6 @@ export class Replica {
     const { observe, changed, afterBatch: after } = this.#options;
     for (const { events } of batch) {
       for (const event of events) {
-        if (event.kind === "removed") this.#isRemoved = true;
         const translated = toNodeEvent(event, this.core, (token) => this.lock.wasPreempted(token));
         if (translated?.kind === "lapsed") this.#holderWatch.recordLapse(translated.token);
         if (translated?.kind === "holding" && this.#holderWatch.last?.token === this.lock.slowPollerToken)
@@ -469,7 +469,7 @@ export class Replica {
 
   /** Whether this member has been removed from its group, or has stopped. */
   get hasLeft(): boolean {
-    return this.#isRemoved || this.#isStopped;
+    return this.isRemoved || this.#isStopped;
   }
 
   /**

@@ -202,6 +202,7 @@ describe("a closed group", () => {
     await world.run(15_000, 1_000);
     world.setApiTiming(1, UNREACHABLE);
     world.isolate(1);
+    world.env.listeners[0]?.timeOut(1);
     await world.run(100);
     evict(world, 0, DRAIN_MS, 90_000);
     await world.until("the group has given notice", () => hasNotice(world), 1_200);

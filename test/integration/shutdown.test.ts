@@ -254,3 +254,16 @@ describe("simultaneous SIGTERM", () => {
     await world.until("all pods have exited", () => running.size === 0, 1.5 * D);
   });
 });
+
+it("a stopping voter exits when a peer reports the removal that it has missed", async () => {
+  const world = await NodeWorld.formed(3, { hasGracePeriod: true });
+  await world.run(D);
+  const stopping = world.follower();
+  for (const other of world.ordinals()) if (other !== stopping) world.cutOneWay(other, stopping);
+  const running = terminate(world, [stopping]);
+  await world.until("the leader has removed the pod", () => world.members().length === 2);
+  await world.run(5 * D);
+  expect([...running]).toEqual([stopping]);
+  world.heal();
+  await world.until("the pod has exited", () => running.size === 0, 5 * D);
+});

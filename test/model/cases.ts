@@ -102,6 +102,7 @@ const RULES: readonly Case[] = [
   ),
   sampled(notice("it outlasts every deadline", "holds", "T=40 LONGEST=10 DRAIN=15")),
   notice("without a drain", "holds", "DRAIN=0"),
+  notice("a group lease that is shorter than a lock", "holds", "T=4 LONGEST=6"),
   drain("L11, an early handover", "holds", "EARLY_HANDOVER"),
   long(stretch("L11, voters change after an early handover", "holds", "EARLY_HANDOVER")),
   sampled(drain("an extension delays every successor", "holds", "LEASE=6 TIMEOUT=20")),
@@ -122,6 +123,7 @@ const RULES: readonly Case[] = [
 
 const DRAIN_MUTANTS: readonly Case[] = [
   notice("it is shorter than a lock", "refuted", "MUTANT_TOO_SHORT"),
+  notice("it is shorter than a short group lease", "refuted", "T=4 LONGEST=6 MUTANT_SHORTER_THAN_BOTH"),
   notice("the closed group keeps its expiry", "refuted", "MUTANT_KEEPS_EXPIRY"),
   notice("the closed group adopts a later expiry", "refuted", "MUTANT_CLOSED_EXTENDS"),
   notice("the closed group promotes a member", "refuted", "MUTANT_CLOSED_ADMITS"),

@@ -33,6 +33,12 @@
 #else
 #define NOTICE MAX(LONGEST, DRAIN)
 #endif
+/* A notice never lengthens the Lease. */
+#ifdef MUTANT_SHORTER_THAN_BOTH
+#define WRITTEN MIN(NOTICE, T - 1)
+#else
+#define WRITTEN MIN(NOTICE, T)
+#endif
 
 mtype = { group, notice, released, replaced };
 /* The Lease, and the replacement's remaining wait. */
@@ -93,7 +99,7 @@ proctype Group() {
       closed = true }
   :: d_step { leader == 0 && closed && onDisk -> printf("0 stores its notice\n"); onDisk = false; stored = true }
   :: d_step { leader == 0 && closed && IS_ERASED && lease == group -> printf("0 sends its notice\n"); noticing = true }
-  :: d_step { noticing && lease == group -> printf("the notice is written\n"); lease = notice; wait = NOTICE }
+  :: d_step { noticing && lease == group -> printf("the notice is written\n"); lease = notice; wait = WRITTEN }
   /* G7 */
   :: d_step {
       leader == 0 && closed && !onDisk && deadline[0] == 0 ->

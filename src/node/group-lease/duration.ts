@@ -30,9 +30,10 @@ export class GroupLeaseDuration {
   #pending: { readonly ms: number; readonly since: MonotonicMs } | null = null;
 
   /** @param fixedMs The configured duration, or null to choose one by the size of the group. */
-  constructor(fixedMs: number | null, configuration: Configuration, hasLocksOnly = false) {
+  constructor(fixedMs: number | null, configuration: Configuration) {
     this.#fixedMs = fixedMs;
-    this.#currentMs = durationOf(configuration, hasLocksOnly);
+    // A pod that joins one voter is a learner for a moment, which is not yet a stable size.
+    this.#currentMs = Math.max(SMALL_GROUP_MS, durationOf(configuration, false));
   }
 
   /** Returns the current duration. Call this regularly, because it also tracks how long the size has been stable. */

@@ -68,10 +68,12 @@ export function releaseOver(record: GroupRecord, ending: Ending): GroupRecord | 
 }
 
 /** Returns the notice of the group, or null if `record` no longer names that group. */
-export function noticeOver(record: GroupRecord, notice: Notice, durationMs: number): GroupRecord | null {
+export function noticeOver(record: GroupRecord, notice: Notice, wantedMs: number): GroupRecord | null {
   if (record.isReleased || record.groupId !== notice.groupId) return null;
   const { tickets: _, ...withoutTickets } = record;
   const { jobs } = notice.inheritance;
+  // No lock outlasts the group lease either, which can be the shorter of the two after stalls.
+  const durationMs = Math.min(wantedMs, record.durationMs);
   const ended = { groupId: NOTICE_GROUP_ID, tokenBase: record.tokenBase + 1, leader: null, holder: null, pair: null };
   return { ...withoutTickets, ...ended, ...(jobs !== undefined && { jobs }), durationMs };
 }

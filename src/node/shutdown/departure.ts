@@ -106,7 +106,7 @@ class Departure {
       hasTimedOut: this.#timeout.hasExpired,
       hasGracePeriod: node.hasGracePeriod === true,
       application: applicationFacts(this.#replica, usesNamedLocks, now),
-      group: groupFacts(this.#replica, node.name, drainTimeoutMs, now),
+      group: groupFacts(this.#replica, node, drainTimeoutMs, now),
       lease: leaseFacts(this.#replica, groupLease, now),
     };
   }

@@ -70,6 +70,7 @@ export interface GroupFacts {
 
 export interface PeerFacts {
   readonly isLeaving: boolean;
+  readonly isConnected: boolean;
   /** The time since the member's last reply, or Infinity if it has sent none. */
   readonly silentMs: number;
 }
@@ -142,9 +143,15 @@ function hasSuccessor({ canHandOver, isClosed, peers }: GroupFacts): boolean {
 /** Whether this pod is the only voter of an open group, and no learner will succeed it. */
 function isLastVoter({ group, sinceSignalMs }: ShutdownFacts): boolean {
   if (group.isClosed || !group.isSoleVoter || (group.role !== "leader" && group.size > 1)) return false;
-  // A learner may have been killed, for example while it drained under the previous leader.
-  const isLate = sinceSignalMs >= SHUTDOWN_REPLY_TIMEOUT_MS;
-  return group.peers.every(({ isLeaving, silentMs }) => isLeaving || (isLate && silentMs > sinceSignalMs));
+  return group.peers.every((peer) => peer.isLeaving || hasExited(peer, sinceSignalMs));
+}
+
+/**
+ * A learner may have been killed, for example while it drained under the previous leader. One that is only paused keeps
+ * its connection. Closing cannot be undone, so the group stays open for that learner until the leader removes it.
+ */
+function hasExited({ isConnected, silentMs }: PeerFacts, sinceSignalMs: number): boolean {
+  return !isConnected && sinceSignalMs >= SHUTDOWN_REPLY_TIMEOUT_MS && silentMs > sinceSignalMs;
 }
 
 /**

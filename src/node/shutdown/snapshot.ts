@@ -3,6 +3,7 @@ import type { Now } from "../../base/types.ts";
 import { allMembers } from "../../core/raft/entry.ts";
 import type { GroupLeaseManager } from "../group-lease/manager.ts";
 import { hasPublishedTicket } from "../group-lease/policy.ts";
+import type { NodeOptions } from "../options.ts";
 import type { Replica } from "../replica.ts";
 import type { ApplicationFacts, GroupFacts, LeaseFacts } from "./policy.ts";
 
@@ -10,14 +11,14 @@ export function applicationFacts({ lock }: Replica, usesNamedLocks: boolean, now
   return { usesNamedLocks, isDraining: lock.drainer.isWaiting, hasDeadline: lock.outstandingDeadline(now) !== null };
 }
 
-export function groupFacts(replica: Replica, name: string, drainTimeoutMs: number, now: Now): GroupFacts {
+export function groupFacts(replica: Replica, node: NodeOptions, drainTimeoutMs: number, now: Now): GroupFacts {
   const { core, lock, hasLeft } = replica;
   const { role, peers, revoked } = core.view(now);
   return {
     hasLeft,
     role: role === "leader" ? "leader" : lock.isLeaderless(now) ? "leaderless" : "follower",
     leaderlessMs: lock.leaderlessMs(now),
-    isVoter: core.configuration.voters.some((voter) => voter.name === name),
+    isVoter: core.configuration.voters.some((voter) => voter.name === node.name),
     isSoleVoter: core.isSoleVoter,
     isClosed: core.isClosed,
     size: core.members.length,
@@ -25,8 +26,9 @@ export function groupFacts(replica: Replica, name: string, drainTimeoutMs: numbe
     isWaitOver: core.isWaitOver(now),
     canHandOver: !revoked && core.transferTarget(null, now) !== null,
     drainMs: Math.max(drainTimeoutMs, ...peers.map(({ drainMs = 0 }) => drainMs)),
-    peers: peers.map(({ leaving, lastContactAt }) => ({
+    peers: peers.map(({ member, leaving, lastContactAt }) => ({
       isLeaving: leaving,
+      isConnected: node.transport.connectedId(member.name) === member.id,
       silentMs: now.monotonicMs - (lastContactAt ?? -Infinity),
     })),
   };

@@ -53,6 +53,11 @@ export class GroupChecks {
     this.#last = record;
     this.#count(before, record);
     this.#checkWait(record);
+    check(
+      record.groupId !== NOTICE_GROUP_ID || record.durationMs <= (before?.durationMs ?? Infinity),
+      "shutdown",
+      () => `a notice of ${record.durationMs} ms is worse than a crash, which leaves ${before?.durationMs} ms`,
+    );
     // A guarded release and a notice have another group ID, but start no group (N13, G9).
     if (record.groupId === before?.groupId || record.isReleased || record.groupId === NOTICE_GROUP_ID) return;
     if (before !== null) this.#tokenTimeMs = Math.max(this.#tokenTimeMs, this.#context.scheduler.nowMs) + HEADROOM_MS;

@@ -35,9 +35,11 @@ const BASE = {
   isPledged: false,
 } as const satisfies Required<Changes>;
 
-const STAYING: PeerFacts = { isLeaving: false, silentMs: 100 };
+const STAYING: PeerFacts = { isLeaving: false, isConnected: true, silentMs: 100 };
 const LEAVING: PeerFacts = { ...STAYING, isLeaving: true };
-const NEVER_REPLIED: PeerFacts = { ...STAYING, silentMs: Infinity };
+const NEVER_REPLIED: PeerFacts = { ...STAYING, isConnected: false, silentMs: Infinity };
+const PAUSED: PeerFacts = { ...STAYING, silentMs: 1_500 };
+const RECONNECTING: PeerFacts = { ...STAYING, isConnected: false };
 
 const LEADER: Changes = { role: "leader", canHandOver: true, peers: [STAYING, STAYING] };
 const ALONE: Changes = { role: "leader", isSoleVoter: true, size: 1, committedSize: 1 };
@@ -88,6 +90,12 @@ const TABLES: Record<string, readonly Row[]> = {
     ["has a learner that leaves", { ...WITH_LEARNER, peers: [LEAVING] }, NOTICE],
     ["has a learner that may yet reply", { ...WITH_LEARNER, peers: [NEVER_REPLIED] }, FOR_APPLICATION],
     ["has a learner that is gone", { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [NEVER_REPLIED] }, NOTICE],
+    ["has a learner that is paused", { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [PAUSED] }, FOR_APPLICATION],
+    [
+      "has a learner that reconnects",
+      { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [RECONNECTING] },
+      FOR_APPLICATION,
+    ],
     ["has no drain and a failing API server", { ...WORKING, hasError: true }, NOTICE],
     ["drains", { ...WORKING, drainMs: 10_000 }, { kind: "giveNotice", drainMs: 10_000 }],
     ["drains outside Kubernetes", { ...WORKING, drainMs: 10_000, hasGracePeriod: false }, FOR_APPLICATION],
