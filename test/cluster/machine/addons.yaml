@@ -30,6 +30,7 @@ data:
       kubernetes cluster.local in-addr.arpa ip6.arpa {
         ttl 30
       }
+      cache 30
       reload
       loadbalance
     }
