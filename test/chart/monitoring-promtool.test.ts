@@ -109,6 +109,27 @@ describe("promtool test rules", () => {
   });
 });
 
+describe("the dashboard's leader panel", () => {
+  // The panel shows the name of a series, so Grafana leaves it blank if there is none.
+  it("names the leader, or the lack of one", (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const expr = fillIn(queriesOf(readDashboard()).find(({ where }) => where === "Leader")?.expr ?? "");
+    const test = {
+      interval: "1m",
+      input_series: Object.entries({ a: "1 0", b: "0 0" }).map(([pod, values]) => ({
+        series: `tenure_is_leader{namespace="default",group="app",pod="${pod}"}`,
+        values,
+      })),
+      promql_expr_test: [
+        { expr, eval_time: "0m", exp_samples: [{ labels: '{pod="a"}', value: 1 }] },
+        { expr, eval_time: "1m", exp_samples: [{ labels: '{pod="no leader"}', value: 0 }] },
+      ],
+    };
+    const { status, output } = checkRules({ tests: [test] }, "test");
+    expect(status, output).toBe(0);
+  });
+});
+
 describe("the dashboard's clock panel", () => {
   it("shows a slow clock, but neither a late scrape of a new pod nor a deleted pod", (context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);

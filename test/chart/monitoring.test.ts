@@ -187,6 +187,28 @@ describe("the dashboard", () => {
     expect(dashboard.templating.list.map(({ name }) => name)).toEqual(["datasource", "namespace", "group"]);
   });
 
+  it("gives each state of a timeline its own label and color", () => {
+    const timelines = dashboard.panels.filter(({ type }) => type === "state-timeline");
+    expect(timelines).not.toEqual([]);
+    for (const { title, fieldConfig } of timelines) {
+      // In the mode "thresholds", Grafana replaces each value with its step, and ignores the mappings.
+      expect(fieldConfig?.defaults.color?.mode, title).toBe("fixed");
+      const states = fieldConfig?.defaults.mappings?.flatMap(({ options }) => Object.values(options)) ?? [];
+      expect(states, title).not.toEqual([]);
+      for (const key of ["text", "color"] as const)
+        expect(new Set(states.map((state) => state[key])).size, title).toBe(states.length);
+      // Grafana replaces the opacity of any color but #rrggbbaa, so that "transparent" becomes black.
+      for (const { color } of states) expect(color, title).toMatch(/^(?:green|yellow|red|blue|#[\da-f]{8})$/u);
+    }
+  });
+
+  it("draws a sample that has no neighbor", () => {
+    const lines = dashboard.panels.filter(({ fieldConfig }) => fieldConfig?.defaults.custom?.drawStyle === "line");
+    expect(new Set(lines.map(({ fieldConfig }) => fieldConfig?.defaults.custom?.showPoints))).toEqual(
+      new Set(["auto"]),
+    );
+  });
+
   it("shows the key leadership, latency and election metrics", () => {
     const shown = new Set(queriesOf(dashboard).flatMap(({ expr }) => seriesIn(expr)));
     for (const name of [

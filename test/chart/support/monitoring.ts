@@ -42,8 +42,10 @@ export interface Panel {
       readonly decimals?: number;
       readonly min?: number;
       readonly max?: number;
+      readonly color?: { readonly mode: string };
       readonly custom?: {
         readonly drawStyle?: string;
+        readonly showPoints?: string;
         readonly scaleDistribution?: { readonly type: "log"; readonly log: number };
       };
       readonly mappings?: readonly {
