@@ -7,6 +7,7 @@ import { toolSkipReason } from "../../scripts/tools.ts";
 import { waitFor } from "../support/timeout.ts";
 import { type ApiResponse, ApiServer } from "./support/api-server.ts";
 import { at, CHART, ROOT } from "./support/helm.ts";
+import { PREPEND_LABEL, proxyNamed, startPrependingWebhook } from "./support/prepending-webhook.ts";
 import { AWKWARD_TEXT, optionsOf, probesOf } from "./support/run-options.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 
@@ -212,6 +213,49 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
     });
   });
 
+  describe("beside a container that another injector puts first", () => {
+    const WEB = { name: "web", image: "web", command: ["web"] };
+    const wrappedIn = (pod: unknown): unknown[] =>
+      (at(pod, "spec", "containers") as readonly { readonly name: string; readonly command?: string[] }[])
+        .filter(({ command }) => command?.[0] === "/opt/tenure/tenure-run")
+        .map(({ name }) => name);
+    const prepending = (name: string, pod: Pod = {}): Pod => ({ ...pod, labels: { [PREPEND_LABEL]: name } });
+
+    beforeAll(async () => {
+      defer(await startPrependingWebhook(server));
+      await waitFor(async () => {
+        const labels = { [PREPEND_LABEL]: "agent", "tenure/singleton": "no" };
+        expect(containerOf(await admit({ labels }))).toHaveProperty("name", "agent");
+      });
+    });
+
+    it.each([
+      ["linkerd-proxy", []],
+      ["agent", [expect.stringMatching(/Only the container \\"web\\" is a singleton[^"]*"$/u)]],
+    ])("is wrapped and admitted if a webhook inserts %s", async (name, warnings) => {
+      const response = await submit(prepending(name, relay("80", { spec: { containers: [WEB] } })));
+      expect(response, response.body).toMatchObject({ status: 201, warnings });
+      expect(containerOf(JSON.parse(response.body))).toHaveProperty("name", name);
+      expect(wrappedIn(JSON.parse(response.body))).toEqual(["web"]);
+    });
+
+    it("is still rejected without a command, even if another container runs tenure-run", async () => {
+      const other = { ...HELPER, command: ["/opt/tenure/tenure-run", "--lock=a", "helper"] };
+      const spec = { containers: [{ ...WEB, command: undefined }, other] };
+      expect(messageOf(await submit(prepending("agent", { spec })))).toContain("has no command");
+    });
+
+    it.each(["istio-proxy", "linkerd-proxy"])("is found if the manifest already has %s", async (name) => {
+      const containers = [proxyNamed(name), { ...WEB, ports: PORTS.slice(0, 1) }];
+      for (const annotations of [{}, { "tenure/command": "web" }]) {
+        const pod = { annotations: { ...annotations, "tenure/relay": "http" }, spec: { containers } };
+        for (const send of [submit, submitDeployment])
+          expect(await send(pod)).toMatchObject({ status: 201, warnings: [] });
+        expect(wrappedIn(await admit(pod))).toEqual(["web"]);
+      }
+    });
+  });
+
   describe("warnings", () => {
     const PLAIN = { "tenure/inject": undefined, "tenure/singleton": undefined };
     const RECREATE = { strategy: { type: "Recreate" } };
@@ -230,7 +274,7 @@ describe.skipIf(skipReason !== null)(`an injected singleton${skipReason ? ` (${s
       ["quotes the value of --lock", { annotations: { "tenure/run-options": "--stop-time 1s -lock='a'" } }],
       ["No shell runs", { annotations: { "tenure/command": "migrate && web" } }],
       ["PID 1", { annotations: { "tenure/command": "/init" } }],
-      ["Only the first container", { spec: { containers: [HELPER, { name: "web", image: "web" }] } }],
+      ['Only the container \\"helper\\"', { spec: { containers: [HELPER, { name: "web", image: "web" }] } }],
       ["postStart hook", { container: { lifecycle: { postStart: { httpGet: { port: 80 } } } } }],
       ["declares port 4040", { container: { ports: [{ containerPort: 4040 }] } }],
       ["forwards only TCP", relay("http")],

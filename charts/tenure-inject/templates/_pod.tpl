@@ -19,12 +19,22 @@ CEL variables that every policy derives from the variable `pod`, which is a pod 
     })
 - name: containerName
   expression: variables.words['container'].join(' ')
-- name: namedContainers
-  expression: variables.pod.spec.containers.transformList(i, each, each.name == variables.containerName, i)
+- name: containerNames
+  expression: variables.pod.spec.containers.map(each, string(each.name))
 - name: isContainerKnown
-  expression: variables.containerName == '' || size(variables.namedContainers) > 0
+  expression: variables.containerName == '' || variables.containerName in variables.containerNames
+# A mesh may put its proxy first before any policy sees the pod, as `istioctl kube-inject` does.
+- name: ownContainers
+  expression: variables.containerNames.filter(name, !(name in ['istio-proxy', 'linkerd-proxy']))
+# Webhooks run between the mutating policy and the others, and may insert or reorder containers. The mutating policy
+# therefore records its choice by name.
 - name: appIndex
-  expression: (variables.namedContainers + [0])[0]
+  expression: |-
+    variables.containerNames.indexOf((
+      [variables.containerName, string(variables.annotations[?'tenure/wrapped-container'].orValue(''))]
+        .filter(name, name in variables.containerNames)
+      + variables.ownContainers + variables.containerNames
+    )[0])
 # The container of a singleton's program.
 - name: app
   expression: variables.pod.spec.containers[variables.appIndex]

@@ -131,6 +131,7 @@ spec:
               op: 'add', path: variables.appPath + '/command',
               value: [string(variables.run.command[0])] + variables.options + ['--'] + variables.command
             }]
+            + [JSONPatch{op: 'add', path: '/metadata/annotations/tenure~1wrapped-container', value: variables.app.name}]
             + ['env', 'volumeMounts'].filter(key, !(key in variables.app))
               .map(key, JSONPatch{op: 'add', path: variables.appPath + '/' + key, value: []})
             + variables.run.env.map(each, JSONPatch{op: 'add', path: variables.appPath + '/env/-', value: each})

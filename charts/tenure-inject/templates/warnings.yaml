@@ -49,7 +49,7 @@ spec:
         (variables.labels.map(key, string(key)) + variables.annotations.map(key, string(key)))
         .filter(key, key.matches({{ include "tenure-inject.keyPattern" . }}) && !(
           {{ include "tenure-inject.labelKeys" . }} + {{ include "tenure-inject.annotationKeys" . }}
-          + ['group', 'member', 'leader', 'test', 'ignored-probes', 'relay-error']
+          + ['group', 'member', 'leader', 'test', 'ignored-probes', 'relay-error', 'wrapped-container']
         ).exists(known, key == 'tenure/' + known))
     - name: labelsAsAnnotations
       expression: >-
@@ -113,9 +113,9 @@ spec:
         !variables.isSingleton || string(variables.annotations[?'tenure/command'].orValue('')).trim().startsWith('[')
         || !variables.words['command'].exists(word, word in ['&&', '||', '|', '>', '>>', '<', '2>&1'])
       message: No shell runs tenure/command, so the program receives operators such as && and > as arguments. Use sh -c "...", or a JSON array if this is intended.
-    - expression: "!variables.isSingleton || size(variables.pod.spec.containers) == 1 || variables.containerName != ''"
+    - expression: "!variables.isSingleton || size(variables.ownContainers) <= 1 || variables.containerName != ''"
       messageExpression: >-
-        'Only the first container, "' + string(variables.app.name) + '", is a singleton, and the others run in every pod. '
+        'Only the container "' + string(variables.app.name) + '" is a singleton, and the others run in every pod. '
         + 'Set the annotation tenure/container to the container of the program.'
     - expression: "!variables.isSingleton || size(variables.perPodVolumes) == 0"
       messageExpression: >-
