@@ -81,6 +81,15 @@ describe("--values", () => {
     );
   });
 
+  it("removes every fixed user and group with the documented values for OpenShift", async () => {
+    const values = /## OpenShift\n.*?```yaml\n(.*?)```/su.exec(PAGE)?.[1] ?? "";
+    const witness = "witness: { enabled: true }\n";
+    expect((await withValues(witness)).output.text).toContain("65532");
+    const result = await withValues(witness + values);
+    expect(result.output.text).not.toMatch(/runAsUser|runAsGroup|fsGroup/u);
+    expect(unusedIn(result)).toEqual([]);
+  });
+
   it("accepts a file that only Helm can read, and reports that", async () => {
     expect((await withValues("replicas: 3\n---\nreplicas: 3\n")).report).toContain("Cannot check that every key");
   });

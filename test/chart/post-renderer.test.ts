@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "../../scripts/docs/default-group.ts";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
-import { GROUP, service, SINGLETON, workload } from "../unit/cli/inject/support.ts";
+import { GROUP, networkPolicy, service, SINGLETON, workload } from "../unit/cli/inject/support.ts";
 import { at, needs, Rendering, ROOT } from "./support/helm.ts";
 import { installCommand } from "./support/recipes.ts";
 
@@ -18,14 +18,16 @@ const chart = join(directory, "chart");
 beforeAll(() => {
   mkdirSync(join(chart, "templates"), { recursive: true });
   writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: wiki\nversion: 1.0.0\n");
-  // The emptyDir causes a warning that stops the command if Helm would discard it. The ConfigMap's warning does not.
+  // The emptyDir causes a warning that stops the command if Helm would discard it. The warnings about the ConfigMap,
+  // the ipBlock and the pod's resources do not.
   const volumes = [
     { name: "data", emptyDir: {} },
     { name: "settings", configMap: { name: "settings" } },
   ];
   const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
   const objects = {
-    workload: workload({ container: { volumeMounts }, pod: { volumes } }),
+    workload: workload({ container: { volumeMounts }, pod: { volumes, resources: { limits: { memory: "1Gi" } } } }),
+    policy: networkPolicy({ policyTypes: ["Egress"], egress: [{ to: [{ ipBlock: { cidr: "0.0.0.0/0" } }] }] }),
     service: service({ targetPort: 8080 }),
   };
   for (const [name, object] of Object.entries(objects)) {
@@ -66,7 +68,7 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
     expect(at(rendering.get("Service", "wiki"), "spec", "ports", 0, "targetPort")).toBe(17400);
     expect(rendering.all("Role")).toHaveLength(2);
 
-    const refusal = await template(["--container=other"]);
+    const refusal = await template(["--container=other", "--ignore=ip-block,pod-resources"]);
     expect(refusal).toMatch(/Pass --container with one of these: wiki\.\nError: /u);
     expect(refusal).not.toContain("apiVersion");
   });
@@ -75,7 +77,7 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
 
   it("shows warnings in a file to which Helm appends", async () => {
     expect(await template([], toFile(">>"))).toMatch(
-      /^status 0\n.*\[local-data\].*\[mutable-config\]\n---\n.*replicas"?: 3/su,
+      /^status 0\n.*\[local-data\].*\[ip-block\].*\[pod-resources\].*\[mutable-config\]\n---\n.*replicas"?: 3/su,
     );
   });
 

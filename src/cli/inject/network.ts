@@ -58,7 +58,21 @@ function rulesOf(policies: readonly Policy[], direction: Direction): NetworkRule
   return policies.flatMap(({ spec }) => spec[direction] ?? []).map((rule) => rule ?? {});
 }
 
-function matchesPods(rule: NetworkRule, { labels, group }: Pods): boolean {
+/**
+ * An ipBlock proves nothing about the cluster's own endpoints. The input does not reveal the API server's address, and
+ * under Cilium even 0.0.0.0/0 matches no pod.
+ */
+function withoutIpBlocks(rules: readonly NetworkRule[]): NetworkRule[] {
+  return rules.flatMap((rule) => {
+    const peers = rule.from ?? rule.to ?? [];
+    const selectors = peers.filter(({ ipBlock }) => !ipBlock);
+    if (peers.length === 0) return [rule];
+    return selectors.length === 0 ? [] : [{ ...rule, [rule.from ? "from" : "to"]: selectors }];
+  });
+}
+
+/** Whether the rule matches the pods under at least one network plugin. */
+function mayMatchPods(rule: NetworkRule, { labels, group }: Pods): boolean {
   const peers = rule.from ?? rule.to ?? [];
   const namespace = { "kubernetes.io/metadata.name": group.namespace };
   return (
@@ -80,16 +94,26 @@ function matchesPort({ ports }: NetworkRule, wanted: number, names?: Pods["portN
   });
 }
 
-/** The sidecar and the certificate Job need the API server, whose address the input does not reveal. */
+function mayReachDnsAndApi(rules: readonly NetworkRule[]): boolean {
+  const toAnywhere = rules.filter(({ to }) => !to?.length || to.some(({ ipBlock }) => ipBlock));
+  const reachesApi = API_SERVER_PORTS.every((port) => toAnywhere.some((rule) => matchesPort(rule, port)));
+  return reachesApi && rules.some((rule) => matchesPort(rule, DNS_PORT, undefined, "UDP"));
+}
+
+/** The sidecar and the certificate Job need DNS and the API server. */
 function checkEgress(pods: Pods, report: Report): void {
   const policies = isolating(pods, "egress");
   const rules = rulesOf(policies, "egress");
-  const toAnywhere = rules.filter(({ to }) => !to?.length || to.some(({ ipBlock }) => ipBlock));
-  const reachesApi = API_SERVER_PORTS.every((port) => toAnywhere.some((rule) => matchesPort(rule, port)));
-  if (policies.length === 0 || (reachesApi && rules.some((rule) => matchesPort(rule, DNS_PORT, undefined, "UDP"))))
-    return;
-  const problem = `${policies.map(({ title }) => title).join(", ")} restricts egress.`;
-  report.found("egress", pods.workload.title, `${problem} Check that the pods can reach DNS and the API server.`);
+  if (policies.length === 0 || mayReachDnsAndApi(withoutIpBlocks(rules))) return;
+  const [finding, problem] = mayReachDnsAndApi(rules)
+    ? (["ip-block", "relies on an ipBlock, which may not match the cluster's own addresses"] as const)
+    : (["egress", "restricts egress"] as const);
+  const titles = policies.map(({ title }) => title).join(", ");
+  report.found(
+    finding,
+    pods.workload.title,
+    `${titles} ${problem}. Check that the pods can reach DNS and the API server.`,
+  );
 }
 
 /** A rule that allows clients to reach the program's port must also allow the relay's port. */
@@ -100,42 +124,56 @@ function blockedRoutes(pods: Pods): { policy: Policy; rule: NetworkRule; route: 
   const outgoing = policiesOf(pods)
     .filter((policy) => restricts(policy, "egress"))
     .flatMap((policy) => rulesOf([policy], "egress").map((rule) => ({ policy, rule })))
-    .filter(({ rule }) => matchesPods(rule, pods));
+    .filter(({ rule }) => mayMatchPods(rule, pods));
   return [...incoming, ...outgoing].flatMap(({ policy, rule }) => {
     const allows = (port: number): boolean => matchesPort(rule, port, pods.portNames);
     return pods.routes.filter(({ from, to }) => allows(to) && !allows(from)).map((route) => ({ policy, rule, route }));
   });
 }
 
-/** For each direction in which a policy blocks traffic between the pods, the rules that would allow it. */
-function missingPeerRules(pods: Pods): Map<Direction, NetworkRule[]> {
+interface Gap {
+  readonly direction: Direction;
+  /** The rules that would allow the traffic. */
+  readonly rules: readonly NetworkRule[];
+  /** False if an ipBlock allows the traffic under some network plugins. */
+  readonly isCertain: boolean;
+}
+
+/** The directions in which a policy may block traffic between the pods. */
+function peerGaps(pods: Pods): Gap[] {
   const { group, routes, peerLabels: labels = pods.labels } = pods;
   const matchLabels = { ["tenure/witness" in labels ? "tenure/witness" : "tenure/group"]: group.name };
   const needed = routes.length > 0 ? [group.ports.peer, group.ports.relay] : [group.ports.peer];
-  const missing = new Map<Direction, NetworkRule[]>();
-  for (const direction of DIRECTIONS) {
+  const blockedBy = (rules: readonly NetworkRule[]): number[] =>
+    needed.filter(
+      (port) =>
+        !rules.some((rule) => mayMatchPods(rule, { ...pods, labels }) && matchesPort(rule, port, pods.portNames)),
+    );
+  return DIRECTIONS.flatMap((direction) => {
     const policies = isolating(pods, direction);
-    const rules = rulesOf(policies, direction).filter((rule) => matchesPods(rule, { ...pods, labels }));
-    const blocked = needed.filter((port) => !rules.some((rule) => matchesPort(rule, port, pods.portNames)));
-    if (policies.length === 0 || blocked.length === 0) continue;
+    const existing = rulesOf(policies, direction);
+    const blocked = blockedBy(withoutIpBlocks(existing));
+    if (policies.length === 0 || blocked.length === 0) return [];
     const allow = (port: number): NetworkRule => ({
       [direction === "ingress" ? "from" : "to"]: [{ podSelector: { matchLabels } }],
       ports: [{ protocol: "TCP", port }],
     });
-    missing.set(direction, blocked.map(allow));
-  }
-  return missing;
+    return [{ direction, rules: blocked.map(allow), isCertain: blockedBy(existing).length > 0 }];
+  });
 }
 
 /** @param remedy the advice for each finding */
 export function checkNetwork(pods: Pods, remedy: string, report: Report): void {
   checkEgress(pods, report);
-  for (const [direction, rules] of missingPeerRules(pods)) {
+  for (const { direction, rules, isCertain } of peerGaps(pods)) {
     const titles = isolating(pods, direction).map(({ title }) => title);
     const ports = rules.map((rule) => rule.ports?.[0]?.port).join(" and ");
     const ends = pods.peerLabels === undefined ? "the pods" : "the pods and the witness";
-    const problem = `${titles.join(", ")} blocks ${direction} between ${ends} on port ${ports}.`;
-    report.found("network-policy", pods.workload.title, `${problem} ${remedy}`);
+    const traffic = `${direction} between ${ends} on port ${ports}`;
+    const [finding, problem] = isCertain
+      ? (["network-policy", `blocks ${traffic}`] as const)
+      : (["ip-block", `allows ${traffic} only through an ipBlock, which matches no pod under Cilium`] as const);
+    report.found(finding, pods.workload.title, `${titles.join(", ")} ${problem}. ${remedy}`);
   }
   for (const { policy, route } of blockedRoutes(pods)) {
     const problem = `${policy.title} allows port ${route.to}, but not the relay's port ${route.from}.`;
@@ -149,7 +187,7 @@ export function openPorts(pods: Pods, report: Report): void {
     rule.ports?.push({ protocol: "TCP", port: route.from });
     report.changed(policy.title, `rules that allow port ${route.to} now also allow the relay's port ${route.from}`);
   }
-  for (const [direction, rules] of missingPeerRules(pods)) {
+  for (const { direction, rules } of peerGaps(pods)) {
     const [policy] = isolating(pods, direction);
     if (policy === undefined) continue;
     (policy.spec[direction] ??= []).push(...rules);

@@ -30,7 +30,8 @@ needs. The manifests go to standard output, and a report goes to standard error.
   --container NAME      the container of the program, if there are several
   --command COMMAND     replace the container's command, as a command line or a JSON array
                         (default: from the container, or from the image with skopeo, crane or docker)
-  --stop-signal SIGNAL  the signal that stops the program (default: from the image)
+  --stop-signal SIGNAL  the signal that stops the program (default: from the image), or none
+                        if its launcher forwards no signals
   --run-option=OPTION   an option for tenure-run, such as --stop-time=2s; may be repeated
   --no-verify-rollouts  let a new pod become ready before its revision has led successfully
 
@@ -123,7 +124,7 @@ const FORMATS = [
   ["group", /^[a-z](?:[-a-z\d]{0,44}[a-z\d])?$/u, "up to 46 lowercase letters, digits and hyphens, such as wiki-lock"],
   ["namespace", /^[a-z\d](?:[-a-z\d]{0,61}[a-z\d])?$/u, "the name of a namespace"],
   ["replicas", /^(?:[1-4]?\d|50)$/u, "a whole number from 0 to 50"],
-  ["stop-signal", /^(?:[A-Za-z][A-Za-z\d+-]+|[1-9]\d?)$/u, "a signal, such as SIGQUIT"],
+  ["stop-signal", /^(?:[A-Za-z][A-Za-z\d+-]+|[1-9]\d?)$/u, "a signal, such as SIGQUIT, or none"],
   ["image", /^(?!.*:v?0\.[0-7](?:[-.@]|$))\w\S*$/u, "an image of tenure 0.8.0 or later"],
 ] as const;
 

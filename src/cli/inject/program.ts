@@ -13,13 +13,15 @@ const NO_ELECTION = /^--?(?:enable-)?leader-elect(?:ion)?=false$/u;
 
 const SIGNALS = { HUP: 1, INT: 2, QUIT: 3, ABRT: 6, USR1: 10, USR2: 12, ALRM: 14, TERM: 15, WINCH: 28, PWR: 30 };
 const REAL_TIME_SIGNALS = Array.from({ length: 30 }, (_, index) => [`RTMIN+${index + 1}`, index + 35]);
+/** The value of --stop-signal that overrides the container and the image, and leaves tenure-run without the option. */
+const NO_STOP_SIGNAL = "none";
 /** The names and Linux numbers that tenure-run accepts. With any other, every pod would fail to start. */
 const STOP_SIGNALS = new Set([...Object.entries(SIGNALS), ...REAL_TIME_SIGNALS].flat().map(String));
 
 export interface Program {
   /** Replaces the container's `command`. */
   readonly command: readonly string[];
-  /** Undefined if neither the user nor the image names one, which for tenure-run differs from SIGTERM. */
+  /** Undefined if the program has none, which for tenure-run differs from SIGTERM. */
   readonly stopSignal: string | undefined;
 }
 
@@ -73,6 +75,7 @@ export function findProgram(workload: Workload, container: Container, context: C
   };
   const program = completeFromImage(workload, container, known, context);
   const { stopSignal = "SIGTERM" } = program;
+  if (options.stopSignal?.toLowerCase() === NO_STOP_SIGNAL) return { ...program, stopSignal: undefined };
   if (!STOP_SIGNALS.has(stopSignal.toUpperCase().replace(/^SIG/u, ""))) {
     report.needs(workload.title, `tenure-run cannot use the stop signal ${stopSignal}. Pass another as --stop-signal.`);
   }

@@ -22,6 +22,8 @@ export const FINDINGS = {
   "stop-signal": "warning",
   "default-image": "warning",
   egress: "warning",
+  "ip-block": "advice",
+  "pod-resources": "advice",
   "no-service": "advice",
   "unknown-port": "warning",
   "other-containers": "warning",

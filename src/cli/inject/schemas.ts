@@ -69,6 +69,7 @@ const PodSchema = v.object({
     terminationGracePeriodSeconds: integer,
     hostNetwork: flag,
     dnsPolicy: text,
+    resources: unchecked,
     nodeName: unchecked,
     nodeSelector: unchecked,
     tolerations: unchecked,

@@ -1,4 +1,5 @@
 /** Copies the group's pod template into a workload, as the admission policy copies it into a pod. */
+import { fieldOf, isEmpty } from "./document.ts";
 import type { Group } from "./group.ts";
 import type { Report } from "./report.ts";
 import { ownRolloutLabel } from "./rollouts.ts";
@@ -36,6 +37,10 @@ export function checkSidecar({ pod, title }: Workload, group: Group, servedPorts
   if (pod.spec.hostNetwork) {
     const problem = "The pod uses the node's network, where every process could call the lock API and ports can clash.";
     report.found("host-network", title, `${problem} Turn off hostNetwork.`);
+  }
+  if (["requests", "limits"].some((key) => !isEmpty(fieldOf(pod.spec.resources, key)))) {
+    const problem = "The pod sets spec.resources, and Kubernetes rejects it unless they also cover the sidecar's.";
+    report.found("pod-resources", title, `${problem} Check that they leave room for sidecar.resources of the group.`);
   }
   const dnsPolicy = pod.spec.dnsPolicy || "ClusterFirst";
   if (dnsPolicy !== "ClusterFirstWithHostNet" && (dnsPolicy !== "ClusterFirst" || pod.spec.hostNetwork)) {

@@ -94,6 +94,24 @@ export interface Singleton {
   readonly targets: readonly Target[];
 }
 
+/** A handover signals different processes with SIGTERM than with no stop signal, so the report names both. */
+function stopOptions({ workload, program: { stopSignal } }: Singleton, options: Options, report: Report): string[] {
+  const { title } = workload;
+  if (stopSignal !== undefined) {
+    if (/^(?:(?:SIG)?TERM|15)$/iu.test(stopSignal)) {
+      report.changed(
+        title,
+        "a handover signals only the main process (if it forwards no signals, pass --stop-signal=none)",
+      );
+    }
+    return [`--stop-signal=${stopSignal}`];
+  }
+  if (!options.runOptions.some((option) => /^--?stop-signal=/u.test(option))) {
+    report.changed(title, "a handover also stops the program's child processes (--stop-signal=SIGTERM turns this off)");
+  }
+  return [];
+}
+
 /** The workload must already have the sidecar. Returns the routes of the relay. */
 export function makeSingleton(singleton: Singleton, group: Group, options: Options, report: Report): Route[] {
   const { workload, container, program, targets } = singleton;
@@ -101,11 +119,7 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   const stopping = program.stopSignal === undefined ? "" : `, and is stopped with ${program.stopSignal}`;
   const shown = [...program.command, ...(container.args ?? [])][0];
   report.changed(title, `${shown} in the container ${container.name} now runs only on the leader${stopping}`);
-  const flags = moveHandlers(workload, container, report);
-  if (program.stopSignal !== undefined) flags.push(`--stop-signal=${program.stopSignal}`);
-  else if (!options.runOptions.some((option) => /^--?stop-signal=/u.test(option))) {
-    report.changed(title, "a handover also stops the program's child processes (--stop-signal=SIGTERM turns this off)");
-  }
+  const flags = [...moveHandlers(workload, container, report), ...stopOptions(singleton, options, report)];
   const routes = addRelay(workload, container, targets, group, report);
   flags.push(...routes.map(({ from, to }) => `--relay=${from === to ? "" : `${from}:`}${to}`));
   // If another program is given the same group by mistake, its clients must not reach this one.

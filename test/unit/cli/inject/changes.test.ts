@@ -314,6 +314,13 @@ describe("the image", () => {
       { StopSignal: "15" },
       ["--stop-signal=15", "--", "a"],
     ],
+    [
+      "--stop-signal=none overrides the image and the container",
+      { lifecycle: { stopSignal: "SIGTERM" } },
+      ["--stop-signal=none"],
+      { Entrypoint: ["/start"], StopSignal: "SIGTERM" },
+      ["--", "/start"],
+    ],
     ["--command accepts JSON", {}, ['--command=["a b",""]'], {}, ["--", "a b", ""]],
   ])("%s", async (_, fields, args, config, expected) => {
     const { container } = await injected(input(fields), [...ARGS, ...args], await install({ crane: config }));
@@ -326,6 +333,14 @@ describe("the image", () => {
     expect(await reportWith()).toContain("child processes (--stop-signal=SIGTERM");
     expect(await reportWith("--stop-signal=SIGTERM")).not.toContain("child processes");
     expect(await reportWith("--run-option=--stop-signal=SIGTERM")).not.toContain("child processes");
+  });
+
+  it("may declare SIGTERM for a launcher, so the report names the option that removes it", async () => {
+    const env = await install({ crane: { StopSignal: "SIGTERM" } });
+    expect((await injected(input({ command: ["a"] }), ARGS, env)).report).toContain("pass --stop-signal=none");
+    const { report } = await injected(input({ command: ["a"] }), [...ARGS, "--stop-signal=none"]);
+    expect(report).toContain("also stops the program's child processes");
+    expect(findingsOf(report)).toEqual([]);
   });
 
   it("is replaced by flags that the report names if it cannot be inspected", async () => {

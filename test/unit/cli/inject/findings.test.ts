@@ -28,6 +28,10 @@ const PROGRAM = {
   volumeMounts: [{ name: "data", mountPath: "/data" }],
 };
 const HELPER = { name: "helper", image: "helper:1" };
+const ANY_ADDRESS = { cidr: "0.0.0.0/0" };
+const FROM_ANY_ADDRESS = networkPolicy({ ingress: [{ from: [{ ipBlock: ANY_ADDRESS }] }] });
+const egressTo = (ipBlock: object, ...rules: readonly object[]): object =>
+  networkPolicy({ policyTypes: ["Egress"], egress: [{ to: [{ ipBlock }] }, ...rules] });
 const withVolume = (source: object): object => workload({ pod: { volumes: [{ name: "data", ...source }] } });
 const CLAIMING = withVolume({ persistentVolumeClaim: { claimName: "wiki" } });
 const claim = (...accessModes: string[]): object => object("v1", "PersistentVolumeClaim", { accessModes });
@@ -109,6 +113,25 @@ const CASES: readonly (readonly [Finding, string, readonly object[]])[] = [
     ],
   ],
   ["egress", "restricted egress", [workload(), networkPolicy({ policyTypes: ["Egress"], egress: [{ to: PEERS }] })]],
+  ["ip-block", "egress to one address", [workload(), egressTo({ cidr: "203.0.113.7/32" }, { to: PEERS })]],
+  [
+    "ip-block",
+    "egress to the internet",
+    [workload(), egressTo({ cidr: "0.0.0.0/0", except: ["10.0.0.0/8"] }, { to: PEERS })],
+  ],
+  [
+    "ip-block",
+    "DNS that only an ipBlock allows",
+    [workload(), egressTo(ANY_ADDRESS, { ports: [443, 6443, 7400].map((port) => ({ port })) })],
+  ],
+  ["ip-block", "peers that only an ipBlock admits", [workload(), FROM_ANY_ADDRESS]],
+  [
+    "network-policy",
+    "an ipBlock for some addresses",
+    [workload(), networkPolicy({ ingress: [{ from: [{ ipBlock: { cidr: "10.0.0.0/8" } }] }] })],
+  ],
+  ["pod-resources", "pod-level requests", [workload({ pod: { resources: { requests: { memory: "64Mi" } } } })]],
+  ["pod-resources", "pod-level limits", [workload({ pod: { resources: { limits: { cpu: 1 } } } })]],
 ];
 
 describe("a finding", () => {
@@ -155,6 +178,11 @@ describe("a finding", () => {
         networkPolicy({ ingress: [PEER_PORTS, { ports: [{ port: "http" }] }] }),
       ],
     ],
+    [
+      "a selector beside an ipBlock",
+      [workload(), networkPolicy({ ingress: [{ from: [{ ipBlock: ANY_ADDRESS }, ...PEERS] }] })],
+    ],
+    ["empty pod-level resources", [workload({ pod: { resources: { limits: {} } } })]],
     ["a policy that allows everything", [workload(), NUMERIC, networkPolicy({ ingress: [{}], egress: [{}] })]],
   ])("is not reported for %s", async (_, input) => {
     expect(findingsOf((await injected(input)).report)).toEqual([]);
@@ -217,6 +245,21 @@ describe("local-data", () => {
 describe("--network-policy", () => {
   it.each(CASES.filter(([finding]) => finding === "network-policy"))("remedies %s for %s", async (_, __, input) => {
     expect(findingsOf((await injected(input, [...SINGLETON, "--network-policy"])).report)).toEqual([]);
+  });
+
+  it.each([
+    ["ingress", "from", FROM_ANY_ADDRESS, []],
+    ["egress", "to", egressTo(ANY_ADDRESS), ["ip-block"]],
+  ])("selects the peers for %s, although an ipBlock has every address", async (direction, key, policy, findings) => {
+    const { output, report } = await injected([workload(), policy], [...SINGLETON, "--network-policy"]);
+    expect(at(output.get("NetworkPolicy"), "spec", direction)).toEqual([
+      { [key]: [{ ipBlock: ANY_ADDRESS }] },
+      {
+        [key]: [{ podSelector: { matchLabels: { "tenure/group": "lock" } } }],
+        ports: [{ protocol: "TCP", port: 7400 }],
+      },
+    ]);
+    expect(findingsOf(report)).toEqual(findings);
   });
 
   it("opens the peer ports only to the group, and the relay's port only to the program's clients", async () => {
