@@ -15,6 +15,7 @@ export function renderMetrics(): string {
     ready: () => false,
     version: "",
     alerting: {
+      group: "app",
       leaseDurationMs: 0,
       clockDrift: 0,
       now: () => ({ monotonicMs: monotonicMs(0), holderMs: holderMs(0) }),

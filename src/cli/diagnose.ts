@@ -6,6 +6,7 @@
  */
 import { MIN_RECOVERABLE_WAIT_MS } from "../base/limits.ts";
 import type { ClusterMember, ClusterResponse } from "../ports/application.ts";
+import { canLead, isWitnessOf } from "../ports/members.ts";
 import { SHARED_CAUSE } from "../features/rollouts/api.ts";
 import { describeProgramProblem } from "./program.ts";
 import { formatElapsed, inNamespace } from "./format.ts";
@@ -32,9 +33,14 @@ export function expectsConnection(member: ClusterMember, members: readonly Clust
   return member.voter || members.some(({ self, voter }) => self && voter);
 }
 
-/** The peer protocol shows a witness only as ineligible, so it is recognized by the name that the chart gives it. */
 export function isWitness(pod: string, { group, members }: ClusterResponse): boolean {
-  return pod.startsWith(`${group}-witness-`) && members.find(({ name }) => name === pod)?.eligible !== true;
+  return isWitnessOf(group, members.find(({ name }) => name === pod) ?? { name: pod, eligible: null });
+}
+
+/** A witness has no group while the application has no pods. One that cannot reach them reports a peer error. */
+function isIdleWitness(cluster: ClusterResponse): boolean {
+  const { self, members, wait, groupLease } = cluster;
+  return isWitness(self, cluster) && members.length === 0 && wait?.leftMs === null && groupLease.trouble === null;
 }
 
 export function diagnose(cluster: ClusterResponse): readonly Diagnosis[] {
@@ -189,7 +195,9 @@ function checkIdleLeader({ holder, holderForMs, members }: ClusterResponse): Dia
   };
 }
 
-function checkConnectivity({ trouble, members, self, standing }: ClusterResponse): Diagnosis | null {
+function checkConnectivity(cluster: ClusterResponse): Diagnosis | null {
+  const { trouble, members, self, standing } = cluster;
+  if (trouble !== null && isIdleWitness(cluster)) return { kind: "note", text: trouble, hints: [] };
   const disconnected = members
     .filter((member) => !member.connected && expectsConnection(member, members))
     .map(({ name }) => name);
@@ -216,8 +224,9 @@ function checkGroupLease({ groupLease, self, trouble }: ClusterResponse): Diagno
 }
 
 /** The reason is left out if `trouble` has it, and so is the time if the group lease's countdown shows it. */
-function checkWait({ wait, trouble, groupLease }: ClusterResponse): Diagnosis | null {
-  if (!wait) return null;
+function checkWait(cluster: ClusterResponse): Diagnosis | null {
+  const { wait, trouble, groupLease } = cluster;
+  if (!wait || isIdleWitness(cluster)) return null;
   const { reason, leftMs } = wait;
   const isExplained = trouble?.includes(reason) === true;
   if (isExplained && leftMs !== null && groupLease.bootstrap) return null;
@@ -245,10 +254,18 @@ function checkBootstrapWait(cluster: ClusterResponse): Diagnosis | null {
 }
 
 /** The group removes a lost member after a minute, and nothing else shows the loss from then on. */
-function checkRedundancy({ members }: ClusterResponse): Diagnosis | null {
-  if (members.filter(({ voter }) => voter).length !== 1 || members.every(({ locksOnly }) => locksOnly === true))
-    return null;
-  const text = "the group has only one voter, so it cannot fail over. If it should have more pods, check them:";
+function checkRedundancy({ group, members }: ClusterResponse): Diagnosis | null {
+  const voters = members.filter(({ voter }) => voter);
+  if (voters.filter((voter) => canLead(group, voter)).length !== 1) return null;
+  const witness = voters.find((voter) => voter.connected && isWitnessOf(group, voter));
+  const problem = `the group has only one voter${voters.length > 1 ? " that can lead" : ""}, so it cannot fail over`;
+  const protection =
+    witness !== undefined
+      ? ` If its node is lost, ${witness.name} lets a replacement lead within seconds, unless it is on that node too.`
+      : voters.length === 1
+        ? " No witness votes, so if its node is lost, a replacement must wait for the group lease."
+        : "";
+  const text = `${problem}.${protection} If the group should have more pods, check them:`;
   return { kind: "note", text, hints: ["kubectl get pods -o wide"] };
 }
 

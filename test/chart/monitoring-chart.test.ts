@@ -134,6 +134,13 @@ describe("monitoring in the chart", () => {
     }
   });
 
+  it("expects a witness that has never run only with witness.enabled", () => {
+    const monitoring = { prometheusRule: { enabled: true } };
+    const witnessed = withMonitoring(monitoring, { witness: { enabled: true } }).get("PrometheusRule");
+    expect(alertIn(witnessed, "TenureWitnessMissing")?.expr).toMatch(/tenure_witnesses\{.*\n>= 0$/u);
+    expect(alertIn(prometheusRule(), "TenureWitnessMissing")?.expr).toMatch(/\n>= 1$/u);
+  });
+
   it("applies every threshold, and changes nothing else", () => {
     const thresholds = {
       tenuresIn15m: 11,

@@ -22,6 +22,7 @@ import {
   rulesNeededBy,
   type ToolRun,
 } from "./support/monitoring.ts";
+import { recipe } from "./support/recipes.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";
@@ -154,6 +155,60 @@ describe("the dashboard's clock panel", () => {
       ],
     };
     const { status, output } = checkRules({ tests: [test] }, "test");
+    expect(status, output).toBe(0);
+  });
+});
+
+describe("the production checklist", () => {
+  const check = (query: string, series: Readonly<Record<string, number>>, expected: readonly string[]): ToolRun => {
+    const expr = `group by (deployment, node) (${recipe(query, "docs/operations/monitoring.md")})`;
+    const test = {
+      input_series: Object.entries(series).map(([name, value]) => ({ series: name, values: String(value) })),
+      promql_expr_test: [{ expr, eval_time: "0m", exp_samples: expected.map((labels) => ({ labels, value: 1 })) }],
+    };
+    return checkRules({ tests: [{ interval: "1m", ...test }] }, "test");
+  };
+
+  it.for([
+    { available: 1, expected: ['{deployment="app-witness"}'] },
+    { available: 2, expected: [] },
+  ])("reports whether a witness is missing if $available of 2 are available", ({ available, expected }, context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const labels = '{namespace="shop",deployment="app-witness"}';
+    const series = {
+      [`kube_deployment_status_replicas_available${labels}`]: available,
+      [`kube_deployment_spec_replicas${labels}`]: 2,
+    };
+    const { status, output } = check("missing-witness", series, expected);
+    expect(status, output).toBe(0);
+  });
+
+  // Each letter is the node of one pod, and "-" is a pod without a node.
+  it.for([
+    { name: "a witness beside the only pod", pods: "a", witnesses: "a", voters: 2, node: "a" },
+    { name: "a witness beside both pods", pods: "aa", witnesses: "a", voters: 3, node: "a" },
+    { name: "both witnesses of one pod on one node", pods: "a", witnesses: "ss", voters: 3, node: "s" },
+    { name: "one of three pods beside both witnesses", pods: "abs", witnesses: "ss", voters: 5, node: "s" },
+    { name: "a witness on a node of its own", pods: "a", witnesses: "s", voters: 2, node: null },
+    { name: "three pods on a node without a witness", pods: "aaa", witnesses: "ss", voters: 5, node: null },
+    { name: "one of three pods beside each witness", pods: "abc", witnesses: "ab", voters: 5, node: null },
+    { name: "pending witnesses", pods: "a", witnesses: "--", voters: 1, node: null },
+    { name: "the idle witnesses of a workload at zero", pods: "", witnesses: "ss", voters: 0, node: null },
+  ])("finds the node $node for $name", ({ pods, witnesses, voters, node }, context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const series: Record<string, number> = { 'kube_pod_info{namespace="shop",pod="unrelated",node="s"}': 1 };
+    const place = (prefix: string, nodes: string): readonly string[] =>
+      nodes.split("").map((letter, index) => {
+        const labels = `namespace="shop",pod="${prefix}-${index}"`;
+        series[`kube_pod_info{${labels},node="${letter.replace("-", "")}"}`] = 1;
+        return labels;
+      });
+    place("app-witness", witnesses);
+    for (const labels of place("app", pods)) {
+      series[`tenure_is_leader{${labels},group="app"}`] = 0;
+      series[`tenure_members{${labels},group="app",kind="voter"}`] = voters;
+    }
+    const { status, output } = check("shared-node", series, node === null ? [] : [`{node="${node}"}`]);
     expect(status, output).toBe(0);
   });
 });

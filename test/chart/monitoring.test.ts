@@ -159,7 +159,7 @@ describe("thresholds", () => {
       ),
     );
     expect(Object.fromEntries(marks)).toEqual(values.monitoring.prometheusRule.thresholds);
-    expect(rules.filter(({ expr }) => expr.includes("#")).length).toBe(marks.length);
+    expect(rules.filter(({ expr }) => /#(?! witness\.enabled$)/mu.test(expr)).length).toBe(marks.length);
   });
 });
 

@@ -4,6 +4,7 @@ import type { AlertMetricsOptions } from "../../src/adapters/ops/alert-metrics.t
 
 export function watchOptions(change: Partial<AlertMetricsOptions> = {}): AlertMetricsOptions {
   return {
+    group: "app",
     leaseDurationMs: 2_000,
     clockDrift: 0.1,
     now: () => ({ monotonicMs: monotonicMs(5_000), holderMs: holderMs(5_000) }),

@@ -42,6 +42,16 @@ groups:
       - record: group:tenure_voters_connected:min10m
         expr: min_over_time(group:tenure_voters_connected:max3{group!=""}[10m])
 
+      # The same for the voters that can lead.
+      - record: group:tenure_eligible_voters_connected:max3
+        expr: clamp_max(max by (namespace, group) (tenure_eligible_voters_connected{group!=""}), 3)
+
+      # The first samples do not count, because the metric can first appear during a rolling update.
+      - record: group:tenure_eligible_voters_connected:min10m
+        expr: >-
+          min_over_time(group:tenure_eligible_voters_connected:max3{group!=""}[10m])
+          and group:tenure_eligible_voters_connected:max3{group!=""} offset 10m
+
       # Disk sync latency and event loop delay, as fractions of the pod's lease duration.
       - record: pod:tenure_storage_sync_lease_ratio:p99_10m
         expr: >-
@@ -260,9 +270,13 @@ groups:
             The connected voters of {{ $labels.namespace }}/{{ $labels.group }} are a bare majority or fewer
             ({{ $value | printf "%+.0f" }} relative to quorum).
 
-      # The group removes a lost member after a minute, and does not know how many pods it should have.
+      # The group removes a lost member after a minute, and does not know how many pods it should have. Witnesses count
+      # only in the second condition, because they help a failover but cannot take over.
       - alert: TenureRedundancyLost
         expr: |-
+          group:tenure_eligible_voters_connected:max3{group!=""}
+          < max_over_time(group:tenure_eligible_voters_connected:min10m{group!=""}[2h])
+          or
           group:tenure_voters_connected:max3{group!=""}
           < max_over_time(group:tenure_voters_connected:min10m{group!=""}[2h])
         for: 10m
@@ -271,8 +285,26 @@ groups:
           runbook: docs/runbooks/TenureRedundancyLost.md
           summary: Group {{ $labels.group }} has lost its redundancy.
           description: >-
-            For 10 minutes, {{ $labels.namespace }}/{{ $labels.group }} has had fewer voters than before (currently
-            {{ $value | printf "%.0f" }}). Two voters need the API server to fail over, and one cannot fail over.
+            For 10 minutes, {{ $labels.namespace }}/{{ $labels.group }} has had fewer voters than before, or fewer
+            that can lead (currently {{ $value | printf "%.0f" }}). A failover needs two voters that can lead, and
+            either a third voter or the API server.
+
+      # The sidecars do not know whether the group should have a witness, but the chart does: with `witness.enabled`,
+      # it lowers the marked number to 0. A workload without pods has no series, so its idle witness causes no alert.
+      - alert: TenureWitnessMissing
+        expr: |-
+          max by (namespace, group) (tenure_witness_voters_connected{group!=""}) == 0
+          and max by (namespace, group) (tenure_voters_connected{group!=""}) > 0
+          and max by (namespace, group) (max_over_time(tenure_witnesses{group!=""}[2h]))
+          >= 1 # witness.enabled
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureWitnessMissing.md
+          summary: No witness protects group {{ $labels.group }}.
+          description: >-
+            For 10 minutes, no witness has been a connected voter of {{ $labels.namespace }}/{{ $labels.group }}. If all
+            of its pods are lost at once, their replacements must wait for the group lease.
 
       - alert: TenureNoRecoveryTickets
         expr: |-

@@ -4,11 +4,15 @@
  */
 import type { Now } from "../../base/types.ts";
 import type { ClusterMember } from "../../ports/application.ts";
+import { canLead, isWitnessOf, type MemberFacts } from "../../ports/members.ts";
 import type { NodeEvent, NodeSample, Observer } from "../../ports/observer.ts";
 import type { Counter, Gauge } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
+type Member = MemberFacts & Pick<ClusterMember, "voter" | "connected">;
+
 export interface AlertMetricsOptions {
+  readonly group: string;
   readonly leaseDurationMs: number;
   /** The largest rate error of a clock that the lease allows for, as a fraction. */
   readonly clockDrift: number;
@@ -17,7 +21,7 @@ export interface AlertMetricsOptions {
   /** Returns the given quantile of the recent timer lag, in ms. Quantile 1 is the maximum. */
   readonly timerLagMs: (quantile: number) => number;
   /** The members of this node's configuration; empty before it has a group. Called once per scrape. */
-  readonly members: () => readonly Pick<ClusterMember, "voter" | "connected">[];
+  readonly members: () => readonly Member[];
   /** In ms since the Unix epoch, or null without TLS. Called once per scrape. */
   readonly certificateNotAfterMs: () => number | null;
 }
@@ -37,10 +41,7 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
     "Lease duration that the Raft leader last requested. It exceeds the configured one while stalls stretch the lease.",
   );
   gauge("clock_drift_bound_ratio", "Configured maximum clock rate error (TENURE_CLOCK_DRIFT).").set(clockDrift);
-  const voters = gauge(
-    "voters_connected",
-    "Number of voters that this pod is connected to, including itself if it is a voter.",
-  );
+  const setMembers = memberMetrics(factory, options.group);
   const renewed = gauge(
     "group_lease_renewed_seconds",
     "Validity of the group lease on this pod immediately after the last observed renewal, or 0 if there was none.",
@@ -69,12 +70,36 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
       currentLease.set(currentLeaseDurationMs / 1_000);
       // Compare tokens, so that a new tenure whose event has not arrived yet does not get the previous start time.
       since.set(isLeader && token === tenureStart.token ? tenureStart.atSeconds : 0);
-      voters.set(options.members().filter(({ voter, connected }) => voter && connected).length);
+      setMembers(options.members());
       delayP99.set(options.timerLagMs(0.99) / 1_000);
       delayMax.set(options.timerLagMs(1) / 1_000);
       setCertificate(options.certificateNotAfterMs());
       setClocks(options.now());
     },
+  };
+}
+
+function memberMetrics(factory: MetricFactory, group: string): (members: readonly Member[]) => void {
+  const voters = factory.gauge(
+    "tenure_voters_connected",
+    "Number of voters that this pod is connected to, including itself if it is a voter.",
+  );
+  const eligibleVoters = factory.gauge(
+    "tenure_eligible_voters_connected",
+    "Number of connected voters that can become the leader, which excludes witnesses and ineligible pods.",
+  );
+  const witnesses = factory.gauge("tenure_witnesses", "Number of witnesses among the group's members.");
+  const votingWitnesses = factory.gauge(
+    "tenure_witness_voters_connected",
+    "Number of witnesses that are voters, and that this pod is connected to.",
+  );
+  const isWitness = (member: Member): boolean => isWitnessOf(group, member);
+  return (members) => {
+    const connected = members.filter((member) => member.voter && member.connected);
+    voters.set(connected.length);
+    eligibleVoters.set(connected.filter((member) => canLead(group, member)).length);
+    witnesses.set(members.filter(isWitness).length);
+    votingWitnesses.set(connected.filter(isWitness).length);
   };
 }
 

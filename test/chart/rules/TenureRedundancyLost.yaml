@@ -19,8 +19,8 @@ tests:
               runbook: docs/runbooks/TenureRedundancyLost.md
               summary: Group app has lost its redundancy.
               description: >-
-                For 10 minutes, shop/app has had fewer voters than before (currently 2). Two voters need the API
-                server to fail over, and one cannot fail over.
+                For 10 minutes, shop/app has had fewer voters than before, or fewer that can lead (currently 2). A
+                failover needs two voters that can lead, and either a third voter or the API server.
       - eval_time: 32m
         alertname: TenureRedundancyLost
         exp_alerts: []
@@ -38,8 +38,8 @@ tests:
               runbook: docs/runbooks/TenureRedundancyLost.md
               summary: Group app has lost its redundancy.
               description: >-
-                For 10 minutes, shop/app has had fewer voters than before (currently 1). Two voters need the API
-                server to fail over, and one cannot fail over.
+                For 10 minutes, shop/app has had fewer voters than before, or fewer that can lead (currently 1). A
+                failover needs two voters that can lead, and either a third voter or the API server.
       - eval_time: 2h
         alertname: TenureRedundancyLost
         exp_alerts:
@@ -48,8 +48,8 @@ tests:
               runbook: docs/runbooks/TenureRedundancyLost.md
               summary: Group app has lost its redundancy.
               description: >-
-                For 10 minutes, shop/app has had fewer voters than before (currently 1). Two voters need the API
-                server to fail over, and one cannot fail over.
+                For 10 minutes, shop/app has had fewer voters than before, or fewer that can lead (currently 1). A
+                failover needs two voters that can lead, and either a third voter or the API server.
       - eval_time: 2h20m
         alertname: TenureRedundancyLost
         exp_alerts: []
@@ -78,6 +78,35 @@ tests:
         values: 3x160
       - series: 'tenure_voters_connected{namespace="shop",group="app",pod="app-1"}'
         values: 3x60 1x100
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: TenureRedundancyLost
+        exp_alerts: []
+  - name: fires when witnesses keep three voters, but only one of three pods is left
+    interval: 15s
+    input_series:
+      - series: 'tenure_voters_connected{namespace="shop",group="app",pod="app-0"}'
+        values: 5x60 3x100
+      - series: 'tenure_eligible_voters_connected{namespace="shop",group="app",pod="app-0"}'
+        values: 3x60 1x100
+    alert_rule_test:
+      - eval_time: 26m
+        alertname: TenureRedundancyLost
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app }
+            exp_annotations:
+              runbook: docs/runbooks/TenureRedundancyLost.md
+              summary: Group app has lost its redundancy.
+              description: >-
+                For 10 minutes, shop/app has had fewer voters than before, or fewer that can lead (currently 1). A
+                failover needs two voters that can lead, and either a third voter or the API server.
+  - name: does not fire after an upgrade whose surge provides the first sample of the voters that can lead
+    interval: 15s
+    input_series:
+      - series: 'tenure_voters_connected{namespace="shop",group="app",pod="app-0"}'
+        values: 2x60 3x12 2x100
+      - series: 'tenure_eligible_voters_connected{namespace="shop",group="app",pod="app-0"}'
+        values: _x60 2x12 1x100
     alert_rule_test:
       - eval_time: 35m
         alertname: TenureRedundancyLost

@@ -465,9 +465,34 @@ describe("status with a witness", () => {
   const leader = member(1, { role: "leader", self: true });
 
   it("names the witness, and reports a problem only if it has no seat", () => {
-    expect(text({ cluster: { members: [leader, witness()] } })).toMatch(/follower, witness +voter .* 41\n$/u);
+    const protectedPair = text({ cluster: { members: [member(0), leader, witness()] } });
+    expect(protectedPair).toMatch(/follower, witness +voter .* 41\n$/u);
     const members = [member(0), leader, member(2), witness({ voter: false, role: "learner" })];
     expect(text({ cluster: { members } })).toContain("no witness is a voter");
+  });
+
+  it("does not count witnesses as redundancy, and says whether one protects the only pod", () => {
+    const noteOf = (...others: readonly ClusterMember[]): string =>
+      text({ cluster: { members: [leader, ...others] } }).replaceAll(/\s+/gu, " ");
+    expect(noteOf(witness(), witness({ name: "app-witness-7c9d-y3" }))).toContain(
+      "note the group has only one voter that can lead, so it cannot fail over. " +
+        "If its node is lost, app-witness-7c9d-x2 lets a replacement lead within seconds",
+    );
+    expect(noteOf()).toContain("No witness votes");
+    expect(noteOf(witness({ connected: false }))).not.toContain("within seconds");
+    expect(noteOf(member(0, { eligible: false }))).toContain("only one voter that can lead");
+  });
+
+  it("reports no trouble for an idle witness, unless it cannot reach a pod or the Lease", () => {
+    const wait = { reason: "this pod is a witness, and waits for the application's pods", leftMs: null };
+    const idle = { self: witness().name, members: [], wait, trouble: `not in a group yet: ${wait.reason}` };
+    const labelsOf = (cluster: Partial<ClusterResponse>): unknown =>
+      text({ holder: null, leader: { reason: "joining" }, cluster }).match(/^(?:note|trouble)/gmu);
+    expect(labelsOf(idle)).toEqual(["note"]);
+    expect(labelsOf({ ...idle, self: "app-1" })).toContain("trouble");
+    expect(labelsOf({ ...idle, groupLease: { leftMs: null, trouble: "403" } })).toContain("trouble");
+    const fault = { peer: "app-0", code: "peer_unreachable", message: "refused", agoMs: 5 } as const;
+    expect(labelsOf({ ...idle, faults: [fault] })).toContain("trouble");
   });
 
   it("refers to the application's pods if only the witness is left", () => {

@@ -13,6 +13,7 @@ a `# monitoring.…` comment is replaced with that chart value, and the override
   {{- $rules := list -}}
   {{- range .rules -}}
     {{- $expr := .expr | replace "group!=\"\"" $selector -}}
+    {{- $expr = replace "1 # witness.enabled" ($.Values.witness.enabled | ternary "0" "1") $expr -}}
     {{- range $name, $value := $settings.thresholds -}}
       {{- $mark := printf "[0-9.]+ # monitoring\\.prometheusRule\\.thresholds\\.%s\\b" $name -}}
       {{- $expr = regexReplaceAll $mark $expr (toString $value) -}}

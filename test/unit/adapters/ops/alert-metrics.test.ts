@@ -30,14 +30,38 @@ describe("settings metrics", () => {
   });
 });
 
+type Member = ReturnType<AlertMetricsOptions["members"]>[number];
+
+function member(name: string, fields: Partial<Member> = {}): Member {
+  return { name, voter: true, connected: true, eligible: true, ...fields };
+}
+
+describe("the member metrics", () => {
+  const witness = (fields: Partial<Member> = {}): Member => member("app-witness-7c-x2", { eligible: false, ...fields });
+
+  it.each([
+    ["a witness", witness(), [2, 1, 1, 1]],
+    ["a witness during an election", witness({ eligible: null }), [2, 1, 1, 1]],
+    ["a witness without a seat", witness({ voter: false }), [1, 1, 1, 0]],
+    ["a disconnected witness", witness({ connected: false }), [1, 1, 1, 0]],
+    ["an ineligible pod", member("app-1", { eligible: false }), [2, 1, 0, 0]],
+    ["a locks-only pod", member("app-1", { locksOnly: true }), [2, 1, 0, 0]],
+    ["a pod of unknown eligibility", member("app-1", { eligible: null }), [2, 2, 0, 0]],
+  ])("classify %s", async (_, other, expected) => {
+    const metrics = start({ members: () => [member("app-0"), other] });
+    const names = ["voters_connected", "eligible_voters_connected", "witnesses", "witness_voters_connected"];
+    expect(await Promise.all(names.map((name) => read(metrics, `tenure_${name}`)))).toEqual(expected);
+  });
+});
+
 describe("tenure_voters_connected", () => {
   it("counts the voters that are connected at the time of the scrape", async () => {
     let connected = true;
     const members = (): ReturnType<AlertMetricsOptions["members"]> => [
-      { voter: true, connected: true },
-      { voter: true, connected },
-      { voter: true, connected: false },
-      { voter: false, connected: true },
+      member("app-0"),
+      member("app-1", { connected }),
+      member("app-2", { connected: false }),
+      member("app-3", { voter: false }),
     ];
     const metrics = start({ members });
     expect(await read(metrics, "tenure_voters_connected")).toBe(2);
