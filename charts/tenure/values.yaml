@@ -36,13 +36,14 @@ witness:
   # Adds pods that run only the sidecar, and restore the group after the loss of all other pods: one if `replicas` is 1
   # or 2, and otherwise two. Place them on stable nodes; see docs/operations/tuning.md#witnesses.
   enabled: false
-  # Node selector of the witnesses.
+  # Node selector of the witnesses. Two witnesses need two nodes, so `kubernetes.io/hostname` gives only one.
   # @schema {additionalProperties: {type: string}}
   nodeSelector: {}
   # Tolerations of the witnesses.
   # @schema {items: {type: object}}
   tolerations: []
-  # Affinity rules of the witnesses. Without a `podAntiAffinity`, they prefer nodes that run no other pod of the group.
+  # Affinity rules of the witnesses. Without a `podAffinity` or `podAntiAffinity`, they never share a node if two are
+  # eligible, and prefer nodes that run no other pod of the group.
   # @schema {additionalProperties: true}
   affinity: {}
   # Priority class of the witnesses.

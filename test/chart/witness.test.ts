@@ -11,6 +11,7 @@ import { parentChart } from "./support/parent-chart.ts";
 
 const witness = { enabled: true };
 const pinned = { ...witness, nodeSelector: { pool: "stable" } };
+const onOneNode = { ...witness, nodeSelector: { "kubernetes.io/hostname": "node-1" } };
 const AVOIDS_STABLE_POOL = {
   preferredDuringSchedulingIgnoredDuringExecution: [
     { weight: 100, preference: { matchExpressions: [{ key: "pool", operator: "NotIn", values: ["stable"] }] } },
@@ -31,6 +32,33 @@ describe("witness.enabled", () => {
     [null, 2],
   ])("gives %s replicas %i witnesses", (replicas, count) => {
     expect(at(witnessOf({ replicas }), "spec", "replicas")).toBe(count);
+  });
+
+  it("separates the witnesses wherever two nodes are eligible, unless they have their own pod affinity", () => {
+    const spec = podSpecOf(witnessOf({}));
+    expect(at(spec, "topologySpreadConstraints")).toEqual([
+      {
+        maxSkew: 1,
+        topologyKey: "kubernetes.io/hostname",
+        whenUnsatisfiable: "DoNotSchedule",
+        nodeTaintsPolicy: "Honor",
+        matchLabelKeys: ["pod-template-hash"],
+        labelSelector: { matchLabels: { "tenure/witness": "app" } },
+      },
+    ]);
+    // A pending witness would keep `helm --wait` from completing on a single node.
+    expect(JSON.stringify(at(spec, "affinity"))).not.toContain("required");
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [] } };
+    const own = witnessOf({ witness: { ...witness, affinity } });
+    expect(at(podSpecOf(own), "topologySpreadConstraints")).toBeUndefined();
+  });
+
+  it("runs one witness on a named node, and warns if that is too few", () => {
+    for (const replicas of [3, null])
+      expect(at(witnessOf({ replicas, witness: onOneNode }), "spec", "replicas")).toBe(1);
+    const values = JSON.stringify({ witness: onOneNode });
+    const { stdout } = runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], values);
+    expect(stdout).toContain("They need two witnesses");
   });
 
   it("changes no other object, and no selector of those objects matches a witness", () => {
@@ -157,6 +185,20 @@ describe("tenure inject with witness.enabled", () => {
     writeFileSync(file, JSON.stringify({ witness: pinned }));
     const { output } = await injected([workload()], [...GROUP, `--values=${file}`], env());
     expect(at(podSpecOf(output.get("Deployment", "wiki")), "affinity", "nodeAffinity")).toEqual(AVOIDS_STABLE_POOL);
+  });
+
+  it.each([
+    [pinned, 2, []],
+    [onOneNode, 1, ["witness"]],
+  ])("places the witnesses of three pods as the chart does (%#)", async (placement, count, findings) => {
+    const file = join(directory, "placed.yaml");
+    writeFileSync(file, JSON.stringify({ witness: placement }));
+    const input = [workload({ spec: { replicas: 3 } })];
+    const { output, report } = await injected(input, [...GROUP, `--values=${file}`], env());
+    const witnesses = output.get("Deployment", "lock-witness");
+    expect(at(witnesses, "spec", "replicas")).toBe(count);
+    expect(at(podSpecOf(witnesses), "topologySpreadConstraints")).toHaveLength(1);
+    expect(findingsOf(report)).toEqual(findings);
   });
 
   it("opens a NetworkPolicy for the witness, and refuses an image without witnesses", async () => {

@@ -57,6 +57,22 @@ spec:
       {{- end }}
       affinity:
         {{- toYaml $affinity | nindent 8 }}
+      {{- if not (or $witness.affinity.podAffinity $witness.affinity.podAntiAffinity) }}
+      {{- /*
+      Separates the witnesses wherever two nodes can take them. A required anti-affinity would leave one pending if only
+      one node can, so `helm --wait` and Argo CD would never complete.
+      */}}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          # The old pods of a rolling update must not count, or both new pods could take the same node.
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            matchLabels:
+              {{- toYaml $selector | nindent 14 }}
+      {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 {{- /* The group's own policy admits only pods with its label. These two add the traffic to and from the witnesses. */}}
 {{- range $suffix, $labels := dict "" $selector "-peers" (first $members) }}
