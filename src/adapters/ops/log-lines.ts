@@ -29,7 +29,8 @@ const LINES: Readonly<Record<ElectionEvent["kind"], LogLine>> = {
     text:
       "could not release the group; unless this pod returns with its disk, its successors must wait, and their log " +
       "explains how to end the wait. After an error 401 or 403, the likely cause is that the service account or its " +
-      "Role was deleted before the pod had stopped: delete the workload first, with --cascade=foreground",
+      "Role was deleted before the pod had stopped: first delete the workload and the Deployment of any witness, " +
+      "with --cascade=foreground",
   },
   groupLeaseRenewed: { level: "debug", text: "group lease renewed" },
   roleChanged: { level: "info", text: "Raft role changed" },
