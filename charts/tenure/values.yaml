@@ -249,7 +249,7 @@ networkPolicy:
   # @schema {items: {type: object}}
   opsFrom: []
   # Allows all traffic except to the peer ports and, with `opsFrom`, the operations port. This also opens ports that
-  # other policies leave blocked.
+  # other policies leave blocked. Requires a network plugin that supports `endPort`.
   openOtherPorts: false
 
 # The workload that this chart runs in a standalone installation.

@@ -4,11 +4,11 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, mkdirSync, readFileSync } from "node:fs";
+import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { parse } from "yaml";
 import { SERVICE } from "../support/local-group.ts";
+import { meshRow } from "../support/mesh-table.ts";
 import { MAIN, Sidecar } from "../support/sidecar.ts";
 import { missingCapabilities } from "../chaos/capabilities.ts";
 import type { Host } from "../chaos/network.ts";
@@ -16,22 +16,16 @@ import { openNetworkSandbox } from "../chaos/sandbox.ts";
 import { run } from "../chaos/shell.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 
-const PAGE = readFileSync(join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md"), "utf8");
 const NAMES = ["app-0", "app-1", "app-2"];
 const PEER_PORT = 7400;
 const missing = missingCapabilities(`mesh${process.pid}`, false).get("namespaces") ?? null;
 
-interface Values {
-  readonly sidecar: { readonly securityContext: { readonly runAsUser: number } };
-  readonly workload: { readonly podAnnotations: Readonly<Record<string, string>> };
-}
+const ROWS: Readonly<Record<string, string>> = { Istio: "Istio 1.24 or later", Linkerd: "Linkerd 2.15 or later" };
 
-/** Reads the values from the page's section about this mesh. */
 function valuesFor(mesh: string): { readonly user: number; readonly ports: string } {
-  const block =
-    new RegExp(`^### ${mesh}\n\n\`\`\`yaml\n(?<yaml>[^]*?)^\`\`\``, "mu").exec(PAGE)?.groups?.["yaml"] ?? "";
-  const { sidecar, workload } = parse(block) as Values;
-  return { user: sidecar.securityContext.runAsUser, ports: Object.values(workload.podAnnotations).join(",") };
+  const { values, annotations } = meshRow(ROWS[mesh] ?? mesh);
+  const ports = Object.entries(annotations).find(([key]) => /inbound-?ports/iu.test(key))?.[1] ?? "";
+  return { user: Number(/runAsUser=(\d+)/u.exec(values.join(","))?.[1]), ports };
 }
 
 /** Redirects traffic to proxy ports on which nothing listens. Connections of the proxy's user are exempt. */

@@ -20,7 +20,11 @@ spec:
         {{- /* A Service may select the application by its name and instance. */}}
         {{- merge dict $selector $witness.podLabels (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
       annotations:
-        {{- merge dict $witness.podAnnotations (include "tenure.podAnnotations" . | fromYaml) | toYaml | nindent 8 }}
+        {{- $annotations := include "tenure.podAnnotations" . | fromYaml }}
+        {{- with include "tenure.meshExclusion" . }}
+        {{- $_ := set $annotations . (printf "%v,%v" $.Values.sidecar.ports.peer $.Values.sidecar.ports.ops) }}
+        {{- end }}
+        {{- merge dict $witness.podAnnotations $annotations | toYaml | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -1,0 +1,35 @@
+{{/*
+Service meshes; see docs/install/certificates.md. The chart cannot see whether a mesh injects its proxy, or which version,
+so it infers the mesh from the values and only warns.
+*/}}
+
+{{/*
+A sidecar that runs as a proxy's user bypasses the mesh on the way out, so a peer's proxy would reject its connections.
+This is the name of the annotation that excludes inbound ports from that mesh, or nothing for any other user.
+*/}}
+{{- define "tenure.meshExclusion" -}}
+{{- $annotations := dict "1337" "traffic.sidecar.istio.io/excludeInboundPorts" "2102" "config.linkerd.io/skip-inbound-ports" -}}
+{{- get $annotations (toString .Values.sidecar.securityContext.runAsUser) -}}
+{{- end -}}
+
+{{/* The warnings about this chart's own workload, each after a blank line. */}}
+{{- define "tenure.meshWarnings" -}}
+{{- $annotations := .Values.workload.podAnnotations -}}
+{{- $metadata := merge dict .Values.workload.podLabels .Values.commonLabels $annotations -}}
+{{- $exclusion := include "tenure.meshExclusion" . -}}
+{{- $injection := get $metadata "sidecar.istio.io/inject" -}}
+{{- $nativeProxy := get $annotations "sidecar.istio.io/nativeSidecar" -}}
+{{- $usesIstio := and (ne $injection "false") (or $injection $nativeProxy (contains "istio" $exclusion)) -}}
+{{- $rewritesProbes := ne (get $annotations "sidecar.istio.io/rewriteAppHTTPProbers") "false" -}}
+{{- if and $usesIstio $rewritesProbes .Values.sidecar.native (ne $nativeProxy "true") }}
+
+Warning: the pods stay in Init if Istio runs its proxy as a regular container, as it does by default before Istio 1.27 or
+Kubernetes 1.33. Add the pod annotation sidecar.istio.io/nativeSidecar: "true", or before Istio 1.24, set sidecar.native=false.
+{{- end }}
+{{- $port := toString .Values.sidecar.ports.peer }}
+{{- if and $exclusion (not (has $port (get $annotations $exclusion | nospace | splitList ","))) }}
+
+Warning: the sidecars run as the user of a mesh's proxy, so a mesh that requires mutual TLS rejects their connections.
+Add {{ $port }} to the pod annotation {{ $exclusion }}.
+{{- end }}
+{{- end -}}

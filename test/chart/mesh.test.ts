@@ -1,0 +1,92 @@
+/**
+ * Renders each row of the documented table of service meshes, and starts its pods in a model of the mesh's injector. No
+ * injector is run. test/process/mesh.test.ts covers the redirect rules.
+ */
+import { describe, expect, it } from "vitest";
+import { meshRow } from "../support/mesh-table.ts";
+import { at, CHART, type KubeObject, needs, podOf, podSpecOf, render, runHelm, sidecarOf } from "./support/helm.ts";
+
+type Annotations = Readonly<Record<string, string>>;
+
+interface Injector {
+  readonly proxyUser: number;
+  readonly exclusion: string;
+  /** A native proxy precedes the pod's init containers. Any other starts after all of them. */
+  isProxyNative(annotations: Annotations): boolean;
+  /** Whether the HTTP probes of all containers, including init containers, go to the proxy. */
+  rewritesProbes(annotations: Annotations): boolean;
+}
+
+/** The layouts are those of native-sidecar-opt-in and native-sidecar-old-version in Istio's pkg/kube/inject/testdata. */
+function istio(minor: number): Injector {
+  return {
+    proxyUser: 1337,
+    exclusion: "traffic.sidecar.istio.io/excludeInboundPorts",
+    // Later versions default to a native proxy, but only while every node runs Kubernetes 1.33 or later.
+    isProxyNative: (annotations) => minor >= 24 && annotations["sidecar.istio.io/nativeSidecar"] === "true",
+    rewritesProbes: (annotations) => annotations["sidecar.istio.io/rewriteAppHTTPProbers"] !== "false",
+  };
+}
+
+/** The layout is that of inject_emojivoto_deployment in cli/cmd/testdata of Linkerd 2.19. From 2.20, the proxy is native. */
+const LINKERD: Injector = {
+  proxyUser: 2102,
+  exclusion: "config.linkerd.io/skip-inbound-ports",
+  isProxyNative: () => false,
+  rewritesProbes: () => false,
+};
+
+function problemsOf(workload: KubeObject, injector: Injector): readonly string[] {
+  const annotations = at(podOf(workload), "metadata", "annotations") as Annotations;
+  const initContainers = (at(podSpecOf(workload), "initContainers") ?? []) as readonly unknown[];
+  const awaitsProbe = initContainers.some((container) => at(container, "startupProbe", "httpGet") !== undefined);
+  const excluded = annotations[injector.exclusion]?.split(",") ?? [];
+  const checks = {
+    "stays in Init": awaitsProbe && injector.rewritesProbes(annotations) && !injector.isProxyNative(annotations),
+    "connects through the proxy": at(sidecarOf(workload), "securityContext", "runAsUser") !== injector.proxyUser,
+    "accepts through the proxy": !["7400", "9464"].every((port) => excluded.includes(port)),
+  };
+  return Object.entries(checks).flatMap(([problem, isFound]) =>
+    isFound ? [`${workload.metadata.name} ${problem}`] : [],
+  );
+}
+
+function install(values: readonly string[], podAnnotations: Annotations, injector: Injector) {
+  const args = [...values, "witness.enabled=true"].map((value) => `--set=${value}`);
+  const input = { workload: { podAnnotations } };
+  const rendering = render({ values: input, args });
+  const { stdout } = runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-", ...args], JSON.stringify(input));
+  return {
+    problems: [rendering.get("StatefulSet"), rendering.get("Deployment")].flatMap((each) => problemsOf(each, injector)),
+    warnings: stdout.match(/^Warning: .*/gmu) ?? [],
+  };
+}
+
+describe("the table of service meshes", () => {
+  needs("helm");
+
+  it.each([
+    ["Istio 1.24 or later", istio(24)],
+    ["Istio before 1.24", istio(23)],
+    ["Istio before 1.24, with injection", istio(23)],
+    ["Linkerd 2.15 or later", LINKERD],
+  ])("lets the pods and the witnesses start and connect with %s", (mesh, injector) => {
+    const { values, annotations } = meshRow(mesh);
+    expect(install(values, annotations, injector)).toEqual({ problems: [], warnings: [] });
+  });
+
+  it("is needed for a regular Istio proxy, and the notes say so", () => {
+    const { annotations } = meshRow("Istio before 1.24");
+    expect(install(["sidecar.securityContext.runAsUser=1337"], annotations, istio(26))).toEqual({
+      problems: ["app stays in Init"],
+      warnings: [expect.stringContaining("the pods stay in Init")],
+    });
+  });
+
+  it("is needed for the peer port, and the notes say so", () => {
+    expect(install(meshRow("Linkerd 2.15 or later").values, {}, LINKERD)).toEqual({
+      problems: ["app accepts through the proxy"],
+      warnings: [expect.stringContaining("rejects their connections")],
+    });
+  });
+});
