@@ -17,7 +17,7 @@ interface Injector {
   rewritesProbes(annotations: Annotations): boolean;
 }
 
-/** The layouts are those of native-sidecar-opt-in and native-sidecar-old-version in Istio's pkg/kube/inject/testdata. */
+/** The layouts follow native-sidecar-opt-in and native-sidecar-old-version in Istio's pkg/kube/inject/testdata. */
 function istio(minor: number): Injector {
   return {
     proxyUser: 1337,
@@ -28,7 +28,7 @@ function istio(minor: number): Injector {
   };
 }
 
-/** The layout is that of inject_emojivoto_deployment in cli/cmd/testdata of Linkerd 2.19. From 2.20, the proxy is native. */
+/** The layout follows inject_emojivoto_deployment in Linkerd 2.19's cli/cmd/testdata. The proxy of 2.20 is native. */
 const LINKERD: Injector = {
   proxyUser: 2102,
   exclusion: "config.linkerd.io/skip-inbound-ports",
