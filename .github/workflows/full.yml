@@ -15,7 +15,7 @@ jobs:
     with: { arguments: full }
 
   # Runs test/cluster on kind. No workflow runs the suites that need the project's own cluster, which requires cgroup v1:
-  # adoption, differential, faults, inject, node-red, quorum-loss, reboot, singleton, upgrade and workloads.
+  # adoption, differential, faults, inject, node-red, quorum-loss, reboot, singleton, upgrade, witness and workloads.
   cluster:
     name: cluster, Kubernetes ${{ matrix.kubernetes }}
     runs-on: ubuntu-24.04
