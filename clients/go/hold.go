@@ -46,6 +46,8 @@ type Hold struct {
 	firstDeadline time.Time
 	hasWholeLease bool
 	isWanted      bool
+	// unusableSince is when the caller first found too little time left to start the work, or zero.
+	unusableSince time.Time
 	// loss is the reason why the work must stop, or nil.
 	loss   error
 	lostAt time.Time

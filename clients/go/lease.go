@@ -13,6 +13,10 @@ import (
 // The sidecar rounds the remaining time down.
 const rounding = time.Millisecond
 
+// defaultLease is the sidecar's default. Without an announced lease, a grant that came at the end of one must not pass
+// for all of it.
+const defaultLease = 2 * time.Second
+
 // apply processes an event of the hold's grant.
 func (h *Hold) apply(event backend.Event) {
 	h.mu.Lock()
@@ -48,6 +52,23 @@ func (h *Hold) checkStopTime() error {
 		return h.stopTimeError()
 	}
 	return nil
+}
+
+// noteUnusable records that the work cannot start yet. It returns for how long that has been so, and how much longer the
+// caller should wait for a renewal.
+func (h *Hold) noteUnusable() (waited, left time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.unusableSince.IsZero() {
+		h.unusableSince = time.Now()
+	}
+	patience := cmp.Or(h.lease, max(h.longest, defaultLease))
+	// If the stop time may be too long for the lease, the renewal that proves it comes only after a whole lease.
+	if h.longest > 0 && h.longest <= 2*h.configuredStopTime {
+		patience *= 2
+	}
+	waited = time.Since(h.unusableSince)
+	return waited, patience - waited
 }
 
 // The remaining methods require h.mu.

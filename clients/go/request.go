@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"example.com/tenure/clients/go/internal/backend"
 )
@@ -16,6 +18,8 @@ type request struct {
 	ticket backend.Ticket
 	// wake is signalled when poll may have a new result. The requests for a semaphore's slots share it.
 	wake chan struct{}
+	// patience signals wake when the first pending hold has been unusable for too long. Only poll uses it.
+	patience *time.Timer
 
 	mu    sync.Mutex
 	holds map[backend.Grant]*Hold
@@ -81,9 +85,13 @@ func (r *request) poll(ctx context.Context, options holdOptions) (*Hold, error) 
 	r.mu.Lock()
 	pending, ended := slices.Clone(r.pending), r.err
 	r.mu.Unlock()
+	if r.patience != nil {
+		r.patience.Stop()
+	}
 	if ended != nil {
 		return nil, ended
 	}
+	var shortest time.Duration
 	for _, hold := range pending {
 		if r.hasPredecessor(hold) {
 			continue
@@ -98,10 +106,32 @@ func (r *request) poll(ctx context.Context, options holdOptions) (*Hold, error) 
 		case err != nil:
 			return nil, err
 		default:
-			r.ticket.Renew()
+			if left := r.awaitRenewal(hold); left > 0 && (shortest == 0 || left < shortest) {
+				shortest = left
+			}
 		}
 	}
+	if shortest > 0 {
+		r.patience = time.AfterFunc(shortest, r.signal)
+	}
 	return nil, nil
+}
+
+// awaitRenewal returns how much longer a hold may remain unusable. After a lease, it releases the hold instead, because
+// its renewals would otherwise keep every other process waiting.
+func (r *request) awaitRenewal(hold *Hold) time.Duration {
+	waited, left := hold.noteUnusable()
+	if left > 0 {
+		r.ticket.Renew()
+		return left
+	}
+	// A slow log handler must not delay the release.
+	go slog.Warn(fmt.Sprintf("tenure: releasing %s and requesting it again, because for %.1f s no renewal has left "+
+		"enough time to start the work. Check whether this pod is short of CPU", describeLock(hold.Name()), waited.Seconds()))
+	hold.lose(errNotRenewed)
+	r.removePending(hold)
+	r.release(hold)
+	return 0
 }
 
 // next waits for a hold. It returns the error of ctx if ctx is done first.

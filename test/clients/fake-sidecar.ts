@@ -53,6 +53,8 @@ export type Action =
   | "rejects the next release"
   | "is about to expire"
   | "withholds grants"
+  | "responds slowly"
+  | "responds promptly"
   | "delays responses"
   | "sends delayed responses"
   | "accepts requests";
@@ -288,6 +290,10 @@ export class FakeSidecar {
         return;
       case "withholds grants":
         state.withholdsGrants = true;
+        return;
+      case "responds slowly":
+      case "responds promptly":
+        state.isSlow = action === "responds slowly";
         return;
       case "delays responses":
         state.delayed = [];

@@ -1,8 +1,11 @@
 /** The scripted state of a fake sidecar, which its HTTP API and its sessions share. */
 import { EventEmitter, once } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 
 /** The time left in each grant and renewal. It is long enough for a busy machine. */
 export const LEASE_MS = 4_000;
+/** Responses that take this long leave less than twice the default stop time, but do not time out. */
+const SLOW_RESPONSE_MS = 2_300;
 /** A waiter that sends nothing for this long is passed over. */
 export const WAITER_TIMEOUT_MS = 2_000;
 export const CLIENT_ID = /^[\w.-]{1,64}$/u;
@@ -110,6 +113,9 @@ export class FakeState {
   hasWithheldGrant = false;
   /** The responses that are being delayed, or null if responses are sent immediately. */
   delayed: (() => void)[] | null = null;
+  isSlow = false;
+  /** Settles when the slow responses have been sent, so that no later one overtakes them. */
+  #slowResponses: Promise<void> | null = null;
   readonly #locks = new Map<string | null, FakeLock>();
   /** The next token, if all locks are granted without a line in the scenario. */
   #nextToken: number | null = null;
@@ -181,7 +187,8 @@ export class FakeState {
   }
 
   respond(send: () => void): void {
-    if (this.delayed === null) send();
-    else this.delayed.push(send);
+    if (this.delayed !== null) this.delayed.push(send);
+    else if (!this.isSlow && this.#slowResponses === null) send();
+    else this.#slowResponses = Promise.all([this.#slowResponses, delay(this.isSlow ? SLOW_RESPONSE_MS : 0)]).then(send);
   }
 }

@@ -1,9 +1,10 @@
 /** Collects the events of one request, and decides when a grant may start a function. */
 import type { SidecarError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
+import { describeLock } from "./local-holds.ts";
 import { log, logRejection } from "./log.ts";
 import type { LockRequest, RequestListener, RequestSpec, Transport, WaitStatus } from "./transport.ts";
-import type { Condition } from "./waiting.ts";
+import { type Condition, startTimer } from "./waiting.ts";
 
 export class Acquisition implements RequestListener {
   readonly request: LockRequest;
@@ -15,6 +16,8 @@ export class Acquisition implements RequestListener {
   readonly #transport: Transport;
   /** The grants under which no function has been started yet. */
   readonly #pending = new Set<Grant>();
+  /** Since when the caller has found each of them with too little time left, and the timer that ends its wait. */
+  readonly #unusable = new WeakMap<Grant, { readonly sinceMs: number; readonly timer: NodeJS.Timeout }>();
   readonly #changed: Condition;
 
   /** @param changed notified whenever the state of the acquisition may have changed */
@@ -64,15 +67,35 @@ export class Acquisition implements RequestListener {
   /** Like `take`, but the grant remains pending. */
   peek(busy?: ReadonlySet<string | undefined>): Grant | null {
     for (const grant of this.#pending) {
+      if (!grant.isLost && busy?.has(grant.name) !== true) {
+        const unusable = this.#unusable.get(grant);
+        this.#unusable.delete(grant);
+        clearTimeout(unusable?.timer);
+        if (grant.hasTime(grant.stopMs)) return grant;
+        this.#awaitRenewal(grant, unusable?.sinceMs ?? performance.now());
+      }
       if (grant.isLost) {
         this.#pending.delete(grant);
         void grant.owner.release(grant);
-      } else if (busy?.has(grant.name) !== true) {
-        if (grant.hasTime(grant.stopMs)) return grant;
-        grant.owner.renew();
       }
     }
     return null;
+  }
+
+  /** Gives the grant up after a lease, because its renewals would otherwise keep every other process waiting. */
+  #awaitRenewal(grant: Grant, sinceMs: number): void {
+    const waitedMs = performance.now() - sinceMs;
+    if (waitedMs < grant.patienceMs) {
+      const timer = startTimer(this.#changed.notify, grant.patienceMs - waitedMs).unref();
+      this.#unusable.set(grant, { sinceMs, timer });
+      return grant.owner.renew();
+    }
+    log(
+      `releasing ${describeLock(grant.name)} and requesting it again, because for ${(waitedMs / 1_000).toFixed(1)} s no ` +
+        "renewal has left enough time to start the work. Check whether this pod is short of CPU",
+    );
+    grant.hasLapsed = true;
+    grant.lose();
   }
 
   /** Throws if a valid grant is too short to start a function, for a caller that cannot await further renewals. */

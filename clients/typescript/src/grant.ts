@@ -21,6 +21,8 @@ export interface GrantOwner {
 
 /** The sidecar rounds remaining times down to whole milliseconds. */
 export const ROUNDING_MS = 1.5;
+/** The sidecar's default. Without an announced lease, a grant that came at the end of one must not pass for all of it. */
+const DEFAULT_LEASE_MS = 2_000;
 
 /** One lock under one fencing token, as its transport knows it. All times are on the clock of `performance.now()`. */
 export class Grant {
@@ -70,6 +72,13 @@ export class Grant {
   /** The time at which the function must begin to stop, unless the grant is renewed. */
   get stopAtMs(): number {
     return this.deadlineMs - this.stopMs;
+  }
+
+  /** How long a call waits for a renewal that leaves enough time to start its function. */
+  get patienceMs(): number {
+    const leaseMs = this.leaseMs ?? Math.max(this.#longestMs, DEFAULT_LEASE_MS);
+    // If the stop time may be too long for the lease, the renewal that proves it comes only after a whole lease.
+    return this.#longestMs > 0 && this.#longestMs <= 2 * this.stopMs ? 2 * leaseMs : leaseMs;
   }
 
   extend(deadlineMs: number): void {

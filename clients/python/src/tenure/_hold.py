@@ -64,6 +64,8 @@ class Hold:
         #: When the work must stop. It is 0 once the loss has been signalled, and stays 0.
         self._stop_at = deadline - request.stop_time
         self._abandon_at = inf
+        #: When the caller first found too little time left to start the work.
+        self._unusable_since = inf
         self._grace = Grace()
         self._grace_until = 0.0
         self._return_by = 0.0

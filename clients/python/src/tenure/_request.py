@@ -24,6 +24,8 @@ from ._waiting import Notifier, Operation, Wait, until
 _CANCEL_TIMEOUT = 0.5
 #: How long a blocked log handler can delay the end of a call or an overrun, in seconds.
 _LOG_TIMEOUT = 0.25
+#: The sidecar's default. Without an announced lease, a grant that came at the end of one must not pass for all of it.
+_DEFAULT_LEASE = 2.0
 #: How long a job waits for a sidecar that it cannot reach, in seconds.
 UNREACHABLE_JOB_TIMEOUT = 10.0
 #: How long a mutex with a timeout of 0 waits for the lock's state to be known, in seconds.
@@ -287,8 +289,11 @@ class Request:
             elif self.has_time(hold, self.stop_time):
                 self.has_started = True
                 self.running[hold.name] = self.endpoint.local_holds[hold.name] = hold
+                hold._timer.cancel()
                 hold._start()
                 return hold
+            else:
+                self._await_renewal(hold)
         return None
 
     def next_hold(self) -> Operation[Hold | None]:
@@ -361,6 +366,27 @@ class Request:
                 return []
             holds.append(hold)
         return holds
+
+    def _await_renewal(self, hold: Hold) -> None:
+        """Gives an unusable grant up after a lease, because its renewals would keep every other process waiting."""
+        now = monotonic()
+        hold._unusable_since = min(hold._unusable_since, now)
+        patience = self._announced_lease if self._announced_lease < inf else max(self._longest_ttl, _DEFAULT_LEASE)
+        # If the stop time may be too long for the lease, the renewal that proves it comes only after a whole lease.
+        if 0 < self._longest_ttl <= 2 * self.stop_time:
+            patience *= 2
+        hold._timer.cancel()
+        if now < hold._unusable_since + patience:
+            hold._timer = reactor.call_at(hold._unusable_since + patience, self.changed.notify)
+            return
+        self.warn(
+            f"releasing {describe_lock(hold.name)} and requesting it again, because for "
+            f"{now - hold._unusable_since:.1f} s no renewal has left enough time to start the work. "
+            "Check whether this pod is short of CPU"
+        )
+        self.spent_tokens[hold.name] = self.lapsed_token = hold.token
+        hold._revoke()
+        self._give_back(hold)
 
     def _check_lease(self, lease: float, seconds: float) -> None:
         if lease - self.stop_time <= seconds:

@@ -2,6 +2,7 @@ package tenure;
 
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.locks.Condition;
@@ -69,11 +70,13 @@ final class Claim implements Transport.Listener {
 
     /**
      * Waits until the lease has enough time left to start work. Returns false if the lease is lost, the time has come
-     * or the claim is stopped.
+     * or the claim is stopped. It also gives up after a whole lease, because the renewals would otherwise keep every
+     * other process waiting. The caller must then release the lease.
      *
      * @throws IllegalArgumentException if the lease is too short for the stop time
      */
     boolean awaitStartable(Lease lease, long until) throws InterruptedException {
+        long since = Clock.now();
         lease.observe(this::signal);
         lock.lockInterruptibly();
         try {
@@ -82,12 +85,22 @@ final class Claim implements Transport.Listener {
                 lease.checkStopTime();
                 status = "the lock was granted with too little time left";
                 holdingPod = null;
-                if (!awaitChange(until)) break;
+                long giveUpAt = since + lease.patience();
+                if (awaitChange(Math.min(until, giveUpAt))) continue;
+                if (giveUpAt < until) giveUp(lease, Clock.now() - since);
+                break;
             }
             return false;
         } finally {
             lock.unlock();
         }
+    }
+
+    private static void giveUp(Lease lease, long waited) {
+        lease.markExpiring();
+        Log.warn(String.format(Locale.ROOT, "releasing %s and requesting it again, because for %.1f s no renewal has "
+                + "left enough time to start the work. Check whether this pod is short of CPU",
+                Names.describe(lease.name()), (double) waited / Clock.SECOND));
     }
 
     /** Sleeps until the given time, or until the claim is stopped. */

@@ -4,6 +4,9 @@ import java.time.Duration;
 
 /** One grant of a lock. Its transport updates it, and any thread may read it. Times are on the {@link Clock}. */
 public final class Lease {
+    /** The sidecar's default. Without an announced lease, a grant at the end of one must not pass for all of it. */
+    private static final long DEFAULT_LENGTH = 2 * Clock.SECOND;
+
     private final Transport.Request request;
     private final String name;
     private final long token;
@@ -112,6 +115,14 @@ public final class Lease {
     /** Whether at least twice the stop time is left, so that starting the work is worthwhile. */
     public boolean canStart() {
         return !isLost && stopAt() - Clock.now() > stopTime();
+    }
+
+    /** Returns how long a call waits for a renewal that satisfies {@link #canStart}. */
+    public long patience() {
+        long length = configuredLength > 0 ? configuredLength : announcedLength;
+        if (length == 0) length = Math.max(longestTtl, DEFAULT_LENGTH);
+        // If the stop time may be too long for the lease, the renewal that proves it comes only after a whole lease.
+        return longestTtl > 0 && longestTtl / 2 <= configuredStopTime ? 2 * length : length;
     }
 
     /** Throws if no renewal can satisfy {@link #canStart}. The default stop time always fits. */

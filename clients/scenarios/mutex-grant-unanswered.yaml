@@ -1,0 +1,11 @@
+# The sidecar keeps receiving renewals, but its responses stop after a grant without time left. No event wakes the call.
+- { lock: orders/7, transport: session }
+- { program: locks, call: a }
+- { until: { waiters: 1 } }
+- { sidecar: is about to expire }
+- { sidecar: holds, token: 7 }
+- { sidecar: delays responses }
+- { seen: release, token: 7 }
+- { sidecar: sends delayed responses }
+- { sidecar: holds, token: 8 }
+- { seen: held, call: a, token: 8 }

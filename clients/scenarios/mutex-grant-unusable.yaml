@@ -1,0 +1,11 @@
+# Slow responses never leave enough time to start. After a lease, the call releases the lock and queues again.
+- { lock: orders/7 }
+- { sidecar: responds slowly }
+- { sidecar: holds, token: 7 }
+- { program: locks, call: a }
+- { quiet: 5000 }
+- { seen: release, token: 7 }
+- { logs: no renewal has left enough time to start the work, once: true }
+- { sidecar: responds promptly }
+- { sidecar: holds, token: 8 }
+- { seen: held, call: a, token: 8 }
