@@ -85,21 +85,6 @@ describe.each([
   });
 });
 
-describe("a program whose reports are delayed", () => {
-  it.each([
-    ["hangs", "failed", ["v1"]],
-    ["works", "proven", ["v1", "v2"]],
-  ] as const)(
-    "is judged by them, and not by the renewals of tenure-run, if it %s",
-    async (behavior, verdict, ready) => {
-      const cluster = await RolloutCluster.of(2, V1);
-      cluster.workload.template = { ...V2, behavior, reportDelayMs: 70_000 };
-      await cluster.run(110_000);
-      expect([cluster.verdicts("v2"), [...cluster.everReady]]).toEqual([[verdict], ready]);
-    },
-  );
-});
-
 describe("an application without tenure-run", () => {
   it.each(["library", "poller"] as const)("is proven by keeping its hold, as a %s", async (kind) => {
     const cluster = await RolloutCluster.of(2, { ...V1, kind });

@@ -72,6 +72,16 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     await run.stop();
     await terminate(hanging);
 
+    // The program ignores SIGTERM, and its grace period outlasts this test.
+    const stuck = await release("stuck");
+    const probe = { exec: { command: ["false"] }, periodSeconds: 1, terminationGracePeriodSeconds: 3_600 };
+    const stubborn = [`--startup-probe=${JSON.stringify(probe)}`, "sh", "-c", "trap '' TERM; exec sleep 1000"];
+    const stuckRun = startTenureRun(urlOf(stuck), stubborn);
+    await untilReadiness(stuck, "revision stuck failed: the program failed a probe and exited with status 137");
+    await untilServing(old);
+    await stuckRun.stop();
+    await terminate(stuck);
+
     const working = await release("v4");
     const last = startTenureRun(urlOf(working), SLEEPER);
     await untilReadiness(working, "ok");
@@ -84,7 +94,7 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     const alone = await release("v4");
     const { revisions = [] } = await alone.cluster();
     const verdicts = revisions.map((each) => `${each.revision} ${each.verdict}`);
-    expect(verdicts.toSorted()).toEqual(["v1 proven", "v2 failed", "v3 failed", "v4 proven"]);
+    expect(verdicts.toSorted()).toEqual(["stuck failed", "v1 proven", "v2 failed", "v3 failed", "v4 proven"]);
     await terminate(alone);
     rmSync(join(group.dataDir("app-1"), "wal"), { force: true });
     main = await unpackProgram("0.7.0", group.directory);

@@ -4,9 +4,6 @@
  */
 import type { FencingToken } from "../../base/types.ts";
 
-/** Ends the client ID of `tenure-run` since 0.10.0. Under load, its renewals can overtake its first report. */
-export const SUPERVISOR_ID_SUFFIX = ".tenure-run";
-
 export const PROGRAM_STATES = ["starting", "ready", "not-ready", "exited"] as const;
 export type ProgramState = (typeof PROGRAM_STATES)[number];
 

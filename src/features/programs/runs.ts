@@ -9,6 +9,7 @@ import type { FencingToken } from "../../base/types.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
 import { hasCompleted, hasFailed, type ProgramReport, type ProgramRun } from "./api.ts";
+import { Supervisor } from "./supervisor.ts";
 
 /** Twice the kubelet's longest restart delay, so that the failures of a slow crash loop still add up. */
 const RECENT_FAILURE_MS = 600_000;
@@ -20,8 +21,7 @@ interface StoredRun {
 }
 
 export class ProgramRuns {
-  /** The time that this pod's program has to become ready in a trial, or null if it has reported none. */
-  startTimeoutMs: number | null = null;
+  readonly supervisor = new Supervisor();
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #self: string;
   readonly #observe: (event: NodeEvent) => void;

@@ -32,17 +32,19 @@ export class NodePrograms implements Hooks, ProgramReports {
     this.runs = new ProgramRuns(node.options.clock, node.options.name, (event) => node.observe(event));
   }
 
-  reportProgram({ startTimeoutMs, ...report }: OwnProgramReport): void {
+  reportProgram(ownReport: OwnProgramReport): void {
     const { replica, pod, options } = this.#node;
+    const { startTimeoutMs: _, ...report } = ownReport;
     const { token } = report;
     const now = options.clock.now();
+    const status = replica?.lock.status(now);
     // The history can lag behind a tenure that has just begun.
     const isOwn =
-      replica?.lock.status(now).token === token ||
+      status?.token === token ||
       this.runs.own?.token === token ||
       replica?.history(now).some((tenure) => tenure.token === token && tenure.name === options.name);
     if (isOwn !== true) throw new TenureError("not_holder", `this pod has not been the leader with token ${token}`);
-    this.runs.startTimeoutMs = startTimeoutMs ?? null;
+    this.runs.supervisor.onProgramReport(ownReport, status?.token === token ? status.client : null, now.monotonicMs);
     this.runs.report(report);
     if (hasFailed(report)) pod.recordFailure(token);
     // A repeated report is sent too, which replaces a message that was dropped.
@@ -51,6 +53,7 @@ export class NodePrograms implements Hooks, ProgramReports {
 
   reportWorkload(workload: string): void {
     const { replica, peers, options, self } = this.#node;
+    this.#noteReport();
     // `tenure-run` repeats its report, which also reaches the members that join later.
     if (replica === null || self === null) return;
     this.#recordWorkload(self, workload);
@@ -60,6 +63,7 @@ export class NodePrograms implements Hooks, ProgramReports {
   }
 
   reportRelay(report: RelayReport): void {
+    this.#noteReport();
     this.#relay = { ...report, atMs: this.#node.options.clock.monotonic() };
   }
 
@@ -101,6 +105,12 @@ export class NodePrograms implements Hooks, ProgramReports {
     if (this.#relay === null) return { program, relay: null };
     const { held, rejected, atMs } = this.#relay;
     return { program, relay: { held: nowMs - atMs < RELAY_REPORT_TTL_MS ? held : 0, rejected } };
+  }
+
+  #noteReport(): void {
+    const { pod, options } = this.#node;
+    const nowMs = options.clock.monotonic();
+    this.runs.supervisor.onOtherReport((client) => pod.activity.sessions.idleMs(client, nowMs), nowMs);
   }
 
   /** Also forgets the pods that are no longer members. */

@@ -3,7 +3,7 @@
  * starts the trial of an untried revision, and yields if its own revision has failed.
  */
 import type { TenureError } from "../../base/errors.ts";
-import type { FencingToken, Now } from "../../base/types.ts";
+import type { FencingToken, MemberId, Now } from "../../base/types.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Input } from "../../core/raft/effect.ts";
 import type { CoreView } from "../../core/raft/view.ts";
@@ -13,8 +13,9 @@ import type { NodeOptions } from "../../node/options.ts";
 import type { Failure, PodState } from "../../node/pod-state.ts";
 import type { ChangeCause } from "../../ports/application.ts";
 import type { HandoverPolicy } from "../../ports/hooks.ts";
-import { describeProgram, hasCompleted, hasFailed, SUPERVISOR_ID_SUFFIX } from "../programs/api.ts";
+import { describeProgram, hasCompleted, hasFailed } from "../programs/api.ts";
 import type { ProgramRuns } from "../programs/runs.ts";
+import { REPORT_INTERVAL_MS } from "../programs/supervisor.ts";
 import type { RolloutSettings } from "./api.ts";
 import type { VerdictExchange } from "./exchange.ts";
 import type { Revisions } from "./revisions.ts";
@@ -29,10 +30,10 @@ import {
 import { findRecord, type RevisionRecord } from "./rules/verdicts.ts";
 
 const DEFAULT_TRIAL_DURATION_MS = 10_000;
-/** The least that `tenure-run` allows its program to become ready. It applies until the first report arrives. */
-const UNREPORTED_TIMEOUT_MS = 600_000;
 /** The pause after a trial, in which its verdict reaches the next leader. It doubles with each interrupted trial. */
 const PAUSE_MS = 2 * STOP_SIGNAL_WAIT_MS;
+/** Lets an older `tenure-run` send its first report before its program can starve it. */
+const STANDBY_MS = REPORT_INTERVAL_MS + 500;
 
 export interface TrialsOptions {
   readonly node: Pick<NodeOptions, "drainTimeoutMs" | "timing"> & RolloutSettings;
@@ -65,7 +66,10 @@ export class Trials implements HandoverPolicy {
   #tenures: readonly Tenure[] = [];
   #token: FencingToken | null = null;
   #isOnTrial = false;
+  /** Set while the latest finding is that no report of `tenure-run` has arrived. */
+  #silence: { readonly token: FencingToken; readonly atMs: number } | null = null;
   #candidates: readonly Candidate[] = [];
+  #candidatesSinceMs: ReadonlyMap<MemberId, number> = new Map();
   #intent: Intent | null = null;
   /** The revision that `#intent` would try, until that trial has been counted. */
   #uncounted: string | null = null;
@@ -118,6 +122,10 @@ export class Trials implements HandoverPolicy {
     // A drain keeps its target.
     if (lock.draining) return;
     this.#candidates = this.#candidatesOf(view, now);
+    const since = this.#candidatesSinceMs;
+    this.#candidatesSinceMs = new Map(
+      this.#candidates.map(({ member: { id } }) => [id, since.get(id) ?? now.monotonicMs]),
+    );
     this.#intent = token === null || this.#isOnTrial ? null : this.#nextIntent(token, now.monotonicMs);
   }
 
@@ -149,7 +157,9 @@ export class Trials implements HandoverPolicy {
     for (const tenure of this.#tenures) {
       if (pod.failure?.token === tenure.trial.token) tenure.failure = pod.failure;
       const finding = tenure.trial.update(this.#conductIn(tenure, now), nowMs);
-      if (finding !== null) this.#record(finding, tenure);
+      if (finding === null) continue;
+      this.#silence = finding.kind === "silent" ? { token: tenure.trial.token, atMs: nowMs } : null;
+      this.#record(finding, tenure);
     }
     this.#tenures = this.#tenures.filter(({ trial }) => trial.token === token || !trial.isOver(nowMs));
     const [current, verdict] = [this.#tenures[0], revisions.own?.verdict];
@@ -159,11 +169,15 @@ export class Trials implements HandoverPolicy {
 
   /** A revoked proof stays revoked, or each new trial would advance a release that keeps stalling. */
   #retractFailure(now: Now): void {
-    const { revisions, pod } = this.#options;
+    const { revisions, pod, programs } = this.#options;
     const { failure } = pod;
     const { own, wasProven } = revisions;
-    if (own?.verdict === "failed" && !wasProven && own.token === failure?.token && this.#hasReturned(failure, now))
-      revisions.judge(own, { verdict: "untried", reason: null, token: own.token });
+    if (own?.verdict !== "failed" || wasProven) return;
+    const { token } = own;
+    const reportsAgain = this.#silence?.token === token && programs.supervisor.reportedAtMs > this.#silence.atMs;
+    // While the tenure continues, the reports can still prove the revision in it.
+    if ((reportsAgain && token !== this.#token) || (token === failure?.token && this.#hasReturned(failure, now)))
+      revisions.judge(own, { verdict: "untried", reason: null, token });
   }
 
   #conductIn(tenure: Tenure, now: Now): Conduct {
@@ -179,10 +193,9 @@ export class Trials implements HandoverPolicy {
     const anonymousIdleMs =
       activity.sessions.hasSeenClient || !activity.hasSeenRequest ? Infinity : activity.idleMs(nowMs);
     const idleMs = status.client === null ? anonymousIdleMs : activity.sessions.idleMs(status.client, nowMs);
-    const isSupervised = run !== null || status.client?.endsWith(SUPERVISOR_ID_SUFFIX) === true;
+    const isSupervised = run !== null || programs.supervisor.is(status.client);
     const program = {
-      readySinceMs: run?.state === "ready" ? nowMs - run.forMs : null,
-      timeoutMs: run === null ? UNREPORTED_TIMEOUT_MS : programs.startTimeoutMs,
+      health: programs.supervisor.healthUnder(token),
       failure: isCrash ? `the program ${describeProgram(run)}` : null,
     };
     return {
@@ -220,7 +233,10 @@ export class Trials implements HandoverPolicy {
     const { reason } = finding;
     const replacesPods = revisions.isVerified && revisions.running(own, "proven").some((old) => old.token < own.token);
     if (own.verdict !== "proven") {
-      if (own.verdict === "untried" || isRetry) revisions.judge(own, { verdict: "failed", reason, token });
+      // After a failed probe, the trial times out before the exit that explains it.
+      const isExplanation = finding.kind === "crashed" && own.token === token;
+      if (own.verdict === "untried" || isRetry || isExplanation)
+        revisions.judge(own, { verdict: "failed", reason, token });
     } else if (finding.kind === "crashed" && replacesPods) {
       // An old pod usually takes over, and leads until the rollout removes it. A second crash would come too late.
       revisions.judge(own, { verdict: "failed", reason: `${reason} after a successful trial`, token });
@@ -265,6 +281,8 @@ export class Trials implements HandoverPolicy {
       const record = findRecord(revisions.records, revision);
       if (standing === 0 || record?.verdict !== "untried" || (!hasClientId && this.#replacesClients(record))) continue;
       if (nowMs - (this.#trialSeenAtMs ?? nowMs) < PAUSE_MS * 2 ** Math.max(0, record.trials - 1)) continue;
+      const standbyMs = nowMs - (this.#candidatesSinceMs.get(member.id) ?? nowMs);
+      if (programs.runOf(token) !== null && standbyMs < STANDBY_MS) continue;
       this.#uncounted = record.revision;
       return { cause: "trial", target: member.name, drainTimeoutMs };
     }

@@ -3,13 +3,15 @@ import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
-import { type ProgramExit, SUPERVISOR_ID_SUFFIX } from "../../../src/features/programs/api.ts";
+import type { ProgramExit, ProgramReports, ProgramState } from "../../../src/features/programs/api.ts";
+import { REPORT_INTERVAL_MS, SUPERVISOR_ID_SUFFIX } from "../../../src/features/programs/supervisor.ts";
 import type { Host } from "./hosts.ts";
 import type { RolloutPod } from "./pod.ts";
 
 export const TRIAL_MS = 5_000;
 export const START_TIMEOUT_MS = 15_000;
 export const POLL_MS = 250;
+export const GRACE_PERIOD_MS = 30_000;
 const START_MS = 500;
 
 /**
@@ -23,6 +25,8 @@ interface Hold {
   readonly sinceMs: number;
   /** The deadline, on the same clock. */
   untilMs: number;
+  /** The state that `tenure-run` has last tried to report. */
+  state: ProgramState | null;
 }
 
 export class Application {
@@ -34,13 +38,17 @@ export class Application {
   #connection: { readonly api: NodeApplication; readonly close: () => void } | null = null;
   #hold: Hold | null = null;
   #lastToken = 0;
+  #nextReportAtMs: number;
+  #reportedTo: ProgramReports | null = null;
 
   /** @param now reads the pod's holder clock */
   constructor(pod: RolloutPod, host: Host, id: string, now: () => number) {
     this.#pod = pod;
     this.#host = host;
-    this.#client = pod.template.kind === "poller" ? null : id + (this.#isSupervised ? SUPERVISOR_ID_SUFFIX : "");
+    const suffix = this.#isSupervised && pod.template.hasOlderSupervisor !== true ? SUPERVISOR_ID_SUFFIX : "";
+    this.#client = pod.template.kind === "poller" ? null : id + suffix;
     this.#now = now;
+    this.#nextReportAtMs = now() + REPORT_INTERVAL_MS;
   }
 
   get isWorking(): boolean {
@@ -48,7 +56,9 @@ export class Application {
   }
 
   get isServing(): boolean {
-    return this.isWorking && this.#pod.behavior !== "hangs" && this.#now() - (this.#hold?.sinceMs ?? 0) >= START_MS;
+    const { behavior, template } = this.#pod;
+    const readyMs = this.#now() - (this.#hold?.sinceMs ?? 0) - START_MS;
+    return this.isWorking && readyMs >= 0 && (behavior !== "hangs" || readyMs < (template.readyForMs ?? 0));
   }
 
   poll(): void {
@@ -60,6 +70,7 @@ export class Application {
     const response = api.leader(this.#client, { acceptsStretch: true, isContinuous: true });
     if (response.reason === "draining") this.#drain(api);
     else if (this.#hold === null || this.#hold.token === response.token || this.#lose()) this.#work(response);
+    if (this.#isSupervised && this.#pod.application === this) this.#report();
   }
 
   /** Ends the process. `tenure-run` survives its program for long enough to report it. */
@@ -97,18 +108,53 @@ export class Application {
     // A client never resumes a tenure that it has left, and a poller does not notice that.
     if (token !== null && this.#hold === null && remainingMs > leaseMs / 2) {
       if (token <= this.#lastToken && this.#client !== null) return this.#send(token, null, true);
-      this.#hold = { token, sinceMs: nowMs, untilMs: 0 };
+      this.#hold = { token, sinceMs: nowMs, untilMs: 0, state: null };
+      this.#pod.firstStartMs ??= nowMs;
       this.#lastToken = token;
       this.#pod.starts += 1;
     }
     if (token === null || this.#hold === null) return;
     this.#hold.untilMs = nowMs + remainingMs;
-    const state = this.isServing ? "ready" : "starting";
-    if (this.#isSupervised && nowMs - this.#hold.sinceMs >= (template.reportDelayMs ?? 0))
-      this.#host.programs()?.reportProgram({ token, state, exit: null, startTimeoutMs: START_TIMEOUT_MS });
+    if (this.#hasFailedProbe && nowMs - this.#hold.sinceMs >= (template.startupProbeMs ?? 0) + GRACE_PERIOD_MS)
+      return this.crash("crashes");
     if (nowMs - this.#hold.sinceMs < (template.failsAfterMs ?? POLL_MS / 2)) return;
     if (behavior === "resigns") this.#resign({ status: 0, cause: "self" });
     else if (behavior === "crashes" || behavior === "throws") this.crash(behavior);
+  }
+
+  /** `tenure-run` reports at a fixed interval, also as a standby, and at once when its program's state changes. */
+  #report(): void {
+    const [nowMs, hold] = [this.#now(), this.#hold];
+    const hasFailedProbe = this.#hasFailedProbe && this.#pod.template.hasOlderSupervisor !== true;
+    const isStarting = !hasFailedProbe && (hold?.state ?? "starting") === "starting";
+    const state = this.isServing ? "ready" : isStarting ? "starting" : "not-ready";
+    const isDue = nowMs >= this.#nextReportAtMs;
+    if (!isDue && (hold === null || hold.state === state)) return;
+    while (this.#nextReportAtMs <= nowMs) this.#nextReportAtMs += REPORT_INTERVAL_MS;
+    if (hold !== null) {
+      const { startupProbeMs = 0 } = this.#pod.template;
+      const startTimeoutMs = hasFailedProbe ? startupProbeMs : START_TIMEOUT_MS;
+      hold.state = state;
+      this.#deliver((reports) => reports.reportProgram({ token: hold.token, state, exit: null, startTimeoutMs }));
+    }
+    this.#deliver((reports) => reports.reportWorkload(this.#pod.workload));
+  }
+
+  get #hasFailedProbe(): boolean {
+    const { behavior, template } = this.#pod;
+    const ranMs = this.#now() - (this.#hold?.sinceMs ?? Infinity);
+    return behavior === "hangs" && ranMs >= (template.startupProbeMs ?? Infinity);
+  }
+
+  #deliver(report: (reports: ProgramReports) => void): void {
+    const { firstStartMs, template } = this.#pod;
+    const reports = this.#host.programs();
+    const ledMs = firstStartMs === null ? null : this.#now() - firstStartMs;
+    if (reports === null || template.losesReport?.(ledMs, reports !== this.#reportedTo) === true) return;
+    ignoreRefusal(() => {
+      report(reports);
+      this.#reportedTo = reports;
+    });
   }
 
   #drain(api: NodeApplication): void {
@@ -135,15 +181,16 @@ export class Application {
 
   #resign(exit: ProgramExit, isExpiring = false): void {
     const token = this.#hold?.token;
+    const reported = this.#hasFailedProbe ? ({ status: 137, cause: "probe" } as const) : exit;
     this.#hold = null;
-    if (token !== undefined) this.#send(token, exit, isExpiring);
+    if (token !== undefined) this.#send(token, reported, isExpiring);
   }
 
   #send(token: FencingToken, exit: ProgramExit | null, isExpiring: boolean): void {
     const api = this.#host.api();
     if (api === null || this.#host.isPaused() || (isExpiring && this.#client === null)) return;
     if (this.#isSupervised && exit !== null)
-      ignoreRefusal(() => this.#host.programs()?.reportProgram({ token, state: "exited", exit }));
+      this.#deliver((reports) => reports.reportProgram({ token, state: "exited", exit }));
     const hasFailed = !this.#isSupervised && (exit?.status ?? 0) !== 0;
     api.resign(null, token, isExpiring, hasFailed).catch(rethrowUnlessRefusal);
   }

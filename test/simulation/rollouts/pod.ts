@@ -3,7 +3,7 @@ import type { NodeApplication } from "../../../src/node/services/application.ts"
 import type { VerdictList } from "../../../src/features/rollouts/rules/verdicts.ts";
 import type { PodOptions } from "../node-world.ts";
 import { DEFAULT_TIMING } from "../scenario.ts";
-import { Application, type Behavior, POLL_MS, TRIAL_MS } from "./application.ts";
+import { Application, type Behavior, GRACE_PERIOD_MS, POLL_MS, TRIAL_MS } from "./application.ts";
 import type { Host, Hosts } from "./hosts.ts";
 
 const PROBE_PERIOD_MS = 5_000;
@@ -11,7 +11,6 @@ const FAILURE_THRESHOLD = 3;
 /** The time that the kubelet takes to act on a successful startup probe. */
 const POD_SYNC_MS = 1_000;
 const CONTAINER_START_MS = 1_000;
-const GRACE_PERIOD_MS = 30_000;
 
 export interface Template {
   readonly revision: string;
@@ -22,8 +21,19 @@ export interface Template {
   readonly kind?: "tenure-run" | "library" | "poller";
   /** The time from the start of the container to the application's first request. */
   readonly startUpMs?: number;
-  /** How long the renewals of `tenure-run` arrive without a report of its program, as on a saturated node. */
-  readonly reportDelayMs?: number;
+  /** How long a release that hangs is ready first. */
+  readonly readyForMs?: number;
+  /** When the startup probe of a release that hangs fails. Default: it has none. */
+  readonly startupProbeMs?: number;
+  /** Whether `tenure-run` is that of 0.9.0 or 0.10.0, which has an ordinary client ID and reports no failed probe. */
+  readonly hasOlderSupervisor?: boolean;
+  /**
+   * Whether a report of `tenure-run` is lost while its renewals arrive.
+   *
+   * @param ledMs the time since the pod first led, or null if it has not
+   * @param isFirst whether the running sidecar has received no report from this process
+   */
+  readonly losesReport?: (ledMs: number | null, isFirst: boolean) => boolean;
   /** Whether the application keeps working until the drain has timed out. */
   readonly ignoresDrain?: boolean;
   /** Whether the process exits when it loses its lease, as most controllers do. */
@@ -47,6 +57,8 @@ export class RolloutPod {
   wasReady = false;
   /** The number of times that the application has started work. */
   starts = 0;
+  /** When it first did so, on the pod's holder clock. */
+  firstStartMs: number | null = null;
   readonly #hosts: Hosts;
   readonly #host: Host;
   /** The sidecar process that has passed its startup probe. */

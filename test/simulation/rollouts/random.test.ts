@@ -1,12 +1,12 @@
 /**
  * Random releases, with scaling, evictions, transfers, sidecar crashes and losses of the group in between. Whatever has
  * happened, a working release must roll out afterward without an operator. A third of the seeds add the faults of the
- * default simulation, and another third mix the current version with 0.8.0.
+ * default simulation, and another third mix the current version with 0.8.0. Some releases lose the reports of `tenure-run`.
  */
 import { expect, it } from "vitest";
 import { Prng } from "../prng.ts";
 import type { FaultKind, Swarm } from "../swarm.ts";
-import type { Behavior } from "./application.ts";
+import { type Behavior, TRIAL_MS } from "./application.ts";
 import { RolloutCluster } from "./cluster.ts";
 import { CurrentHosts, type Hosts, MixedHosts } from "./hosts.ts";
 import type { Template } from "./pod.ts";
@@ -54,11 +54,24 @@ function faultsOf({ rates, link, healthyLink, diskMs, diskFault, apiFault, dnsFa
   };
 }
 
+/** A silence that begins around the start of a trial, and may outlast the program's time to start. */
+function silenceOf(prng: Prng): Partial<Template> {
+  const [fromMs, forMs] = [prng.pick([0, 1_000, prng.between(0, TRIAL_MS)]), prng.between(TRIAL_MS, 40_000)];
+  const hasOlderSupervisor = prng.happens(0.5);
+  return {
+    hasOlderSupervisor,
+    readyForMs: prng.pick([0, TRIAL_MS / 2]),
+    // Until one of its reports has arrived, nothing tells an older `tenure-run` from a library.
+    losesReport: (ledMs, isFirst) =>
+      !(hasOlderSupervisor && isFirst) && ledMs !== null && ledMs >= fromMs && ledMs < fromMs + forMs,
+  };
+}
+
 /** In seed 136, a release that keeps resigning has become ready, and must not keep a fixed one from its trial. */
 it.each([...new Set([...SEEDS, 136])])(
   "verified rollouts neither deadlock nor misjudge a release, with seed %i",
   async (seed) => {
-    const prng = new Prng(seed);
+    const [prng, silences] = [new Prng(seed), new Prng(seed + 2 ** 32)];
     const [isFaulty, isMixed] = [seed % 3 === 1, seed % 3 === 2];
     const world = isMixed ? new MixedHosts(seed) : new CurrentHosts(SLOTS, seed, isFaulty ? faultsOf : undefined);
     let releases = 0;
@@ -67,7 +80,10 @@ it.each([...new Set([...SEEDS, 136])])(
       const kind = behavior === "hangs" ? "tenure-run" : prng.pick(["tenure-run", "library"] as const);
       const older = mayBeOlder && prng.happens(0.5) ? { version: "0.8.0" } : {};
       const [ignoresDrain, exitsOnLoss] = [seed % 4 === 0, kind === "library" && prng.happens(0.5)];
-      return { revision: `${behavior.toLowerCase()}-${releases}`, behavior, kind, ignoresDrain, exitsOnLoss, ...older };
+      // A sidecar of 0.8.0 takes silence for health.
+      const silence = releases > 1 && !("version" in older) && silences.happens(0.7) ? silenceOf(silences) : {};
+      const revision = `${behavior.toLowerCase()}-${releases}`;
+      return { revision, behavior, kind, ignoresDrain, exitsOnLoss, ...older, ...silence };
     };
     const cluster = await new RolloutCluster<Hosts>(world).install({
       name: "app",

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// reportInterval is how often reports are repeated, which makes up for any that were lost.
+	// reportInterval is how often reports are repeated. A trial counts at most this much time for each "ready".
 	reportInterval = 2 * time.Second
 	// reportTimeout outlasts a stall of the sidecar, which discards a request whose connection has closed.
 	reportTimeout = 30 * time.Second
@@ -69,7 +69,7 @@ func (s *supervisor) holdAndReport(ctx context.Context, hold *tenure.Hold) error
 
 // trialTimeout is how long a new revision may take to become ready. The kubelet never stops a program that is merely
 // not ready, and a failed trial could interrupt a migration, so no probe shortens this time. A startup or liveness
-// probe that fails ends the trial by stopping the program.
+// probe that fails ends the trial itself; see failed.
 func trialTimeout(probes map[string]*probe) time.Duration {
 	allowed := probes[startup].timeToFail() + probes[liveness].timeToFail() + probes[readiness].timeToFail()
 	return max(allowed, minTrialTimeout)
@@ -100,6 +100,9 @@ type reporter struct {
 	mu sync.Mutex
 	// pending is the report to repeat. Its token is 0 before the first run, and once an exit has been delivered.
 	pending programReport
+	// The remaining fields describe the current run.
+	startedAt           time.Time
+	wasReady, hasFailed bool
 }
 
 // startReporter reports until the process exits. connections is nil if there is no relay.
@@ -133,19 +136,35 @@ func (r *reporter) starting(token int64, timeout time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pending = programReport{Token: token, State: "starting", StartTimeoutMs: timeout.Milliseconds()}
+	r.startedAt, r.wasReady, r.hasFailed = time.Now(), false, false
 	r.wake()
 }
 
-// setReady has no effect after exited.
+// setReady has no effect after failed or exited.
 func (r *reporter) setReady(isReady bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.pending.Token == 0 || r.pending.programExit != nil || r.hasFailed {
+		return
+	}
+	r.pending.State = "not-ready"
+	if isReady {
+		r.pending.State, r.wasReady = "ready", true
+	}
+	r.wake()
+}
+
+// failed is called when a probe or hook has failed, after which a hung program uses its whole grace period. If the
+// program has never been ready, its time to start is over, so that a trial ends without waiting for the exit.
+func (r *reporter) failed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pending.Token == 0 || r.pending.programExit != nil {
 		return
 	}
-	r.pending.State = "not-ready"
-	if isReady {
-		r.pending.State = "ready"
+	r.pending.State, r.hasFailed = "not-ready", true
+	if !r.wasReady {
+		r.pending.StartTimeoutMs = max(1, time.Since(r.startedAt).Truncate(time.Second).Milliseconds())
 	}
 	r.wake()
 }

@@ -10,6 +10,25 @@ import (
 	"time"
 )
 
+func TestAFailedProbeIsReportedBeforeTheExit(t *testing.T) {
+	for wasReady, timeout := range map[bool]time.Duration{false: time.Hour, true: 2 * time.Hour} {
+		r := &reporter{changed: make(chan struct{}, 1)}
+		r.starting(7, 2*time.Hour)
+		r.startedAt = r.startedAt.Add(-time.Hour)
+		r.setReady(wasReady)
+		<-r.changed
+		r.failed()
+		isWoken := len(r.changed) == 1
+		// The readiness probe keeps running during a preStop hook.
+		r.setReady(true)
+
+		reported := (time.Duration(r.pending.StartTimeoutMs) * time.Millisecond).Truncate(time.Hour)
+		if !isWoken || r.pending.State != "not-ready" || reported != timeout {
+			t.Errorf("after ready=%v, the report is %+v (sent: %v), want not-ready and %v", wasReady, r.pending, isWoken, timeout)
+		}
+	}
+}
+
 // A sidecar discards a request whose client has given up.
 func TestReportsOutlastAStallOfTheSidecar(t *testing.T) {
 	arrived, accepted, stall := make(chan string, 16), make(chan string, 16), make(chan struct{})

@@ -138,6 +138,9 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 	}
 	s.stopped, s.isUnhealthy = true, true
 	s.mu.Unlock()
+	if s.reporter != nil {
+		s.reporter.failed()
+	}
 	say("stopping %s because %s", s.path, failure.reason)
 	killAt := time.Now().Add(failure.gracePeriod)
 	if s.preStop != nil {

@@ -133,12 +133,20 @@ var invalidIDCharacters = regexp.MustCompile("[^A-Za-z0-9._-]+")
 
 // newID returns an ID that operators can recognize, such as worker-17-9f86d081884c7d65.
 func (c *Client) newID() string {
-	program := invalidIDCharacters.ReplaceAllString(filepath.Base(c.program), "-")
-	if c.isSupervisor {
-		// The suffix tells the sidecar that renewals say nothing about the program's health.
-		return fmt.Sprintf("%.28s-%d-%s.tenure-run", program, os.Getpid(), RandomID())
+	return fmt.Sprintf("%.32s-%d-%s", c.programName(), os.Getpid(), RandomID())
+}
+
+func (c *Client) programName() string {
+	return invalidIDCharacters.ReplaceAllString(filepath.Base(c.program), "-")
+}
+
+// newPollerID marks the request of tenure-run for the default lock. A trial then disregards its renewals, even if none
+// of its reports has arrived. The sidecar accepts IDs of up to 64 characters.
+func (c *Client) newPollerID(lock string) string {
+	if !c.isSupervisor || lock != "" {
+		return c.newID()
 	}
-	return fmt.Sprintf("%.32s-%d-%s", program, os.Getpid(), RandomID())
+	return fmt.Sprintf("%.28s-%d-%s.tenure-run", c.programName(), os.Getpid(), RandomID())
 }
 
 // RandomID returns 64 random bits in hexadecimal.

@@ -91,7 +91,7 @@ type spentToken struct {
 func startPoller(client *Client, request backend.Request) *poller {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &poller{
-		client: client, request: request, id: client.newID(), connection: newPollConnection(),
+		client: client, request: request, id: client.newPollerID(request.Name), connection: newPollConnection(),
 		stop: stop, stopped: make(chan struct{}), declined: make(chan struct{}), resume: make(chan struct{}, 1),
 		grants: map[backend.Grant]bool{}, owed: map[string]int64{}, spent: map[string]spentToken{},
 		abandoned: map[backend.Grant]bool{}, status: backend.Status{IsPolling: true},

@@ -1,9 +1,12 @@
 /** Judges the application during one tenure, and chooses the pod for the next trial (docs/internals/rollouts.md). */
 import type { FencingToken } from "../../../base/types.ts";
 import type { PeerView } from "../../../core/raft/view.ts";
+import type { ReportedHealth } from "../../programs/supervisor.ts";
 
 /** The time to become healthy, unless `tenure-run` reports another. */
 const DEFAULT_TIMEOUT_MS = 60_000;
+/** Missing reports prove nothing, but may hide an outage. This is the default progress deadline of a Deployment. */
+const SILENCE_TIMEOUT_MS = 600_000;
 /**
  * An application that ends without an exit status may have been stopped with its pod. A native sidecar receives its own
  * SIGTERM within this time.
@@ -28,8 +31,8 @@ export interface Conduct {
   readonly hasClientId: boolean;
   /** Null unless the application runs under `tenure-run`. */
   readonly program: {
-    readonly readySinceMs: number | null;
-    readonly timeoutMs: number | null;
+    /** Null until a report under this token has arrived. */
+    readonly health: ReportedHealth | null;
     /** Describes an exit that was a failure. */
     readonly failure: string | null;
   } | null;
@@ -37,8 +40,10 @@ export interface Conduct {
   readonly hasFailed: boolean;
 }
 
-/** `crashed` ends the tenure. After `timedOut`, the application can still become `healthy`. */
-export type Finding = { readonly kind: "healthy" } | { readonly kind: "crashed" | "timedOut"; readonly reason: string };
+/** `crashed` ends the tenure. After `timedOut` or `silent`, the application can still become `healthy`. */
+export type Finding =
+  | { readonly kind: "healthy" }
+  | { readonly kind: "crashed" | "timedOut" | "silent"; readonly reason: string };
 
 export class Trial {
   readonly token: FencingToken;
@@ -82,23 +87,38 @@ export class Trial {
   }
 
   #healthOf(conduct: Conduct, nowMs: number): Finding | null {
-    const { wantsLock, activeAtMs, program } = conduct;
+    const { wantsLock, program } = conduct;
     if (wantsLock) this.#startedAtMs ??= nowMs;
     this.#recordActivity(conduct);
     if (this.#startedAtMs === null) return null;
-    const sinceMs = program === null ? this.#firstActiveAtMs : program.readySinceMs;
-    const requiredMs = this.#requiredMs(conduct);
-    if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= requiredMs) return { kind: "healthy" };
-    const timeoutMs = program?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    const waitingSinceMs = sinceMs === null ? this.#startedAtMs : (activeAtMs ?? this.#startedAtMs);
-    if (nowMs - waitingSinceMs < timeoutMs || this.#reported.has("healthy")) return null;
-    const problem = program === null ? "the application did not use its leadership" : "the program was not ready";
-    return { kind: "timedOut", reason: `${problem} within ${timeoutMs / 1_000} s` };
+    const finding =
+      program === null
+        ? this.#judgeRequests(conduct, this.#startedAtMs, nowMs)
+        : this.#judgeReports(program.health, this.#startedAtMs, nowMs);
+    return finding?.kind !== "healthy" && this.#reported.has("healthy") ? null : finding;
   }
 
-  /** The kubelet's first restart is immediate, so two runs of a poller can look like one. */
-  #requiredMs({ program, hasClientId }: Conduct): number {
-    return program === null && !hasClientId ? 2 * this.#durationMs + UNNOTICED_PAUSE_MS : this.#durationMs;
+  #judgeRequests({ activeAtMs, hasClientId }: Conduct, startedAtMs: number, nowMs: number): Finding | null {
+    const sinceMs = this.#firstActiveAtMs;
+    // The kubelet's first restart is immediate, so two runs of a poller can look like one.
+    const requiredMs = hasClientId ? this.#durationMs : 2 * this.#durationMs + UNNOTICED_PAUSE_MS;
+    if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= requiredMs) return { kind: "healthy" };
+    if (nowMs - (activeAtMs ?? startedAtMs) < DEFAULT_TIMEOUT_MS) return null;
+    const reason = `the application did not use its leadership within ${DEFAULT_TIMEOUT_MS / 1_000} s`;
+    return { kind: "timedOut", reason };
+  }
+
+  /** A time that no report describes counts neither for the program nor against it. */
+  #judgeReports(health: ReportedHealth | null, startedAtMs: number, nowMs: number): Finding | null {
+    const readyMs = health?.readyMs ?? null;
+    if (readyMs !== null && readyMs >= this.#durationMs) return { kind: "healthy" };
+    const knownUntilMs = health?.knownUntilMs ?? startedAtMs;
+    const timeoutMs = health?.startTimeoutMs ?? DEFAULT_TIMEOUT_MS;
+    if (readyMs === null && Math.min(nowMs, knownUntilMs) - startedAtMs >= timeoutMs)
+      return { kind: "timedOut", reason: `the program was not ready within ${timeoutMs / 1_000} s` };
+    const silenceMs = Math.max(SILENCE_TIMEOUT_MS, timeoutMs);
+    if (nowMs - knownUntilMs < silenceMs) return null;
+    return { kind: "silent", reason: `no report of tenure-run arrived for ${silenceMs / 1_000} s` };
   }
 
   #recordActivity({ activeAtMs, hasClientId }: Conduct): void {
