@@ -54,8 +54,8 @@ func (h *Hold) checkStopTime() error {
 	return nil
 }
 
-// noteUnusable records that the work cannot start yet. It returns for how long that has been so, and how much longer the
-// caller should wait for a renewal.
+// noteUnusable records that the work cannot start yet. It returns for how long that has been so, and how much longer
+// the caller should wait for a renewal.
 func (h *Hold) noteUnusable() (waited, left time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

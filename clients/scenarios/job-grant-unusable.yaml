@@ -1,4 +1,4 @@
-# Slow responses never leave enough time to start. The job has not run, so its lock is not kept, and the call tries again.
+# Slow responses never leave enough time to start. The job has not run, so its lock is not kept.
 - { lock: nightly-report, transport: session }
 - { sidecar: responds slowly }
 - { sidecar: grants all, token: 7 }

@@ -90,8 +90,9 @@ export class Acquisition implements RequestListener {
       this.#unusable.set(grant, { sinceMs, timer });
       return grant.owner.renew();
     }
+    const seconds = (waitedMs / 1_000).toFixed(1);
     log(
-      `releasing ${describeLock(grant.name)} and requesting it again, because for ${(waitedMs / 1_000).toFixed(1)} s no ` +
+      `releasing ${describeLock(grant.name)} and requesting it again, because for ${seconds} s no ` +
         "renewal has left enough time to start the work. Check whether this pod is short of CPU",
     );
     grant.hasLapsed = true;

@@ -21,7 +21,7 @@ export interface GrantOwner {
 
 /** The sidecar rounds remaining times down to whole milliseconds. */
 export const ROUNDING_MS = 1.5;
-/** The sidecar's default. Without an announced lease, a grant that came at the end of one must not pass for all of it. */
+/** The sidecar's default. Without an announced lease, a grant at the end of one must not pass for all of it. */
 const DEFAULT_LEASE_MS = 2_000;
 
 /** One lock under one fencing token, as its transport knows it. All times are on the clock of `performance.now()`. */

@@ -1,7 +1,7 @@
 /**
  * Random releases, with scaling, evictions, transfers, sidecar crashes and losses of the group in between. Whatever has
  * happened, a working release must roll out afterward without an operator. A third of the seeds add the faults of the
- * default simulation, and another third mix the current version with 0.8.0. Some releases lose the reports of `tenure-run`.
+ * default simulation, and another third mix the current version with 0.8.0. Some releases lose their reports.
  */
 import { expect, it } from "vitest";
 import { Prng } from "../prng.ts";

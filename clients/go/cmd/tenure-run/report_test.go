@@ -24,7 +24,7 @@ func TestAFailedProbeIsReportedBeforeTheExit(t *testing.T) {
 
 		reported := (time.Duration(r.pending.StartTimeoutMs) * time.Millisecond).Truncate(time.Hour)
 		if !isWoken || r.pending.State != "not-ready" || reported != timeout {
-			t.Errorf("after ready=%v, the report is %+v (sent: %v), want not-ready and %v", wasReady, r.pending, isWoken, timeout)
+			t.Errorf("the report is %+v (sent: %v), want not-ready and %v", r.pending, isWoken, timeout)
 		}
 	}
 }

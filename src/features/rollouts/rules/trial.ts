@@ -1,7 +1,6 @@
 /** Judges the application during one tenure, and chooses the pod for the next trial (docs/internals/rollouts.md). */
 import type { FencingToken } from "../../../base/types.ts";
 import type { PeerView } from "../../../core/raft/view.ts";
-import type { ReportedHealth } from "../../programs/supervisor.ts";
 
 /** The time to become healthy, unless `tenure-run` reports another. */
 const DEFAULT_TIMEOUT_MS = 60_000;
@@ -18,6 +17,15 @@ const UNNOTICED_PAUSE_MS = 3_000;
 const PAUSE_GROWTH = 1.5;
 /** A slow start lengthens every pause and hides that factor, but the backoff still grows by at least twice this. */
 const MAX_PAUSE_GROWTH_MS = 5_000;
+
+/** What the reports of `tenure-run` have confirmed in a tenure. */
+interface ReportedHealth {
+  /** Null unless the latest report was `ready`. */
+  readonly readyMs: number | null;
+  /** When the latest report ceases to describe the program. */
+  readonly knownUntilMs: number;
+  readonly startTimeoutMs: number | null;
+}
 
 /** What the sidecar knows about the application in a tenure. */
 export interface Conduct {
