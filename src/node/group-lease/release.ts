@@ -28,8 +28,8 @@ export interface Notice extends FinalTerms {
 export type Ending = Release | Notice;
 
 /**
- * Marks a notice on the disk. Version 0.9.0 takes it for a recovery ticket that the Lease does not have, and so does not
- * release the group too early.
+ * Marks a notice on the disk. Version 0.9.0 takes it for a recovery ticket that the Lease does not have, and so does
+ * not release the group too early.
  */
 const NOTICE_TICKET = "notice";
 

@@ -1,4 +1,4 @@
-/** The steps of a shutdown. Each row states how its facts differ from those of a follower whose application has stopped. */
+/** The steps of a shutdown. Each row states how its facts differ from those of an idle follower. */
 import { describe, expect, it } from "vitest";
 import { nextStep, type PeerFacts, type ShutdownFacts, type Step } from "../../../../src/node/shutdown/policy.ts";
 
