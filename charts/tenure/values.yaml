@@ -36,7 +36,7 @@ witness:
   # Adds pods that run only the sidecar, and restore the group after the loss of all other pods: one if `replicas` is 1
   # or 2, and otherwise two. Place them on stable nodes; see docs/operations/tuning.md#witnesses.
   enabled: false
-  # Node selector of the witnesses. Two witnesses need two nodes, so `kubernetes.io/hostname` gives only one.
+  # Node selector of the witnesses. It should match two nodes if there are two witnesses.
   # @schema {additionalProperties: {type: string}}
   nodeSelector: {}
   # Tolerations of the witnesses.

@@ -53,12 +53,10 @@ describe("witness.enabled", () => {
     expect(at(podSpecOf(own), "topologySpreadConstraints")).toBeUndefined();
   });
 
-  it("runs one witness on a named node, and warns if that is too few", () => {
-    for (const replicas of [3, null])
-      expect(at(witnessOf({ replicas, witness: onOneNode }), "spec", "replicas")).toBe(1);
+  it("warns if both witnesses have to share a named node", () => {
     const values = JSON.stringify({ witness: onOneNode });
     const { stdout } = runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], values);
-    expect(stdout).toContain("They need two witnesses");
+    expect(stdout).toContain("both witnesses run there");
   });
 
   it("changes no other object, and no selector of those objects matches a witness", () => {
@@ -187,18 +185,15 @@ describe("tenure inject with witness.enabled", () => {
     expect(at(podSpecOf(output.get("Deployment", "wiki")), "affinity", "nodeAffinity")).toEqual(AVOIDS_STABLE_POOL);
   });
 
-  it.each([
-    [pinned, 2, []],
-    [onOneNode, 1, ["witness"]],
-  ])("places the witnesses of three pods as the chart does (%#)", async (placement, count, findings) => {
+  it("separates the witnesses of three pods as the chart does", async () => {
     const file = join(directory, "placed.yaml");
-    writeFileSync(file, JSON.stringify({ witness: placement }));
+    writeFileSync(file, JSON.stringify({ witness: pinned }));
     const input = [workload({ spec: { replicas: 3 } })];
     const { output, report } = await injected(input, [...GROUP, `--values=${file}`], env());
     const witnesses = output.get("Deployment", "lock-witness");
-    expect(at(witnesses, "spec", "replicas")).toBe(count);
+    expect(at(witnesses, "spec", "replicas")).toBe(2);
     expect(at(podSpecOf(witnesses), "topologySpreadConstraints")).toHaveLength(1);
-    expect(findingsOf(report)).toEqual(findings);
+    expect(findingsOf(report)).toEqual([]);
   });
 
   it("opens a NetworkPolicy for the witness, and refuses an image without witnesses", async () => {

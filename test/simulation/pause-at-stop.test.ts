@@ -46,7 +46,7 @@ const EXAMPLES: [Schedule][] = [
   [{ ...JOB_PAUSES, pausedLeases: 0.84, shape: "two pods" }],
 ];
 
-/** Starts a pod whose application polls for one lock until its sidecar stops, and never confirms that it has stopped. */
+/** Starts a pod whose application polls for one lock, and never confirms that it has stopped. */
 function start(world: UpgradeWorld, pod: Pod, lock: string, leaseMs: number): void {
   pod.hasApplication = false;
   pod.options = { ...withDefaults(leaseMs), hasGracePeriod: true, locksOnly: lock === JOB_LOCK };

@@ -1,6 +1,6 @@
 /**
- * Replacing a single pod gracefully is no worse than losing it. Each schedule is played once with SIGTERM and once with a
- * crash. Set FUZZ_SEED to try other schedules.
+ * Replacing a single pod gracefully is no worse than losing it. Each schedule is played once with SIGTERM and once with
+ * a crash. Set FUZZ_SEED to try other schedules.
  */
 import fc from "fast-check";
 import { expect, it } from "vitest";

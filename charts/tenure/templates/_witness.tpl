@@ -11,18 +11,9 @@ the other pods through the headless Service, and they find it through the Lease 
 {{/*
 Only a voter can restore the group, and a group of four pods has three voters. A second witness keeps a seat for one of
 them with three pods, and with four of which one is missing.
-
-A selector that names a node leaves room for only one witness. An upgrade keeps an existing second one beside three or
-four pods, where both are a minority of the voters, because the group would otherwise lose its protection.
 */}}
 {{- define "tenure.witnessCount" -}}
-{{- $replicas := toString .Values.replicas -}}
-{{- $count := get (dict "0" 0 "1" 1 "2" 1) $replicas | toString | default "2" -}}
-{{- if and (eq $count "2") (hasKey .Values.witness.nodeSelector "kubernetes.io/hostname") -}}
-{{- $existing := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-witness" (include "tenure.fullname" .)) -}}
-{{- if not (and (has $replicas (list "3" "4")) (eq (dig "spec" "replicas" 0 $existing | int) 2)) }}{{ $count = "1" }}{{ end -}}
-{{- end -}}
-{{- $count -}}
+{{- get (dict "0" 0 "1" 1 "2" 1) (toString .Values.replicas) | toString | default "2" -}}
 {{- end -}}
 
 {{/* The group's sidecar as a regular container, without the settings that describe an application. */}}

@@ -1,6 +1,5 @@
 /** Adapts the witnesses that `--values` requests to the workloads. */
 import { MAX_VOTERS } from "../../base/limits.ts";
-import { fieldOf } from "./document.ts";
 import type { Group } from "./group.ts";
 import { checkNetwork, openPorts, portNamesOf } from "./network.ts";
 import type { Options } from "./options.ts";
@@ -27,13 +26,7 @@ export function adaptWitness(group: Group, members: readonly Workload[], options
     report.needs(witness.title, `--image is "${options.image}", but a witness requires tenure 0.10.0 or later.`);
   }
   const pods = members.reduce((sum, member) => sum + podsOf(member), 0);
-  const hasOneNode = fieldOf(witness.pod.spec.nodeSelector, "kubernetes.io/hostname") !== undefined;
-  witness.spec.replicas = pods <= 2 || hasOneNode ? 1 : 2;
-  if (pods === 3 && hasOneNode) {
-    const problem =
-      "It does not protect 3 pods, because they need two witnesses, but its selector names a single node.";
-    report.found("witness", witness.title, `${problem} Select two nodes, or run two or four pods.`);
-  }
+  witness.spec.replicas = pods <= 2 ? 1 : 2;
   if (pods >= MAX_VOTERS) {
     const problem = `It does not protect ${pods} pods, because they can take all five voters' seats.`;
     report.found("witness", witness.title, `${problem} Run at most four, or remove witness.enabled.`);
