@@ -56,8 +56,8 @@ describe("Python", () => {
     expect(failureOf("ruff", "format", "--diff", ...args)).toBeNull();
   });
 
-  it("passes mypy --strict in the client library", () => {
-    const files = checkedFiles().filter((file) => file.startsWith(SOURCES));
+  it("passes mypy --strict in the client library, whose types report a missing await", () => {
+    const files = [...checkedFiles().filter((file) => file.startsWith(SOURCES)), "clients/python/tests/typed_calls.py"];
     expect(failureOf("mypy", "--cache-dir=.cache/mypy", "--config-file", CONFIG, ...files)).toBeNull();
   });
 

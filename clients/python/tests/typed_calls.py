@@ -1,0 +1,25 @@
+"""Calls that mypy checks, and that never run. An ignored error must occur, because strict mode reports unused ones."""
+
+from typing import assert_type
+
+import tenure
+
+
+def work(hold: tenure.Hold) -> None: ...
+
+
+async def async_work(hold: tenure.AsyncHold) -> None: ...
+
+
+async def results() -> None:
+    assert_type(tenure.try_run("report", work), bool)
+    assert_type(await tenure.try_run("report", async_work), bool)
+
+
+async def missing_awaits(hold: tenure.AsyncHold) -> None:
+    tenure.try_run("report", async_work)  # type: ignore[unused-coroutine]
+    tenure.try_run("report")(async_work)()  # type: ignore[unused-coroutine]
+    tenure.run_async(async_work)  # type: ignore[unused-coroutine]
+    tenure.set_priority_async(1)  # type: ignore[unused-coroutine]
+    tenure.elect().aclose()  # type: ignore[unused-coroutine]
+    hold.wait(1)  # type: ignore[unused-coroutine]
