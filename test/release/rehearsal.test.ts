@@ -360,6 +360,21 @@ func main() {
     expect(output).toMatch(/^class tenure\.shedlock\.TenureLockProvider true\n(?:META-INF\/LICENSE.*\n){3}$/u);
   });
 
+  it("names the Java modules, and documents no internal package", async () => {
+    const output = await rehearsal.run(
+      "java-bundle",
+      `jar --extract --file "$REHEARSAL/checkout/dist/release/files/tenure-java-${version}.zip"
+      for jar in $(find . -name '*-javadoc.jar'); do jar --list --file "$jar"; done
+      for jar in $(find . -name '*-${version}.jar'); do
+        jar --extract --file "$jar" META-INF/MANIFEST.MF && cat META-INF/MANIFEST.MF
+      done`,
+    );
+    const modules = output.match(/(?<=^Automatic-Module-Name: )\S+/gmu)?.toSorted();
+    expect(modules).toEqual(["shedlock.provider.tenure", "tenure.client", "tenure.spring"]);
+    expect(output).toContain("tenure/spring/SpringFence.html");
+    expect(output).not.toContain("/internal/");
+  });
+
   it.each(FINALS)("passes the tests as $version, is recorded, and becomes the latest version", async (names) => {
     await prepare(names);
     await rehearsal.publish(names);

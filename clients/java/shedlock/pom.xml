@@ -19,6 +19,8 @@
     <maven.compiler.target>17</maven.compiler.target>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <!-- The Javadoc plugin reads this property. -->
+    <excludePackageNames>tenure.shedlock.internal</excludePackageNames>
   </properties>
   <dependencies>
     <dependency>
@@ -34,4 +36,20 @@
       <scope>provided</scope>
     </dependency>
   </dependencies>
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>3.4.2</version>
+        <configuration>
+          <archive>
+            <manifestEntries>
+              <!-- Java derives the same name from the file of a release without this entry. -->
+              <Automatic-Module-Name>shedlock.provider.tenure</Automatic-Module-Name>
+            </manifestEntries>
+          </archive>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

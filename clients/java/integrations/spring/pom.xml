@@ -6,7 +6,7 @@
   <artifactId>tenure-spring</artifactId>
   <version>0.11.0</version>
   <name>Spring integration for tenure</name>
-  <description>Passes the due times of Spring's cron tasks to the ShedLock provider for tenure</description>
+  <description>Fences Spring's transactions, and passes the due times of its tasks to the ShedLock provider</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -26,12 +26,34 @@
       <artifactId>shedlock-provider-tenure</artifactId>
       <version>${project.version}</version>
     </dependency>
-    <!-- The application supplies its own version. -->
+    <!-- The application supplies its own versions, and needs spring-tx only for SpringFence. -->
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-context</artifactId>
       <version>7.0.8</version>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-tx</artifactId>
+      <version>7.0.8</version>
+      <scope>provided</scope>
+    </dependency>
   </dependencies>
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>3.4.2</version>
+        <configuration>
+          <archive>
+            <manifestEntries>
+              <!-- Java derives the same name from the file of a release without this entry. -->
+              <Automatic-Module-Name>tenure.spring</Automatic-Module-Name>
+            </manifestEntries>
+          </archive>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>
