@@ -38,6 +38,7 @@ const ROWS: readonly (readonly [Part, ...string[]])[] = [
   // Tests that measure no time, but take too long for the gate.
   ["lengthy", "simulation/{recovery-times,rollouts/random,sample,simulation}", "{fuzz,model,unit/playground}/**/*"],
   ["lengthy", "clients/{go-vet-large,typescript-git}", "mutants/killers", "process/package", "release/*"],
+  ["lengthy", "clients/java-orms"],
 
   // Charts, static checks of the libraries, and the project's tooling.
   ["building", "chart/*", "clients/{go-static,python-checks}", "mutants/*", "support/*"],

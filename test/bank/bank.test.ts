@@ -7,7 +7,7 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { assertSafety } from "../support/violation.ts";
 import { Bank, type BankOptions } from "./bank.ts";
 import { type Fault, faultAt, inject } from "./faults.ts";
-import { buildPrograms, type Programs } from "./programs.ts";
+import { buildPrograms, buildSpringBoot, type Programs } from "./programs.ts";
 import { type Database, DATABASES, startDatabase, startRedis } from "./servers.ts";
 import { POINTS } from "./worker-process.ts";
 
@@ -126,5 +126,21 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
       await inject(bank, { ...fault, pod: "first" });
     }
     expect(bank.journal.errors).toContainEqual(expect.stringContaining("is superseded by"));
+  });
+
+  it("keeps every deposit of a Spring Boot application", async (context) => {
+    const workers = [await buildSpringBoot(["--spring.jpa.open-in-view=false"]), programs.python, programs.python];
+    const bank = await open(context, "PostgreSQL", { name: "boot", design: "fence", programs: workers });
+    for (const point of ["begun", "read", "written"] as const) await inject(bank, { ...OVERLAP, point });
+    for (const fault of [{ ...OVERLAP, pod: 1 }, { ...OVERLAP, kind: "partition" } as const, LATE]) {
+      await inject(bank, fault);
+    }
+    expect(bank.journal.errors).toContainEqual(expect.stringMatching(/^Spring Boot: .*SupersededException/u));
+  });
+
+  it("refuses a Spring Boot application with the default open-in-view", async (context) => {
+    const workers = [await buildSpringBoot([]), programs.python, programs.python];
+    const opening = open(context, "PostgreSQL", { name: "in_view", design: "fence", programs: workers });
+    await expect(opening).rejects.toThrow("Set spring.jpa.open-in-view=false");
   });
 });

@@ -1,9 +1,16 @@
 /** Builds the worker of each language, with its database drivers, and the workers that call the SQL function. */
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
-import { compileLibrary, compileProgram, downloadJars } from "../clients/java.ts";
+import {
+  compileLibrary,
+  compileProgram,
+  compileSources,
+  downloadJars,
+  JVM_OPTIONS,
+  SPRING_FENCE,
+} from "../clients/java.ts";
 import { driverPath } from "../clients/languages.ts";
 import { DATABASE_PACKAGES, installPython, pythonWith } from "../process/support/python-packages.ts";
 import { type Released, unpackClients } from "../support/released.ts";
@@ -27,6 +34,7 @@ export interface Programs {
 
 const JAVA_DRIVERS = ["org.postgresql:postgresql:42.7.7", "org.mariadb.jdbc:mariadb-java-client:3.5.3"];
 const HIBERNATE = "org.hibernate.orm:hibernate-core:7.1.8.Final";
+const SPRING_BOOT = ["webmvc", "data-jpa"].map((name) => `org.springframework.boot:spring-boot-starter-${name}:4.0.7`);
 const DRIZZLE = "drizzle-orm@0.45.4";
 
 const run = promisify(execFile);
@@ -83,6 +91,15 @@ function withRelease({ language, command }: Program, version: Released, director
 async function buildJpa(): Promise<Program> {
   const classPath = [await downloadJars([...JAVA_DRIVERS, HIBERNATE]), ...compileLibrary()];
   return { language: "JPA", command: compileProgram(pathOf("stacks/JpaWorker.java"), classPath) };
+}
+
+/** Builds a web application that uses `SpringFence`. It works only in a bank named `boot`. */
+export async function buildSpringBoot(settings: readonly string[]): Promise<Program> {
+  const libraries = [await downloadJars([...JAVA_DRIVERS, ...SPRING_BOOT]), ...compileLibrary()];
+  const classes = compileSources([pathOf("stacks/BootWorker.java"), SPRING_FENCE], libraries);
+  const classPath = [classes, ...libraries].join(delimiter);
+  const command = ["java", ...JVM_OPTIONS, "-cp", classPath, "bank.BootWorker", ...settings];
+  return { language: "Spring Boot", command };
 }
 
 async function buildDrizzle(directory: string): Promise<Program> {

@@ -22,6 +22,7 @@ export const JUNIT = "org.junit.platform:junit-platform-console-standalone:1.12.
 export const SPRING_AND_JUNIT = [
   "net.javacrumbs.shedlock:shedlock-spring:7.9.0",
   "org.springframework.boot:spring-boot-starter-webmvc:4.0.7",
+  "org.springframework:spring-tx:7.0.8",
   JUNIT,
 ];
 
@@ -124,6 +125,9 @@ export function compileTests(jars: string, root = ROOT): readonly [string, ...st
   const library = [compileSources(sourcesOf("clients/java/integrations/*/src/main/**/*.java"), base), ...base];
   return [compileSources(sourcesOf("test/clients/drivers/*.java"), library), ...library];
 }
+
+/** The source of `SpringFence`, which needs neither ShedLock nor the rest of its module. */
+export const SPRING_FENCE = join(ROOT, "clients/java/integrations/spring/src/main/java/tenure/spring/SpringFence.java");
 
 /** Compiles a program that consists of one file, and returns its command line. */
 export function compileProgram(path: string, classPath = compileLibrary()): readonly string[] {

@@ -9,7 +9,7 @@ import { missingPgBouncer, type PgBouncer } from "../../process/support/pgbounce
 import { missingPostgres, type Postgres } from "../../process/support/postgres.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
-import { compileSources, downloadJars, JUNIT, JVM_OPTIONS } from "../java.ts";
+import { compileSources, downloadJars, JUNIT, JVM_OPTIONS, SPRING_FENCE } from "../java.ts";
 import { prepareEndings } from "./endings.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
@@ -17,12 +17,21 @@ const DEPENDENCIES = [
   "org.postgresql:postgresql:42.7.7",
   "org.mariadb.jdbc:mariadb-java-client:3.5.3",
   "com.zaxxer:HikariCP:6.3.0",
-  "org.springframework:spring-context:7.0.8",
-  "org.springframework:spring-orm:7.0.8",
-  "org.hibernate.orm:hibernate-core:7.1.8.Final",
   JUNIT,
 ];
-const SOURCES = ["clients/java/client/src/main/**/*.java", "test/clients/fence/java/*.java"];
+
+export function springWithHibernate(spring: string, hibernate: string): readonly string[] {
+  const modules = ["context", "orm"].map((name) => `org.springframework:spring-${name}:${spring}`);
+  return [...modules, `org.hibernate.orm:hibernate-core:${hibernate}`];
+}
+
+export const DEFAULT_FRAMEWORKS = springWithHibernate("7.0.8", "7.1.8.Final");
+
+const SOURCES = [
+  "clients/java/client/src/main/**/*.java",
+  "test/clients/fence/java/*.java",
+  "test/clients/drivers/CapturedLog.java",
+];
 const LAUNCHER = [
   "org.junit.platform.console.ConsoleLauncher",
   "execute",
@@ -48,10 +57,13 @@ export async function expectTestsToPass(
   classes: readonly string[],
   server: Postgres | MariaDb,
   pooler?: PgBouncer,
+  frameworks = DEFAULT_FRAMEWORKS,
 ): Promise<void> {
-  const jars = await downloadJars(DEPENDENCIES);
-  const sources = globSync(SOURCES.map((pattern) => join(ROOT, pattern)));
-  const classPath = [compileSources(sources, [jars], ["-Xlint:all,-path", "-Werror"]), jars].join(delimiter);
+  const jars = await downloadJars([...DEPENDENCIES, ...frameworks]);
+  const sources = [...globSync(SOURCES.map((pattern) => join(ROOT, pattern))), SPRING_FENCE];
+  // Other versions deprecate other methods.
+  const lint = frameworks === DEFAULT_FRAMEWORKS ? ["-Xlint:all,-path", "-Werror"] : [];
+  const classPath = [compileSources(sources, [jars], lint), jars].join(delimiter);
   const selection = classes.map((name) => `--select-class=${name}`);
   const args = [...JVM_OPTIONS, "-cp", classPath, `-Ddatabase=${urlOf(server, pooler)}`, ...LAUNCHER, ...selection];
   const env = { ...process.env, ...(await prepareEndings(server)) };

@@ -25,6 +25,7 @@ import jakarta.persistence.PostLoad;
 import jakarta.persistence.Table;
 import jakarta.persistence.Transient;
 import jakarta.persistence.Version;
+import java.lang.reflect.Proxy;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -34,13 +35,14 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.logging.Logger;
+import java.util.logging.Level;
 import javax.sql.DataSource;
 import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
 import org.hibernate.Session;
 import org.hibernate.SessionFactory;
 import org.hibernate.annotations.DynamicUpdate;
+import org.hibernate.fake.PublicSession;
 import org.hibernate.stat.Statistics;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -209,11 +211,14 @@ final class JpaFenceTest extends DatabaseTest {
 
     private static final DataSource SOURCE = new DriverManagerDataSource(URL);
     private static EntityManagerFactory factory;
+    /** Covers all tests, because a warning is logged only once. */
+    private static CapturedLog log;
 
     private EntityManager entities;
 
     @BeforeAll
     static void createFactory() {
+        log = new CapturedLog();
         LocalContainerEntityManagerFactoryBean bean = new LocalContainerEntityManagerFactoryBean();
         bean.setDataSource(SOURCE);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
@@ -229,6 +234,7 @@ final class JpaFenceTest extends DatabaseTest {
     @AfterAll
     static void closeFactory() {
         factory.close();
+        log.close();
     }
 
     @BeforeEach
@@ -964,18 +970,37 @@ final class JpaFenceTest extends DatabaseTest {
     }
 
     @Test
+    void needsHibernatesInternalsOnlyForEarlierEntities() throws Exception {
+        try (EntityManager view = entities) {
+            PublicSession session = new PublicSession((Session) view.getDelegate());
+            entities = (EntityManager) Proxy.newProxyInstance(getClass().getClassLoader(),
+                    new Class<?>[] {EntityManager.class}, (proxy, method, arguments) ->
+                            method.getName().equals("getDelegate") ? session : method.invoke(view, arguments));
+            fenced(() -> view.find(Account.class, 1).balance++);
+            assertRefused("SpringFence.transaction", () -> fenced(() -> view.find(Account.class, 1).balance++));
+        }
+        assertEquals("1", balanceOf(1));
+    }
+
+    @Test
+    void warnsOnceOfEarlierEntities() throws Exception {
+        try (EntityManager view = entities) {
+            for (int id : List.of(1, 2)) {
+                view.find(Account.class, id);
+                fenced(() -> {});
+            }
+        }
+        assertEquals(1, log.count(Level.WARNING, "in every case. Replace join with SpringFence.transaction"));
+    }
+
+    @Test
     void warnsInsideDoWork() throws Exception {
-        List<String> messages = new ArrayList<>();
-        Logger logger = Logger.getLogger("tenure");
-        logger.setFilter(record -> !messages.add(record.getMessage()));
         try (EntityManager view = entities; Hold hold = acquire(LOCK)) {
             view.getTransaction().begin();
             view.unwrap(Session.class).doWork(connection -> fence.transaction(connection, hold, () -> null));
             view.getTransaction().commit();
-        } finally {
-            logger.setFilter(null);
         }
-        assertTrue(messages.toString().contains("doWork"), messages.toString());
+        assertEquals(1, log.count(Level.WARNING, "doWork"));
     }
 
     private static Address addressIn(String city) {

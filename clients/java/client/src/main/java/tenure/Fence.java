@@ -8,10 +8,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import javax.sql.DataSource;
+import tenure.internal.FenceAccess;
 
 /**
  * Runs transactions on PostgreSQL, MySQL or MariaDB that cannot overlap with or follow those of a later holder of the
  * lock. It needs the table {@code tenure_fence}; see docs/guides/fencing-tokens.md. Threads can share a fence.
+ * Under Spring, use it through {@code SpringFence} from the artifact {@code tenure-spring}.
  *
  * <pre>{@code
  * try (Hold hold = Tenure.acquire("accounts/" + id)) {
@@ -37,6 +39,20 @@ public final class Fence {
     static final Duration DEFAULT_IDLE_TIMEOUT = Duration.ofSeconds(10);
     /** PostgreSQL stores the timeout as a 32-bit number of milliseconds. */
     private static final Duration MAX_IDLE_TIMEOUT = Duration.ofDays(24);
+
+    static {
+        FenceAccess.INSTANCE.set(new FenceAccess() {
+            @Override
+            public void enter(Fence fence, DataSource dataSource, Hold hold, String resource) {
+                fence.enter(dataSource, hold, resource, false);
+            }
+
+            @Override
+            public FenceException refusal(String message) {
+                return new FenceException(message);
+            }
+        });
+    }
 
     private final String scope;
     private final Duration idleTimeout;
@@ -99,14 +115,20 @@ public final class Fence {
      * Errors of the driver are thrown as Spring's {@code DataAccessException}. Entities that Hibernate has loaded
      * earlier receive the changes of other transactions, and the commit fails if it would lose a write.
      *
+     * <p>New programs should use {@code SpringFence}, which rules out such entities instead of merging them.
+     *
      * @param dataSource the data source of the transaction manager
      * @param resource what the lock protects, or null for the name of the lock
      * @throws SupersededException if the hold is over
      * @throws FenceException if the transaction cannot be fenced, for example because it has already run a query
      */
     public void join(DataSource dataSource, Hold hold, String resource) {
+        enter(dataSource, hold, resource, true);
+    }
+
+    private void enter(DataSource dataSource, Hold hold, String resource, boolean refreshes) {
         List<Object> key = Arrays.asList(dataSource, hold, scope, resource);
-        SpringTransaction.join(dataSource, key, connection -> begin(connection, hold, resource));
+        SpringTransaction.join(dataSource, key, refreshes, connection -> begin(connection, hold, resource));
     }
 
     private FencedTransaction begin(Connection connection, Hold hold, String resource) throws SQLException {

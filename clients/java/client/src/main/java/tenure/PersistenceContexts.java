@@ -15,6 +15,9 @@ import java.util.function.BooleanSupplier;
  * Keeps JPA from serving entities that predate a {@link Fence}'s lock. With Spring's open-in-view, a persistence
  * context outlives its transactions, and answers reads without the database. Clearing it would detach the caller's
  * objects, so an {@link EntityRefresh} updates them instead. JPA cannot list them, so this works only with Hibernate.
+ *
+ * <p>This code is frozen, because {@code SpringFence} needs none of it. Answer a further corner case with a clear
+ * failure, and not with more merging.
  */
 final class PersistenceContexts {
     /** A way to lose a write that a refresh could not rule out. The fence tests it before the commit. */
@@ -57,8 +60,8 @@ final class PersistenceContexts {
         }
     }
 
-    static final String REMEDY =
-            "Load entities only after join, and set spring.jpa.open-in-view=false or clear the EntityManager before it";
+    static final String REMEDY = "Replace join with SpringFence.transaction from tenure-spring, "
+            + "set spring.jpa.open-in-view=false, and load entities inside that transaction";
     private static final String HOLDER = "org.springframework.orm.jpa.EntityManagerHolder";
     private static final String PROPERTY = "tenure.fence";
     /** Covers a few helper methods between {@code doWork} and the fence. */
@@ -95,7 +98,7 @@ final class PersistenceContexts {
                 frames.limit(MAX_FRAMES).anyMatch(frame -> frame.getClassName().startsWith("org.hibernate.jdbc.")));
         if (!isInside) return;
         Log.warnOnce("doWork", "Fence.transaction was called in Hibernate's doWork. It cannot fence entities that are "
-                + "loaded before its function, or flushed after it. Use Fence.join under Spring, or on PostgreSQL "
+                + "loaded before its function, or flushed after it. Use SpringFence under Spring, or on PostgreSQL "
                 + "call the SQL function tenure_fence in Hibernate's own transaction");
     }
 
@@ -111,14 +114,26 @@ final class PersistenceContexts {
     private static History refreshSession(Object session, Object key) {
         if (historyOf(session) == null) call(session, "setProperty", PROPERTY, new History());
         History history = historyOf(session);
+        boolean isEmpty = isEmpty(session);
+        if (!isEmpty) {
+            Log.warnOnce("context", "join found entities from before the fence. It can update them only through "
+                    + "Hibernate's internals, and not in every case. " + REMEDY);
+        }
         if (key.equals(history.key) && history.conflicts.isEmpty()) return history;
         history.conflicts.clear();
-        if (!EntityRefresh.run(session, history)) {
-            call(session, "flush");
-            EntityRefresh.run(session, history);
+        if (!isEmpty) {
+            if (!EntityRefresh.run(session, history)) {
+                call(session, "flush");
+                EntityRefresh.run(session, history);
+            }
+            history.pending.watch(session, EntityRefresh.modifiedEntities(session, history));
         }
-        history.pending.watch(session, EntityRefresh.modifiedEntities(session, history));
         history.key = key;
         return history;
+    }
+
+    /** Uses only Hibernate's public API. A session without entities is dirty after the removal of a proxy. */
+    private static boolean isEmpty(Object session) {
+        return (int) call(call(session, "getStatistics"), "getEntityCount") == 0 && !is(session, "isDirty");
     }
 }

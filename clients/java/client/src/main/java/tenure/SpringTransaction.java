@@ -34,8 +34,12 @@ final class SpringTransaction implements InvocationHandler {
         this.key = key;
     }
 
-    /** Fences the current transaction, unless a call with an equal key has done so. */
-    static void join(DataSource dataSource, Object key, Begin begin) {
+    /**
+     * Fences the current transaction, unless a call with an equal key has done so.
+     *
+     * @param refreshes whether the thread may have entities from before the transaction
+     */
+    static void join(DataSource dataSource, Object key, boolean refreshes, Begin begin) {
         if (!(boolean) call(MANAGER, "isActualTransactionActive")) {
             throw new FenceException("join needs a Spring transaction. Call it in a @Transactional method that is "
                     + "called from another bean, or in a TransactionTemplate");
@@ -51,8 +55,10 @@ final class SpringTransaction implements InvocationHandler {
         } catch (SQLException error) {
             throw translate(error);
         }
-        Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
-        joined.histories = PersistenceContexts.refresh(resources.values(), key);
+        if (refreshes) {
+            Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
+            joined.histories = PersistenceContexts.refresh(resources.values(), key);
+        }
         joined.isJoined = true;
     }
 
@@ -100,14 +106,14 @@ final class SpringTransaction implements InvocationHandler {
 
     private static Connection connectionOf(DataSource dataSource) throws SQLException {
         if ((boolean) call(MANAGER, "isCurrentTransactionReadOnly")) {
-            throw new FenceException("a read-only transaction cannot be fenced. Remove readOnly, or do not call join");
+            throw new FenceException("a read-only transaction cannot be fenced. Remove readOnly, or the fence");
         }
         if ((boolean) call(MANAGER, "hasResource", Object.class, dataSource)) {
             Connection connection =
                     (Connection) call("jdbc.datasource.DataSourceUtils", "getConnection", DataSource.class, dataSource);
             if (!connection.getAutoCommit()) return connection;
         }
-        throw new FenceException("Spring's transaction does not use this DataSource. Pass that of its manager to join");
+        throw new FenceException("Spring's transaction does not use this DataSource. Pass that of its manager");
     }
 
     private static RuntimeException translate(SQLException error) {

@@ -1,2 +1,2 @@
-/** Types that the client shares with its test fake. They are not part of the API and may change in any release. */
+/** Types that the client shares with its fake and tenure-spring. They are not API, and may change in any release. */
 package tenure.internal;
