@@ -33,6 +33,7 @@ export function nodeSample(change: Partial<FullSample> = {}): FullSample {
     longestWaitMs: 4_500,
     locks: { held: 5, kept: 1, wanted: 0 },
     jobRecords: 7,
+    stuckJobs: 1,
     jobs: { running: 1, succeeded: 3, failed: 2, interrupted: 0, unknown: 1 },
     ...change,
   };

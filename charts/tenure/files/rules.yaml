@@ -438,6 +438,18 @@ groups:
             A run of a scheduled job in {{ $labels.namespace }}/{{ $labels.group }} ended as {{ $labels.outcome }} within
             the last hour. The command "tenure jobs" shows the last run of each job.
 
+      # Uses the maximum, because only the pods that have called the job may know of the missed run.
+      - alert: TenureJobStuck
+        expr: max by (namespace, group) (tenure_jobs_stuck{group!=""}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/TenureJobStuck.md
+          summary: A scheduled job of {{ $labels.group }} is missing its runs.
+          description: >-
+            A run of a scheduled job in {{ $labels.namespace }}/{{ $labels.group }} is still in progress although a later
+            run was due. The job is skipped until that run ends. The command "tenure jobs" shows its pod.
+
       - alert: TenureMetricsMissing
         expr: absent(tenure_is_leader{group!=""})
         for: 15m

@@ -61,6 +61,8 @@ export interface JobSample {
   readonly jobRecords: number;
   /** The number of jobs by the outcome of their last run. */
   readonly jobs: Readonly<Record<ListedOutcome, number>>;
+  /** The number of jobs whose run is still in progress although a later one was due. */
+  readonly stuckJobs: number;
 }
 
 /** A batch of operations from a member to the Raft leader. One batch is in flight at a time. */

@@ -218,6 +218,7 @@ export class PendingJob {
     const duplicate = found?.cause === "tooOld" ? null : found;
     const skip = duplicate ? skipOfDuplicate(duplicate, this.#jobClaim, this.#host.podName) : skipOfObstacle(obstacle);
     this.#observe(duplicate !== null || obstacle.reason === "kept" ? "duplicate" : "busy", skip);
+    this.#host.jobs.stuck.onDenied(this.#host.podName, this.#jobClaim, this.#latest, duplicate !== null);
     if (obstacle.reason === "already-ran") this.detach();
     else this.cancel();
     if (duplicate === null || this.#jobClaim.dueAt === null)

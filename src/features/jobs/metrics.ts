@@ -14,6 +14,10 @@ export function jobMetrics(sample: () => JobSample): ExtraMetrics {
       "Number of jobs by the outcome of their last run: running, succeeded, failed, interrupted or unknown.",
       ["outcome"],
     );
+    const stuck = factory.gauge(
+      "tenure_jobs_stuck",
+      "Number of jobs whose run is still in progress although a later run was due, as far as this pod knows.",
+    );
     const jobRequests = factory.counter(
       "tenure_job_requests_total",
       "Number of requests in this pod to start a scheduled job, by outcome: started, duplicate, busy or failed.",
@@ -33,8 +37,9 @@ export function jobMetrics(sample: () => JobSample): ExtraMetrics {
         else if (event.kind === "jobEnded") jobRuns.inc({ outcome: event.outcome });
       },
       update() {
-        const { jobRecords, jobs } = sample();
+        const { jobRecords, jobs, stuckJobs } = sample();
         records.set(jobRecords);
+        stuck.set(stuckJobs);
         for (const outcome of LISTED_OUTCOMES) states.set({ outcome }, jobs[outcome]);
       },
     };

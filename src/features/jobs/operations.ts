@@ -13,6 +13,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { MIN_PROTOCOL_REVISION_JOB_OUTCOMES, MIN_PROTOCOL_REVISION_JOBS } from "../../ports/transport.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
 import { type JobReply, type JobRequest, MIN_PROTOCOL_REVISION_NAMED_FORGET } from "./api.ts";
+import { StuckJobs } from "./stuck-jobs.ts";
 
 /** `unsupported` means that the Raft leader runs a version without job records. */
 export type JobOutcome = (JobResult | { readonly kind: "unsupported" }) & {
@@ -47,6 +48,7 @@ interface Transmission {
 }
 
 export class JobOperations {
+  readonly stuck = new StuckJobs();
   readonly #clock: Clock;
   readonly #retransmitMs: number;
   readonly #maxBatchSize: number;

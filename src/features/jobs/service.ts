@@ -66,7 +66,8 @@ export class NodeJobs implements Hooks {
   }
 
   sample(): JobSample {
-    return { jobs: countJobs(this.#records), jobRecords: this.#records.length };
+    const stuckJobs = this.operations.stuck.count(this.#records, unixMs(this.#node.options.clock));
+    return { jobs: countJobs(this.#records), jobRecords: this.#records.length, stuckJobs };
   }
 
   get #records(): readonly JobRecord[] {

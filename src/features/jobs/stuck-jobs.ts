@@ -1,0 +1,54 @@
+/**
+ * Finds the jobs whose run is still in progress although a later one was due. A denial alone does not show that, because
+ * the other pods are also denied during every healthy run.
+ */
+import { MAX_JOB_RECORDS } from "../../base/limits.ts";
+import type { JobClaim } from "../../core/job-records/operation.ts";
+import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
+
+/** The processes of one pod call a job for the same period within this time. */
+const SAME_PERIOD_MS = 20_000;
+
+/** What this pod's denied calls have shown about one run. */
+interface Observation {
+  readonly run: number | null;
+  readonly firstCalledAt: number;
+  readonly hasMissed: boolean;
+}
+
+export class StuckJobs {
+  /** By job name, oldest first. */
+  readonly #observations = new Map<string, Observation>();
+
+  /** @param isDuplicate whether the call would also have been denied if the run had ended */
+  onDenied(ownPod: string, jobClaim: JobClaim, record: JobRecord | undefined, isDuplicate: boolean): void {
+    if (record === undefined || !isRunning(record.state)) return;
+    const { name, calledAt, dueAt } = jobClaim;
+    const { run, pod, startedAt } = record;
+    const first = { run, firstCalledAt: pod === ownPod ? startedAt : calledAt, hasMissed: false };
+    const known = this.#observationOf(record) ?? first;
+    // Without a due time, only a second call from this pod is certain to belong to a later period.
+    const isLater = dueAt === null ? calledAt - known.firstCalledAt > SAME_PERIOD_MS : dueAt > (record.dueAt ?? 0);
+    this.#observations.set(name, { ...known, hasMissed: known.hasMissed || (isLater && !isDuplicate) });
+    const [oldest = ""] = this.#observations.keys();
+    if (this.#observations.size > MAX_JOB_RECORDS) this.#observations.delete(oldest);
+  }
+
+  count(records: readonly JobRecord[], wallMs: number): number {
+    const isStuck = (record: JobRecord): boolean =>
+      this.#observationOf(record)?.hasMissed === true || outlastsNextPeriod(record, wallMs);
+    return records.filter((record) => isRunning(record.state) && isStuck(record)).length;
+  }
+
+  #observationOf({ name, run }: JobRecord): Observation | null {
+    const observation = this.#observations.get(name);
+    return observation?.run === run ? observation : null;
+  }
+}
+
+/** This needs no call, because the scheduler of a single replica may be waiting for the run. */
+function outlastsNextPeriod({ period, dueAt }: JobRecord, wallMs: number): boolean {
+  if (period === undefined) return false;
+  const [periodMs, periodDueAt] = period;
+  return periodDueAt === dueAt && wallMs > dueAt + 2 * periodMs;
+}
