@@ -4,7 +4,7 @@
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
  * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO,
- *   crane and Node-RED.
+ *   crane, supercronic and Node-RED.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
@@ -86,6 +86,7 @@ const TABLE = {
     condaVersion: "2025.01.20.14.49.07",
     slow: true,
   },
+  supercronic: { path: "github.com/aptible/supercronic", version: "v0.2.48", slow: true },
   "kube-apiserver": {
     path: "k8s.io/kubernetes/cmd/kube-apiserver",
     version: `v${API_SERVER_VERSION}`,

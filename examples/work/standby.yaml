@@ -1,16 +1,13 @@
-# Chart values for standby.sh. Clients and replicas reach the primary through the Service app-leader.
+# Chart values for standby.sh: helm install app charts/tenure -f examples/work/standby.yaml
 lease:
   duration: 5s # leaves 0.5 s for the demotion in a network partition
 workload:
-  image: standby:1 # docker build -t standby:1 examples/work
-  command: [/app/standby.sh, --dir, /data, --protected-mode, "no", --repl-diskless-sync-delay, "0"]
-  ports:
-    - { name: redis, containerPort: 6379 }
-  startupProbe: # makes a rollout wait until the new pod has copied the data
-    exec: { command: [sh, -c, "redis-cli info replication | grep -Eq 'role:master|master_link_status:up'"] }
+  kind: Deployment
+  image: work:1 # docker build -t work:1 examples/work
+  command: [/app/standby.sh, python3, /app/warm.py]
+  startupProbe: # makes a rollout wait until the new pod is warm
+    exec: { command: [curl, -fsS, --noproxy, "*", "http://127.0.0.1:8081/"] }
     periodSeconds: 2
-    failureThreshold: 300
-  volumes:
-    - { name: data, emptyDir: {} }
-  volumeMounts:
-    - { name: data, mountPath: /data }
+    failureThreshold: 150
+  livenessProbe: # restarts a program that has hung or exited, whether or not it is promoted
+    exec: { command: [curl, -fsS, --noproxy, "*", "http://127.0.0.1:8081/"] }

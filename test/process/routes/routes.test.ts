@@ -90,7 +90,7 @@ const freezeSidecar: Fault = async (pods, task, route) => {
 
 const breakWork: Fault = async (pods, task, route) => {
   if (route.breakPod === undefined) pods.write("break");
-  else await route.breakPod(task.name);
+  else route.breakPod(pods, task.name);
   const failed = route.breakPod ? task : await pods.next("a failure", ({ event }) => event === "failed", task.atMs);
   expect((await resumed(pods, failed)).name).not.toBe(failed.name);
 };
