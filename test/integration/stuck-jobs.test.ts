@@ -43,6 +43,13 @@ describe("a run in progress", () => {
     expect(stuckIn(pods)).toEqual([1, 1, 0]);
   });
 
+  it("is stuck if the client of a later occurrence gives up before its denial", async () => {
+    const pods = await JobPods.start(2);
+    await pods.run(0, { dueAt: pods.now(), workMs: HOUR_MS });
+    expect(await pods.run(1, { dueAt: pods.now() + PERIOD_MS, timeoutMs: 1_000 })).toBe("cancelled");
+    expect(stuckIn(pods)).toEqual([0, 1]);
+  });
+
   it("is not stuck for calls within its keep time", async () => {
     const pods = await JobPods.start(2);
     await pods.run(0, { keepMs: HOUR_MS, workMs: HOUR_MS });

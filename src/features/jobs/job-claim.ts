@@ -218,7 +218,6 @@ export class PendingJob {
     const duplicate = found?.cause === "tooOld" ? null : found;
     const skip = duplicate ? skipOfDuplicate(duplicate, this.#jobClaim, this.#host.podName) : skipOfObstacle(obstacle);
     this.#observe(duplicate !== null || obstacle.reason === "kept" ? "duplicate" : "busy", skip);
-    this.#host.jobs.stuck.onDenied(this.#host.podName, this.#jobClaim, this.#latest, duplicate !== null);
     if (obstacle.reason === "already-ran") this.detach();
     else this.cancel();
     if (duplicate === null || this.#jobClaim.dueAt === null)
@@ -241,6 +240,9 @@ export class PendingJob {
 
   /** Stops waiting but leaves any claim in place, because the client may repeat the request on a new connection. */
   detach(): void {
+    // Every request ends here, including one whose client gives up before the denial, as it does with a long lease.
+    const record = this.#latest;
+    this.#host.jobs.stuck.onCall(this.#host.podName, this.#jobClaim, record, this.#duplicateIn(record) !== null);
     this.#onChange = null;
     this.#unwatch();
   }

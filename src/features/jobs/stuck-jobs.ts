@@ -9,7 +9,7 @@ import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
 /** The processes of one pod call a job for the same period within this time. */
 const SAME_PERIOD_MS = 20_000;
 
-/** What this pod's denied calls have shown about one run. */
+/** What this pod's calls have shown about one run. */
 interface Observation {
   readonly run: number | null;
   readonly firstCalledAt: number;
@@ -20,8 +20,8 @@ export class StuckJobs {
   /** By job name, oldest first. */
   readonly #observations = new Map<string, Observation>();
 
-  /** @param isDuplicate whether the call would also have been denied if the run had ended */
-  onDenied(ownPod: string, jobClaim: JobClaim, record: JobRecord | undefined, isDuplicate: boolean): void {
+  /** @param isDuplicate whether the record would deny the call even if the run had ended */
+  onCall(ownPod: string, jobClaim: JobClaim, record: JobRecord | undefined, isDuplicate: boolean): void {
     if (record === undefined || !isRunning(record.state)) return;
     const { name, calledAt, dueAt } = jobClaim;
     const { run, pod, startedAt } = record;
