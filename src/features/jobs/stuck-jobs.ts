@@ -1,6 +1,6 @@
 /**
- * Finds the jobs whose run is still in progress although a later one was due. A denial alone does not show that, because
- * the other pods are also denied during every healthy run.
+ * Finds the jobs whose run is still in progress although a later one was due. A denial alone does not show that,
+ * because the other pods are also denied during every healthy run.
  */
 import { MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { JobClaim } from "../../core/job-records/operation.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs examples/work/crontab under supercronic in two pods, on a simulated calendar: the line is triggered every second,
- * and `date` reports the next of a list of times.
+ * Runs examples/work/crontab under supercronic in two pods, on a simulated calendar: the line is triggered every
+ * second, and `date` reports the next of a list of times.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
