@@ -26,7 +26,6 @@ export interface LeaderWaitOptions {
   readonly groupLease: Pick<GroupLeaseManager, "bootstrapPlan" | "lastError" | "observed">;
   readonly search: Pick<PeerSearch, "incompatiblePeers" | "lastError">;
   readonly locksOnly: boolean | undefined;
-  readonly witness: boolean | undefined;
   readonly observe: (event: NodeEvent) => void;
 }
 
@@ -103,8 +102,8 @@ export class LeaderWaitMonitor {
     if (plan.obstacle === "incompatible-peers")
       return openEnded(describeIncompatiblePeers(search.incompatiblePeers.pods));
     const dnsProblem = search.lastError === null ? "" : `. DNS is failing: ${search.lastError}`;
-    if (plan.obstacle === "stranded")
-      return openEnded((this.#options.witness === true ? LONE_WITNESS : STRANDED) + dnsProblem);
+    if (plan.obstacle === "stranded") return openEnded(STRANDED + dnsProblem);
+    if (plan.obstacle === "witness") return openEnded(LONE_WITNESS + dnsProblem);
     return { reason: describePlan(plan, replica !== null) + dnsProblem, leftMs: leftMsUntil(plan.at, now) };
   }
 

@@ -40,6 +40,7 @@ import { ReplicaManager } from "./replica-manager.ts";
 import type { Replica } from "./replica.ts";
 import { shutDown } from "./shutdown/departure.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
+import { Witness } from "./witness.ts";
 
 /** The messages that are valid only within the group of their sender. */
 type GroupMessage = Message | FeatureMessage;
@@ -53,6 +54,8 @@ export class TenureNode {
   readonly #leaseManager: GroupLeaseManager;
   readonly #search: PeerSearch;
   readonly #snapshots: SnapshotTransfer;
+  /** Null unless this pod is a witness. */
+  readonly #witness: Witness | null;
   readonly replicas: ReplicaManager;
   readonly leaderWait: LeaderWaitMonitor;
   /** The hooks of the optional features. Add them before `start`. */
@@ -82,6 +85,7 @@ export class TenureNode {
       pod: this.pod,
       snapshots: this.#snapshots,
       publishedTickets: () => this.#leaseManager.observed?.object?.record?.tickets ?? [],
+      isDeserted: (replica, now) => this.#witness?.isGroupDeserted(replica, now) ?? false,
       features: this.features,
       observe: (event) => this.#onReplicaEvent(event),
       afterBatch: (replica, batch, now) => this.#afterBatch(replica, batch, now),
@@ -100,11 +104,12 @@ export class TenureNode {
       leaderAddress: () => this.#leaseManager.observed?.object?.record?.leader ?? null,
       isNew: () => this.#needsGroup,
       awaitsLease: () => this.#leaseManager.isFirstReadPending,
-      isNeeded: () => this.#hasNoLeader(),
+      isNeeded: () => this.#needsSearch(),
       canDeferFullProbe: () => this.isOutsideGroup && this.#leaseManager.isBootstrapFarOff,
       isReleased: () => this.#leaseManager.isReleased,
       isRenewalOverdue: () => this.bootstrapWait?.overdueInMs === 0,
       onMembersFound: (members) => this.#onMembersFound(members),
+      onWaitingPodFound: (pod) => this.#witness?.invite(pod),
       leaseDurationMs: timing.leaseDurationMs,
       onNoGroupFound: () => this.#onNoGroupFound(),
       onLookupFailed: (message) => this.observe({ kind: "fault", code: "discovery_failed", where: "DNS", message }),
@@ -120,16 +125,22 @@ export class TenureNode {
       fail: (error) => this.fail(error),
     });
     this.leaderWait = this.#createLeaderWait();
+    this.#witness = this.#createWitness();
+  }
+
+  #createWitness(): Witness | null {
+    const { options: node, replicas, peers, features } = this;
+    if (node.witness !== true) return null;
+    return new Witness({ node, replicas, peers, features, groupLease: this.#leaseManager });
   }
 
   #createLeaderWait(): LeaderWaitMonitor {
-    const { clock, locksOnly, witness, observer } = this.options;
+    const { clock, locksOnly, observer } = this.options;
     const sources = { replica: () => this.replica, groupLease: this.#leaseManager, search: this.#search };
     return new LeaderWaitMonitor({
       ...sources,
       clock,
       locksOnly,
-      witness,
       observe: (event) => observer.observe(event),
     });
   }
@@ -173,12 +184,12 @@ export class TenureNode {
     return this.replicas.current === null && !this.replicas.isInTransition && !this.#leaving && !this.#failed;
   }
 
-  #hasNoLeader(now?: Now): boolean {
+  #needsSearch(now?: Now): boolean {
     if (this.replicas.isInTransition || this.#leaving || this.#failed) return false;
     if (this.replicas.current === null) return true;
     const { core, lock } = this.replicas.current;
     const at = now ?? this.options.clock.now();
-    return core.lockView(at).role !== "leader" && lock.isLeaderless(at);
+    return core.lockView(at).role === "leader" ? this.#witness?.isHidden(at) === true : lock.isLeaderless(at);
   }
 
   /** Sends join requests to members that a probe found. They are repeated on connection and in each search round. */
@@ -255,9 +266,9 @@ export class TenureNode {
     return wait.overdueInMs === 0 || (!hasSeenRenewal && this.#search.isEveryPodWaiting);
   }
 
-  /** Whether this pod is a witness that has no group to join, because the application has no pods. */
+  /** Whether this pod is a witness that has no group to join, because the application has no running pods. */
   get isUnusedWitness(): boolean {
-    return this.options.witness === true && this.#search.isServiceEmpty;
+    return this.#witness !== null && (this.#search.isServiceEmpty || this.#leaseManager.isReleased);
   }
 
   /** Whether pods with an incompatible peer protocol, running or recently stopped, block a bootstrap (G6). */
@@ -348,6 +359,7 @@ export class TenureNode {
       this.peers.syncConnections(now.monotonicMs);
     this.peers.tick(now.monotonicMs);
     if (eventKinds.includes("removed")) return this.#onRemoved();
+    if (this.#witness?.releaseIfDeserted(replica, now) === true) return;
     if (!this.#leaving && replica.mayBeRemoved(now)) replica.requestToJoin(this.replicas.joinRequest);
     replica.reconcileMembership(now);
     replica.triggers.tick(now, this.#leaseManager.observed?.lastResponseAt ?? null);
@@ -385,21 +397,12 @@ export class TenureNode {
     const isLeaving = this.#leaving && !this.#leaseManager.isTicketInUse;
     this.#hasBeenMember ||= group !== null;
     const isCutOff = this.#hasBeenMember && !this.#search.hasReachedPeer && !this.#leaseManager.isTicketInUse;
-    const isStranded = this.options.witness === true ? !this.#ownsPublishedTicket : isCutOff && !this.pod.eligible;
+    const isStranded = isCutOff && !this.pod.eligible;
     // Without a response from any pod, every pod is waiting only if the Service lists no other.
     const defersBootstrap = isCutOff && this.pod.locksOnly && !this.#search.isEveryPodWaiting;
     const maxReadIntervalMs = this.options.handoverOnApiLoss === true ? API_PROBE_INTERVAL_MS : undefined;
-    const findings = this.#search.findings(now);
-    return { group, durationMs, maxReadIntervalMs, isLeaving, isStranded, defersBootstrap, isBusy, ...findings };
-  }
-
-  /**
-   * A witness bootstraps a group only with its ticket, because one that the other pods cannot reach would keep them
-   * from forming theirs. It does not wait for a peer, because the replacements can find it only through the Lease.
-   */
-  get #ownsPublishedTicket(): boolean {
-    const [id, { observed, isTicketInUse }] = [this.replicas.current?.core.ticket.id, this.#leaseManager];
-    return isTicketInUse || observed?.object?.record?.tickets?.some((ticket) => ticket === id) === true;
+    const restrictions = { isWitness: this.#witness !== null, isStranded, defersBootstrap };
+    return { group, durationMs, maxReadIntervalMs, isLeaving, isBusy, ...restrictions, ...this.#search.findings(now) };
   }
 
   #onGroupLeaseOutcome(outcome: GroupLeaseOutcome): Promise<void> | void {
@@ -437,7 +440,7 @@ export class TenureNode {
     for (const listener of this.#listeners) listener(now);
     // The fatal error may have come from the clock.
     if (!this.#failed) this.leaderWait.update(now ?? this.options.clock.now());
-    if (this.#hasNoLeader(now)) this.#search.start();
+    if (this.#needsSearch(now)) this.#search.start();
   }
 
   observe(event: NodeEvent): void {
@@ -452,6 +455,7 @@ export class TenureNode {
     this.#leaving = true;
     this.#search.stop();
     this.leaderWait.stop();
+    this.#witness?.stop();
     return shutDown({ node: options, replicas, groupLease: this.#leaseManager, features, drainTimeoutMs });
   }
 
@@ -476,6 +480,7 @@ export class TenureNode {
   async close(): Promise<void> {
     this.#search.stop();
     this.leaderWait.stop();
+    this.#witness?.stop();
     await this.#leaseManager.close();
     if (this.replicas.isInTransition) await this.replicas.settled();
     await this.replicas.current?.stop();

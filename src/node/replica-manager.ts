@@ -35,7 +35,7 @@ export function storedPodUid(podUid: string | null): string {
   return `${podUid ?? ""}+tickets`;
 }
 
-type PassedOn = "changed" | "fail" | "features" | "observe" | "pod" | "publishedTickets" | "snapshots";
+type PassedOn = "changed" | "fail" | "features" | "isDeserted" | "observe" | "pod" | "publishedTickets" | "snapshots";
 
 export interface ReplicaManagerOptions extends Pick<ReplicaOptions, PassedOn> {
   readonly node: NodeOptions;
@@ -208,6 +208,16 @@ export class ReplicaManager {
     return this.#transition(() => this.#resetIdentity());
   }
 
+  /**
+   * Stops the replica at once, calls `release`, and starts a new incarnation. If `release` resolves to false, the disk
+   * stays as it is, so that a restart finds the stored release.
+   */
+  resetAfter(release: () => Promise<boolean>): Promise<void> {
+    return this.#transition(async () => {
+      if (await release()) await this.#resetIdentity();
+    });
+  }
+
   /** Stops acting as a member for the rest of this process. The transport stays open for the messages in flight. */
   async retire(): Promise<void> {
     await this.#replica?.stop();
@@ -271,6 +281,7 @@ export class ReplicaManager {
     const identity = stored ?? this.#newIdentity();
     if (stored === null) await storage.saveIdentity(identity);
     this.#identity = identity;
+    this.#isWiped = false;
     this.#options.observe({ kind: "started", member: name, incarnation: identity.id, version });
   }
 

@@ -60,6 +60,8 @@ export interface ReplicaOptions {
   readonly features: readonly Hooks[];
   /** The recovery tickets that this pod last saw in the Lease. */
   readonly publishedTickets: () => readonly string[];
+  /** Whether this pod is a witness that is about to release the group (G10). */
+  readonly isDeserted: (replica: Replica, now: Now) => boolean;
   readonly self: Member;
   /** False for an incarnation that an older version created, because that version could resume it. */
   readonly supportsTickets: boolean;
@@ -198,7 +200,8 @@ export class Replica {
 
   /** Proposes the next membership change, if this node is the Raft leader and one is due. */
   reconcileMembership(now: Now): void {
-    const change = this.joinRequests.reconcile(now, this.#options.publishedTickets());
+    const { publishedTickets, isDeserted } = this.#options;
+    const change = this.joinRequests.reconcile(now, publishedTickets(), isDeserted(this, now));
     if (change !== null) this.offer({ kind: "change", change });
     this.#probeDiskIfDue(now);
   }

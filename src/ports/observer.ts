@@ -31,6 +31,8 @@ export type ElectionEvent =
     }
   /** This pod has bootstrapped a group: it recorded the group in the group lease and is its first member. */
   | { readonly kind: "founded"; readonly groupId: string; readonly tokenBase: number; readonly withTicket?: true }
+  /** This witness releases its group, because no responsive member can hold a lock (G10). */
+  | { readonly kind: "groupDeserted"; readonly groupId: string }
   /** This pod exits without knowing that the Lease has its release (G7). */
   | { readonly kind: "releaseAbandoned"; readonly groupId: string }
   | { readonly kind: "rejoined"; readonly groupId: string; readonly term: Term; readonly lastIndex: number }

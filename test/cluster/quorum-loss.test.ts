@@ -98,8 +98,11 @@ describe.skipIf(reason !== null)(`quorum loss${reason === null ? "" : ` (${reaso
     const path = "jsonpath={.status.initContainerStatuses[0].state.running.startedAt}";
     const startedAt = Date.parse(await namespace.kubectl("get", "pod", "app-0", "-o", path));
     expectWithin("the recovery", Date.now() - startedAt, RECOVERY_MS);
-    const status = await namespace.kubectl("exec", "statefulset/app", "-c", "tenure", "--", "tenure", "status");
-    expect(status).toMatch(/^app-witness-\S+ +follower, witness +voter/mu);
+    // The witness may have released the group, and then joins the replacement's.
+    await waitFor(async () => {
+      const status = await namespace.kubectl("exec", "statefulset/app", "-c", "tenure", "--", "tenure", "status");
+      expect(status).toMatch(/^app-witness-\S+ +follower, witness +voter/mu);
+    }, CLUSTER_TIMEOUT_MS);
   });
 
   it("starts the application after the loss of all pods, and recover ends the wait", async () => {

@@ -17,7 +17,8 @@ export type Model =
   | "rollback"
   | "stretch"
   | "token-ceiling"
-  | "tombstones";
+  | "tombstones"
+  | "witness";
 
 /** `holds`: an exhaustive search found no violation. `refuted`: there is a counterexample. */
 export type Verdict = "holds" | "refuted";
@@ -85,6 +86,7 @@ export const rollback = casesOf("rollback", "rollback");
 export const stretch = casesOf("stretch", "stretch");
 export const tokenCeiling = casesOf("token-ceiling", "token ceiling");
 export const tombstones = casesOf("tombstones", "tombstones");
+export const witness = casesOf("witness", "witness");
 
 export const sampled = (one: Case): Case => ({ ...one, sample: true });
 export const long = (one: Case): Case => ({ ...one, long: true });

@@ -23,6 +23,7 @@ import {
   tickets,
   tokenCeiling,
   tombstones,
+  witness,
 } from "./case.ts";
 
 const SMALL = ["TERMS=2", "ENTRIES=4"];
@@ -103,6 +104,7 @@ const RULES: readonly Case[] = [
   sampled(notice("it outlasts every deadline", "holds", "T=40 LONGEST=10 DRAIN=15")),
   notice("without a drain", "holds", "DRAIN=0"),
   notice("a group lease that is shorter than a lock", "holds", "T=4 LONGEST=6"),
+  sampled(witness("a deserted group is released safely", "holds", "D=4")),
   drain("L11, an early handover", "holds", "EARLY_HANDOVER"),
   long(stretch("L11, voters change after an early handover", "holds", "EARLY_HANDOVER")),
   sampled(drain("an extension delays every successor", "holds", "LEASE=6 TIMEOUT=20")),
@@ -129,6 +131,10 @@ const DRAIN_MUTANTS: readonly Case[] = [
   notice("the closed group promotes a member", "refuted", "MUTANT_CLOSED_ADMITS"),
   sampled(notice("it is sent while the member is on disk", "refuted", "MUTANT_NOTICE_BEFORE_ERASING")),
   notice("a restart releases at once", "refuted", "MUTANT_RESTART_RELEASES_AT_ONCE"),
+  sampled(witness("it releases beside other voters", "refuted", "MUTANT_OTHER_VOTERS")),
+  witness("it releases before its wait is over", "refuted", "MUTANT_NO_WAIT"),
+  witness("it releases while the member is on disk", "refuted", "MUTANT_SENT_WHILE_ON_DISK"),
+  witness("the release omits the longest lease", "refuted", "MUTANT_OMITS_LONGEST_LEASE"),
   drain("L11, the successor does not wait", "refuted", "EARLY_HANDOVER MUTANT_SUCCESSOR_DOES_NOT_WAIT"),
   stretch("L11, voters change too soon", "refuted", "EARLY_HANDOVER MUTANT_CHANGES_WHILE_UNCOVERED"),
   sampled(drain("an extension is not recorded", "refuted", "MUTANT_NOT_RECORDED")),
@@ -338,6 +344,7 @@ const POSSIBLE: readonly Case[] = [
   lease("a leader gets its term back, and holds", "refuted", ...MEDIUM, "REACH_LEADS_AGAIN"),
   notice("the drain continues until it expires", "refuted", "REACH_DRAINS_AFTER_NOTICE"),
   notice("a new group before the old version expires", "refuted", "REACH_SHORT_WAIT"),
+  witness("a named lock outlives the release", "refuted", "REACH_NAMED_LOCK_OUTLIVES_RELEASE"),
   drain("the holder works until the timeout", "refuted", "REACH_WORKS_UNTIL_TIMEOUT"),
   stretch("the longest deadline with three voters", "refuted", "REACH_LONGEST_DEADLINE"),
   asyncWrites("a commit before the leader's sync", "refuted", "REACH_COMMIT_BEFORE_LEADER_SYNC"),

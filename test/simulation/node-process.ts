@@ -253,7 +253,8 @@ export class NodeProcess {
     if (event.kind === "founded") this.#env.checks.groups.onFounded(event.groupId, this.lastView);
     // Each of these events is emitted right after a new core is created.
     if (NEW_CORE_EVENTS.has(event.kind)) this.trackCore();
-    if (event.kind === "removed" || event.kind === "groupOver") this.#env.checks.promises.onLeaveGroup(this);
+    if (event.kind === "removed" || event.kind === "groupOver" || event.kind === "groupDeserted")
+      this.#env.checks.promises.onLeaveGroup(this);
     if (event.kind === "joined" || event.kind === "removed" || event.kind === "founded" || event.kind === "groupOver")
       this.#env.counters[event.kind] += 1;
     if (event.kind === "draining" && event.cause === "priority") this.#env.counters.priorityTakeover += 1;

@@ -49,7 +49,8 @@ export function withScenario(base: Swarm, prng: Prng): Swarm {
 export function withDeployment(swarm: Swarm, prng: Prng): Swarm {
   const applicationTimeoutMs = prng.happens(0.8) ? 10 * swarm.paceMs : 0;
   const replicaSets = prng.pick([0, 1, 2, 2]);
-  return { ...swarm, applicationTimeoutMs, replicaSets, failedResignation: prng.pick([0, 0, 0, 0, 0.3, 1]) };
+  const failedResignation = prng.pick([0, 0, 0, 0, 0.3, 1]);
+  return { ...swarm, applicationTimeoutMs, replicaSets, failedResignation, comparesWitnesses: prng.happens(0.4) };
 }
 
 /** Only a process with a client ID counts as requesting leadership at once. */

@@ -21,6 +21,7 @@ import type { Swarm, Counters } from "./swarm.ts";
 import { checkTakeovers, schedulePriorityChanges } from "./takeovers.ts";
 import { isChecked, Violation } from "./violation.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
+import { checkWitnesses } from "./witness-comparison.ts";
 import { World } from "./world.ts";
 
 /** Selects a second random sequence, so that drawing the scenario does not affect the one that drives the world. */
@@ -121,6 +122,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
   let liveness: LivenessResult | null = null;
   try {
     liveness = play(world);
+    if (world.swarm.comparesWitnesses) checkWitnesses(seed, world.counters);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error;
@@ -130,7 +132,8 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     seed,
     swarm,
     violation,
-    transcript: violation === null ? "" : transcript.text,
+    // The comparison of witnesses runs after this world has passed.
+    transcript: violation === null || liveness !== null ? "" : transcript.text,
     fingerprint: transcript.fingerprint,
     counters,
     simulatedMs: scheduler.nowMs,

@@ -138,6 +138,8 @@ export const COVERAGE_COUNTERS = [
   "bootstrapAfterNotice",
   "earlyHandover",
   "kubeletStop",
+  "witnessComparison",
+  "groupDeserted",
   "bootstrapAfterExpiry",
   "recoveryOfTwoVoters",
   "recoveryOfLargerGroup",
@@ -314,6 +316,8 @@ export interface Swarm {
   readonly endsWithQuorumLoss: boolean;
   /** Whether the liveness phase includes a stop of all pods, each with 2 s to run. */
   readonly endsWithKubeletStop: boolean;
+  /** Whether the seed also plays a schedule with and without witnesses, in worlds of their own. */
+  readonly comparesWitnesses: boolean;
   /** How often a pod changes its role; see roles.ts. 0: all pods are workers. */
   readonly roleChangeEveryMs: number;
   /** How often the liveness phase times a failure under a slow fault. Requires the default settings. */
@@ -395,6 +399,7 @@ export const NO_SCENARIO = {
   legacyMember: 0,
   endsWithQuorumLoss: false,
   endsWithKubeletStop: false,
+  comparesWitnesses: false,
   roleChangeEveryMs: 0,
   slowEpisodes: 0,
   templates: [],

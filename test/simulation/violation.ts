@@ -41,6 +41,7 @@ export const RULES = [
   "heals",
   "recovery",
   "shutdown",
+  "witness",
   "takeover",
   "slow faults",
   "quiet",

@@ -51,6 +51,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["replica.ts"],
   ["replica-manager.ts", "leader-wait.ts"],
   ["shutdown"],
+  ["witness.ts"],
   ["node.ts"],
   ["services"],
 ];

@@ -24,6 +24,10 @@ const LINES: Readonly<Record<ElectionEvent["kind"], LogLine>> = {
   joined: { level: "info", text: "joined the group" },
   removed: { level: "warn", text: "removed from the group; restarting as a new member" },
   groupOver: { level: "warn", text: "the group has ended; restarting as a new member" },
+  groupDeserted: {
+    level: "info",
+    text: "no pods that can hold a lock respond to this witness; releasing the group, so that they can form a new one",
+  },
   releaseAbandoned: {
     level: "warn",
     text:

@@ -184,6 +184,7 @@ export class GroupLeaseManager {
 
   /** @param unfinished The ending of a group that this pod may have failed to release before it restarted. */
   start(unfinished: Ending | null = null): void {
+    this.#isStopped = false;
     this.#running = this.#run(unfinished).catch((error: unknown) => this.#options.fail(error));
   }
 

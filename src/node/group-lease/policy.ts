@@ -2,7 +2,7 @@
  * The group-lease policy: a pure function that decides whether a pod reads the Lease, renews it, bootstraps a group or
  * leaves a group that has ended, and when to decide again. manager.ts executes the decisions.
  *
- * It implements the group-lease rules (G1 to G8) and the Lease's side of recovery tickets (R1 to R6). Both are
+ * It implements the group-lease rules (G1 to G8, G10) and the Lease's side of recovery tickets (R1 to R6). Both are
  * specified in docs/internals/group-lease.md.
  *
  * Invariants:
@@ -59,6 +59,8 @@ export interface LocalState {
   readonly incompatiblePeerMayHold: boolean;
   /** Such a pod has been found, as opposed to not yet ruled out. */
   readonly isIncompatiblePeerKnown: boolean;
+  /** The pod bootstraps a group only with its recovery ticket, and needs no other pod for that (G10). */
+  readonly isWitness: boolean;
   /** An ineligible member or former member reaches no other pod, so a group of its own could not have a holder. */
   readonly isStranded: boolean;
   /** A locks-only member or former member reaches none of the other listed pods, which therefore get to go first. */
@@ -107,7 +109,7 @@ export interface BootstrapPlan {
   /** For how long the Lease must be unchanged. */
   readonly waitMs: number;
   /** Prevents the bootstrap even after `at`. */
-  readonly obstacle: "incompatible-peers" | "stranded" | null;
+  readonly obstacle: "incompatible-peers" | "stranded" | "witness" | null;
 }
 
 /** The input once the Lease has been read. */
@@ -197,17 +199,25 @@ function bootstrapIfDue(input: ObservedInput, plan: BootstrapPlan, now: Now): Gr
 
 /** Returns null while the pod has a Raft leader and may renew the Lease. */
 export function planBootstrap(input: ObservedInput, now: Now): BootstrapPlan | null {
-  const { group, observed, durationMs, isStranded, defersBootstrap, isIncompatiblePeerKnown } = input;
+  const { group, observed, durationMs, defersBootstrap } = input;
   const record = observed.object?.record ?? null;
   if (group !== null && group.role !== "leaderless" && mayRenew(group, record, now)) return null;
   const isLeader = group?.role === "leader";
-  const obstacle = isIncompatiblePeerKnown ? "incompatible-peers" : isStranded && !isLeader ? "stranded" : null;
+  const obstacle = obstacleOf(input, record);
   const waitMs = bootstrapWaitMs(observed, durationMs);
   // A locks-only pod waits for one more duration only, because the Service can list dead pods indefinitely.
   const deferredUntil = monotonicMs(observed.unchangedSince + 2 * waitMs);
   if (defersBootstrap && !isLeader && now.monotonicMs < deferredUntil)
     return { reason: "locks-only", at: deferredUntil, waitMs: 2 * waitMs, obstacle };
   return { ...earliestBootstrap(input, monotonicMs(observed.unchangedSince + waitMs), now), waitMs, obstacle };
+}
+
+function obstacleOf(input: ObservedInput, record: GroupRecord | null): BootstrapPlan["obstacle"] {
+  const { group, isIncompatiblePeerKnown, isWitness, isStranded } = input;
+  if (isIncompatiblePeerKnown) return "incompatible-peers";
+  if (group?.role === "leader") return null;
+  if (isWitness) return group !== null && hasPublishedTicket(group, record) ? null : "witness";
+  return isStranded ? "stranded" : null;
 }
 
 /**

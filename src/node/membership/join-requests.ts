@@ -96,8 +96,9 @@ export class JoinRequests {
    * Accepts the pending pods whose membership has been committed, and returns the next change to propose, if any.
    *
    * @param publishedTickets the recovery tickets that this node last saw in the Lease
+   * @param isDeserted whether this node is a witness that is about to release the group (G10)
    */
-  reconcile(now: Now, publishedTickets: readonly string[] = []): MemberChange | null {
+  reconcile(now: Now, publishedTickets: readonly string[] = [], isDeserted = false): MemberChange | null {
     const { core, self, timing, seats } = this.#options;
     // Fast path: this runs after every heartbeat.
     if (this.#pending.size === 0 && core.isMembershipStable && now.monotonicMs < this.#settledUntilMs) return null;
@@ -114,7 +115,7 @@ export class JoinRequests {
     const view = core.view(now);
     const votersSince = this.#votersSince(view, now);
     const history = { addedAt: this.#addedAt, votersSince, bids: seats.update(view.peers, now) };
-    const wanted = nextChange({ view, self, timing, joiners, ...history, publishedTickets, now });
+    const wanted = nextChange({ view, self, timing, joiners, ...history, publishedTickets, isDeserted, now });
     if (wanted !== null) return this.#propose(wanted, view, now);
     if (core.mayChange(now)) this.#postponeNextCheck(view, now);
     return null;

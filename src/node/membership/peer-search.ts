@@ -51,7 +51,7 @@ export interface PeerSearchOptions {
   readonly isNew: () => boolean;
   /** Whether the first read of the Lease has neither succeeded nor failed yet. */
   readonly awaitsLease: () => boolean;
-  /** Whether this pod is without a Raft leader. */
+  /** Whether this pod is without a Raft leader, or is a witness that new pods cannot find (G10). */
   readonly isNeeded: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
   readonly canDeferFullProbe: () => boolean;
@@ -61,6 +61,8 @@ export interface PeerSearchOptions {
   readonly isRenewalOverdue: () => boolean;
   /** Called with the probed pods that are members of a group. */
   readonly onMembersFound: (members: readonly Member[]) => void;
+  /** Called for each probed pod that is in no group. */
+  readonly onWaitingPodFound: (pod: Member) => void;
   readonly leaseDurationMs: number;
   /** Called after a round if the last full probe found no member of any group. */
   readonly onNoGroupFound: () => void;
@@ -285,6 +287,8 @@ export class PeerSearch {
     this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, isReleased());
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
     const others = [...results].filter(([address]) => address !== transport.address);
+    for (const [, result] of others)
+      if (result?.kind === "peer" && result.groupId === null) this.#options.onWaitingPodFound(result.member);
     this.#hasEveryPodResponded = others.length < results.size && others.every(([, result]) => result?.kind === "peer");
     return others.map(([, result]) => result);
   }

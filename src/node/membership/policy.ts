@@ -43,6 +43,8 @@ export interface MembershipInput {
   readonly bids: SeatBids;
   /** The recovery tickets that this node last saw in the Lease. */
   readonly publishedTickets: readonly string[];
+  /** The leader is a witness that releases the group as soon as it is the only voter (G10). */
+  readonly isDeserted?: boolean;
   readonly now: Now;
 }
 
@@ -75,6 +77,7 @@ export function nextChange(input: MembershipInput): MemberChange | null {
   const group = groupOf(input);
   // Without a quorum no other change could commit, and it would block this one.
   if (!hasResponsiveQuorum(group.voters)) return demoteSilentPartner(group) ?? demoteUnresponsive(group);
+  if (input.isDeserted === true) return demoteLast(group);
   return (
     demoteSilentPartner(group) ??
     promoteSuccessor(group) ??

@@ -135,7 +135,7 @@ class Departure {
     if (!replica.core.isClosed) return;
     await groupLease.stop();
     if (replica.hasLeft) return;
-    const notice = noticeOf(this.#terms(), longestLeaseMs);
+    const notice = noticeOf(finalTermsOf(replica, this.#options), longestLeaseMs);
     await replica.detachFromDisk(() => replicas.storeEnding(notice));
     groupLease.giveNotice(notice, durationMs);
   }
@@ -154,20 +154,22 @@ class Departure {
     const { id, pledgeEnd } = core.ticket;
     if (withTicket && id !== ticket) return;
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
-    const release: Release = { kind: "release", ticket, ...this.#terms() };
+    const release: Release = { kind: "release", ticket, ...finalTermsOf(this.#replica, this.#options) };
     const disk = await replicas.storeEnding(release);
     const isDone = await groupLease.release(release);
     if (!isDone) observer.observe({ kind: "releaseAbandoned", groupId });
     // The release must not outlive its purpose, because a Lease that is restored from a backup names the group again.
     if (isDone && disk === "stored") await storage.wipe();
   }
+}
 
-  #terms(): FinalTerms {
-    const { node, features } = this.#options;
-    const { core, groupId, tokenBase } = this.#replica;
-    const jobs = unexpired(core.latestJobRecords(), unixMs(node.clock)).slice(-MAX_JOB_RECORDS);
-    const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
-    const overhangMs = overhangOf(features, node.clock.now());
-    return { groupId, tokenBase, inheritance, leaseDurationMs: node.timing.leaseDurationMs, overhangMs };
-  }
+/** What the group that ends with this member passes on to the next one. */
+export function finalTermsOf(
+  { core, groupId, tokenBase }: Replica,
+  { node, features }: Pick<ShutdownOptions, "node" | "features">,
+): FinalTerms {
+  const jobs = unexpired(core.latestJobRecords(), unixMs(node.clock)).slice(-MAX_JOB_RECORDS);
+  const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
+  const overhangMs = overhangOf(features, node.clock.now());
+  return { groupId, tokenBase, inheritance, leaseDurationMs: node.timing.leaseDurationMs, overhangMs };
 }

@@ -42,6 +42,7 @@ function managerFor(store: MemoryGroupLease): GroupLeaseManager {
       isIncompatiblePeerKnown: false,
       isLeaving: false,
       isBusy: false,
+      isWitness: false,
       isStranded: false,
       defersBootstrap: false,
     }),

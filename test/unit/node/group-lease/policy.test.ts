@@ -52,6 +52,7 @@ const DEFAULTS = {
   isIncompatiblePeerKnown: false,
   isLeaving: false,
   isBusy: false,
+  isWitness: false,
   isStranded: false,
   defersBootstrap: false,
   retryAt: null,

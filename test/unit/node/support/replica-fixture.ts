@@ -59,6 +59,7 @@ export function replicaFixture({ snapshot = {}, state = {} }: ReplicaFixtureOpti
     features: [],
     snapshots: { prepare: (_to, message) => message },
     publishedTickets: () => [],
+    isDeserted: () => false,
     self: memberOf(0),
     supportsTickets: true,
     snapshot: { ...defaults, tokenBase: TOKEN_BASE, ...snapshot },

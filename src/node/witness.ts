@@ -1,0 +1,107 @@
+/**
+ * The witness's rule (G10): witnesses release a *deserted* group, in which no responsive member can hold a lock. They
+ * could never lead it, and renewing its Lease would keep the pods that cannot reach them from forming their own.
+ *
+ * The witness that is the Raft leader demotes the other voters (membership/policy.ts), releases the group as the last
+ * member of a shutdown would, and starts again without a group. If it cannot reach the API server, it keeps the group
+ * instead, and invites the pods that the Service lists.
+ *
+ * Invariant: only a sole voter releases the group, because any other voters could elect a leader without it.
+ */
+import type { Member, Now } from "../base/types.ts";
+import { namedLockTtlMs } from "../core/lease/timing.ts";
+import type { CoreView, PeerView } from "../core/raft/view.ts";
+import type { Hooks } from "../ports/hooks.ts";
+import type { GroupLeaseManager } from "./group-lease/manager.ts";
+import type { Release } from "./group-lease/release.ts";
+import type { NodeOptions } from "./options.ts";
+import type { Peers } from "./peers.ts";
+import type { ReplicaManager } from "./replica-manager.ts";
+import type { Replica } from "./replica.ts";
+import { finalTermsOf } from "./shutdown/departure.ts";
+
+/** The time that the members get to reach a new Raft leader. After a recovery, they must first read the Lease. */
+const ARRIVAL_TIMEOUT_MS = 3_000;
+/** A request that has waited for this long suggests an API server outage. */
+const SLOW_REQUEST_MS = 2_000;
+
+export interface WitnessOptions {
+  readonly node: NodeOptions;
+  readonly replicas: ReplicaManager;
+  readonly peers: Peers;
+  readonly groupLease: GroupLeaseManager;
+  readonly features: readonly Hooks[];
+}
+
+export class Witness {
+  readonly #options: WitnessOptions;
+  #isStopped = false;
+
+  constructor(options: WitnessOptions) {
+    this.#options = options;
+  }
+
+  /** Whether this pod leads a deserted group, and could release it now if it were the only voter. */
+  isGroupDeserted({ core, lock }: Replica, now: Now): boolean {
+    if (this.#isStopped || !core.isWaitOver(now) || lock.outstandingDeadline(now) !== null) return false;
+    // Without the API server, no group could follow this one, to which the silent members may still return.
+    return this.#reachesLease(now) && !this.#options.groupLease.isTicketInUse && isDeserted(core.view(now), now);
+  }
+
+  /** Whether this pod leads a group that new pods may not find, because neither the Service nor the Lease names it. */
+  isHidden(now: Now): boolean {
+    return this.#options.replicas.current?.core.lockView(now).role === "leader" && !this.#reachesLease(now);
+  }
+
+  /** Directs a pod without a group to this one. Each search round repeats that, so the first message may be dropped. */
+  invite(pod: Member): void {
+    const { node, replicas, peers } = this.#options;
+    if (!this.isHidden(node.clock.now())) return;
+    peers.addTransient(pod, node.clock.monotonic());
+    const leader = { ...replicas.requireSelf(), address: node.transport.address };
+    node.transport.sendTo(pod.name, { kind: "joinElsewhere", leader });
+  }
+
+  #reachesLease(now: Now): boolean {
+    const { groupLease } = this.#options;
+    return groupLease.lastError === null && groupLease.failingMs(now) < SLOW_REQUEST_MS;
+  }
+
+  /** Call this after each batch of the core. Returns whether the release has begun. */
+  releaseIfDeserted(replica: Replica, now: Now): boolean {
+    if (!replica.core.isSoleVoter || !this.isGroupDeserted(replica, now)) return false;
+    this.#options.node.observer.observe({ kind: "groupDeserted", groupId: replica.groupId });
+    void this.#options.replicas.resetAfter(() => this.#release(replica));
+    return true;
+  }
+
+  /** Begins no further release. One that is in progress ends with its current attempt. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Resolves to false if the pod has stopped without knowing that the Lease has the release. */
+  async #release(replica: Replica): Promise<boolean> {
+    const { node, replicas, groupLease } = this.#options;
+    const release: Release = { kind: "release", ticket: null, ...finalTermsOf(replica, this.#options) };
+    await replicas.storeEnding(release);
+    let isDone = await groupLease.release(release);
+    while (!isDone && !this.#isStopped) isDone = await groupLease.release(release);
+    if (!isDone) node.observer.observe({ kind: "releaseAbandoned", groupId: replica.groupId });
+    if (!this.#isStopped) groupLease.start();
+    return isDone;
+  }
+}
+
+/** A silent member keeps the group for as long as its named locks can be valid, so that a pause does not end them. */
+function isDeserted(view: CoreView, { monotonicMs: nowMs }: Now): boolean {
+  const { eligible, held, hasBacklog, leaderSeenAt, leaderLeaseMs, peers } = view;
+  if (eligible || held !== null || hasBacklog || nowMs < (leaderSeenAt ?? nowMs) + ARRIVAL_TIMEOUT_MS) return false;
+  const silentSince = nowMs - namedLockTtlMs(leaderLeaseMs);
+  return peers.filter(mayHoldLock).every(({ lastContactAt }) => (lastContactAt ?? -Infinity) <= silentSince);
+}
+
+/** The peer protocol shows a witness only as ineligible. A stopping pod is ineligible too, but may be draining. */
+function mayHoldLock({ eligible, locksOnly, drainMs }: PeerView): boolean {
+  return eligible || locksOnly || drainMs !== undefined;
+}

@@ -1,0 +1,224 @@
+/** Witnesses release a group in which no responsive member can hold a lock (G10). */
+import { describe, expect, it } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { outsideMicrotasks } from "../simulation/microtasks.ts";
+import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { DEFAULT_LOCK } from "../simulation/upgrade/holds.ts";
+import { NAMED_LOCKS } from "../simulation/upgrade/pod.ts";
+import { CURRENT, RELEASES } from "../simulation/upgrade/releases.ts";
+import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
+import { JobPods } from "./support/job-pods.ts";
+import { evict, startWorkers, withDefaults } from "./support/kubelet.ts";
+import { lockClient } from "./support/lock-clients.ts";
+import { setApi } from "./support/tickets.ts";
+
+const [APP, OTHER, WITNESS] = [0, 1, 2];
+const CLIENT_GO_LEASE_MS = 15_000;
+
+const isReleased = ({ groupLease }: NodeWorld): boolean => groupLease.object?.record?.isReleased === true;
+const isDeserted = ({ events }: NodeWorld): boolean => events.some(({ event }) => event.kind === "groupDeserted");
+
+/** One application pod and its witnesses. The Service keeps listing that pod after its loss. */
+async function witnessed(witnesses = 1, options: PodOptions = withDefaults()): Promise<NodeWorld> {
+  const world = new FeatureWorld(4);
+  world.directory.size = 1;
+  world.directory.isTerminating = (pod) => pod === OTHER && world.machine(pod).running;
+  await world.add(APP, options);
+  for (let index = 0; index < witnesses; index += 1) await world.add(WITNESS + index, { ...options, witness: true });
+  const tickets = (): number => world.groupLease.object?.record?.tickets?.length ?? 0;
+  await world.until("every pod has a ticket", () => tickets() === 1 + witnesses);
+  return world;
+}
+
+/** Loses the application's pod, and lets the API server fail just as the witness begins its release. */
+async function releasingInOutage(): Promise<NodeWorld> {
+  const world = await witnessed();
+  world.syncMs = () => 50;
+  await world.kill(APP, "lost");
+  const stopWatching = world.node(WITNESS).onChange(() => {
+    if (isDeserted(world)) setApi(world, { ...UNREACHABLE, timeoutMs: 200 });
+  });
+  await world.until("the release begins", () => isDeserted(world));
+  stopWatching();
+  return world;
+}
+
+describe.each([1, 2])("%i witnesses", (witnesses) => {
+  it("release the group of a lost pod, and then stay ready without writing the Lease", async () => {
+    const world = await witnessed(witnesses);
+    await world.kill(APP, "lost");
+    await world.until("the group is released", () => isReleased(world), 10_000);
+    const { object } = world.groupLease;
+    await world.run(400_000, 1_000);
+    expect(world.groupLease.object).toBe(object);
+    expect(world.ordinals()).toHaveLength(witnesses);
+    for (const pod of world.ordinals()) {
+      // A new instance has no memory of an earlier readiness, like a witness that starts now.
+      const probes = new NodeApplication(world.node(pod));
+      expect([probes.ready(), probes.live(), world.core(pod)]).toEqual([true, true, null]);
+    }
+  });
+
+  it("let the replacement of a lost pod lead within seconds, whenever it starts", async () => {
+    const world = await witnessed(witnesses);
+    for (let delayMs = 0; delayMs <= 11_000; delayMs += 500) {
+      await world.kill(APP, "lost");
+      await world.run(delayMs, 500);
+      await world.start(APP);
+      await world.until(`a leader, ${delayMs} ms`, () => world.holders().length > 0, Math.max(3_000, 10_000 - delayMs));
+      await world.run(4_000, 500);
+      expect(world.configuration().voters).toHaveLength(1 + witnesses);
+    }
+  });
+
+  it("pass the job records and the tokens on through the Lease", async () => {
+    const world = await witnessed(witnesses);
+    const jobs = new JobPods(world);
+    const dueAt = jobs.now();
+    expect(await jobs.run(APP, { dueAt })).toBe("started");
+    const token = world.status(APP).token ?? Infinity;
+    await world.kill(APP, "lost");
+    await world.until("the group is released", () => isReleased(world));
+    for (const pod of world.ordinals()) await world.kill(pod, "lost");
+    await world.add(OTHER, withDefaults());
+    expect(await jobs.run(OTHER, { dueAt })).toBe("already-ran");
+    expect(world.status(OTHER).token).toBeGreaterThan(token);
+  });
+});
+
+describe("a witness keeps the group", () => {
+  it("for a locks-only pod until its named lock has expired", async () => {
+    const world = await witnessed();
+    await world.add(OTHER, { ...withDefaults(), locksOnly: true });
+    await world.run(2_000);
+    await world.stop(APP);
+    startWorkers(world, (pod) => pod === OTHER);
+    await world.run(20_000, 100);
+    const poll = lockClient(world, OTHER, `lock-${OTHER}`);
+    const { token } = poll();
+    world.pause(OTHER);
+    await world.run(3_200);
+    world.resume(OTHER);
+    await world.run(5_000);
+    expect([token !== null, poll().token, isDeserted(world)]).toEqual([true, token, false]);
+    world.isolate(OTHER);
+    await world.until("the group is released", () => isReleased(world));
+    expect(poll().token).toBeNull();
+  });
+
+  it("for a locks-only pod after a stall of its own", async () => {
+    const world = await witnessed();
+    await world.add(OTHER, { ...withDefaults(), locksOnly: true });
+    await world.run(2_000);
+    await world.stop(APP);
+    await world.run(10_000, 100);
+    world.pause(WITNESS);
+    await world.run(30_000, 100);
+    world.resume(WITNESS);
+    await world.run(10_000, 100);
+    expect(isDeserted(world)).toBe(false);
+  });
+
+  it("that it has recovered until the survivors have had time to join", async () => {
+    const world = await witnessed();
+    await world.add(OTHER, { ...withDefaults(), locksOnly: true });
+    await world.run(2_000);
+    await world.kill(APP, "lost");
+    const poll = lockClient(world, OTHER);
+    await world.run(3_000);
+    await world.until("the locks-only pod has a lock", () => poll().token !== null, CLIENT_GO_LEASE_MS);
+    expect(isDeserted(world)).toBe(false);
+  });
+
+  it("while a stopping pod drains a named lock", async () => {
+    const world = await witnessed();
+    await world.add(OTHER, withDefaults());
+    startWorkers(world, (pod) => pod === OTHER);
+    await world.run(8_000, 100);
+    evict(world, OTHER, 20_000, 30_000);
+    await world.run(1_000, 100);
+    evict(world, APP);
+    await world.run(18_000, 100);
+    expect([world.leader(), isDeserted(world)]).toEqual([WITNESS, false]);
+    await world.until("the group is released", () => isReleased(world));
+  });
+
+  it("until the deadline of an evicted leader has passed", async () => {
+    const world = await witnessed(1, withDefaults(15_000));
+    const deadlineMs = world.clock.nowMs + new NodeApplication(world.node(APP)).leader().remainingMs;
+    evict(world, APP);
+    await world.until("the group is released", () => isReleased(world), 60_000);
+    expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs);
+  });
+});
+
+describe("a witness that releases the group", () => {
+  it("leaves no quorum behind that could lead without reading the Lease", async () => {
+    const world = await witnessed(2);
+    world.isolate(APP);
+    await world.until("the release begins", () => isDeserted(world));
+    setApi(
+      world,
+      UNREACHABLE,
+      world.ordinals().filter((pod) => world.core(pod) !== null),
+    );
+    world.heal();
+    expect([await world.maxHolders(15_000), isReleased(world)]).toEqual([0, true]);
+  });
+
+  it("retries through an API server outage, then drops the stored release and joins the next group", async () => {
+    const world = await releasingInOutage();
+    await world.run(60_000, 100);
+    setApi(world, IMMEDIATE);
+    await world.until("the group is released", () => isReleased(world), 3_000);
+    await world.run(1_000);
+    expect(world.machine(WITNESS).disk.release ?? null).toBeNull();
+    await world.start(APP);
+    await world.until("the witness has joined", () => world.core(WITNESS) !== null, 3_000);
+  });
+
+  it.each(["kill", "stop"] as const)("completes the release after a %s and a restart", async (end) => {
+    const world = await releasingInOutage();
+    await world.run(1_000);
+    await world[end](WITNESS);
+    world.setApiTiming(WITNESS, IMMEDIATE);
+    await world.start(WITNESS);
+    await world.until("the group is released", () => isReleased(world), 1_000);
+    expect(world.core(WITNESS)).toBeNull();
+  });
+
+  it("completes the release before it exits on SIGTERM", async () => {
+    const world = await releasingInOutage();
+    setApi(world, IMMEDIATE);
+    await world.stop(WITNESS);
+    expect(isReleased(world)).toBe(true);
+  });
+});
+
+describe.each(RELEASES.filter(({ revision }) => revision >= 7))("a pod of version $version", (release) => {
+  it("takes all locks back from the witnesses that it is partitioned from", () =>
+    outsideMicrotasks(() => {
+      const world = createWorld(1, release, { replicas: 3, rates: "exact", groupLeaseMs: 300_000, fastRecovery: true });
+      const app = present(world.pods[0], "there must be a pod");
+      const witnesses = world.pods.slice(1);
+      world.directory.faulty = false;
+      app.start();
+      for (const pod of witnesses) {
+        [pod.image, pod.hasApplication, pod.options] = [CURRENT, false, { witness: true }];
+        pod.start();
+      }
+      world.directory.size = 1;
+      world.directory.isTerminating = () => false;
+      runUntil(world, 20_000, () => false);
+      for (const { position } of witnesses) {
+        world.network.cut(app.position, position);
+        world.network.cut(position, app.position);
+      }
+      const ceiling = Number(world.lease.annotations["tenure/token-ceiling"]);
+      const isRegained = (lock: string): boolean => (world.holds.latest.get(lock)?.token ?? 0) > ceiling;
+      expect(runUntil(world, CLIENT_GO_LEASE_MS, () => isRegained(DEFAULT_LOCK))).toBe(true);
+      expect(runUntil(world, CLIENT_GO_LEASE_MS, () => NAMED_LOCKS.every(isRegained))).toBe(true);
+    }));
+});
