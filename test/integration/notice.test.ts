@@ -128,6 +128,23 @@ describe("the notice", () => {
     expect(await replaceAll(world, 1)).toBeLessThanOrEqual(14_000);
   });
 
+  it("outlasts the drain although the Lease was shortened just before", async () => {
+    const { world } = await working(5_000);
+    startWorkers(world);
+    await world.run(20_000, 1_000);
+    // The simulation forbids shortening the Lease, so only the pod sees the shorter one, after a write conflict.
+    const store = world.node(0).options.groupLease;
+    const read = store.read.bind(store);
+    vi.spyOn(store, "write").mockResolvedValueOnce(null);
+    vi.spyOn(store, "read").mockImplementation(async () => {
+      const object = present(await read(), "the Lease exists");
+      return { ...object, record: object.record && { ...object.record, durationMs: 30_000 } };
+    });
+    void world.leave(0, 60_000);
+    await world.until("the group has given notice", () => hasNotice(world), 1_000);
+    expect(recordOf(world)?.durationMs).toBe(74_000);
+  });
+
   it("is written, and followed by the release, although the disk is full", async () => {
     const { world } = await working();
     const full = new TenureError("storage_unreadable", "no space left on device");

@@ -31,7 +31,15 @@ import {
   planBootstrap,
   type PolicyInput,
 } from "./policy.ts";
-import { type Ending, type Notice, noticeOver, type Release, releaseOver, restartWaitMs } from "./release.ts";
+import {
+  type Ending,
+  type Notice,
+  type NoticeBounds,
+  noticeOver,
+  type Release,
+  releaseOver,
+  restartWaitMs,
+} from "./release.ts";
 import { GroupLeaseTracker, type ObservedLease, type Validity } from "./tracker.ts";
 
 /** The delay of `wakeDebounced`, which lets a takeover finish before the Lease is written. */
@@ -215,11 +223,11 @@ export class GroupLeaseManager {
   }
 
   /** Shortens the Lease of a closed group (G9), in the background until the next `stop`. The loop must have stopped. */
-  giveNotice(notice: Notice, durationMs: number): void {
+  giveNotice(notice: Notice, bounds: NoticeBounds): void {
     this.#isGivingNotice = true;
     // The backoff from an earlier outage could outlast the pod.
     this.#retryMs = MIN_RETRY_MS;
-    const shortened = (record: GroupRecord): GroupRecord | null => noticeOver(record, notice, durationMs);
+    const shortened = (record: GroupRecord): GroupRecord | null => noticeOver(record, notice, bounds);
     const written = this.#endGroup(shortened, () => !this.#isGivingNotice);
     this.#running = written.catch((error: unknown) => this.#options.fail(error));
   }

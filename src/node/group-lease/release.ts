@@ -27,6 +27,14 @@ export interface Notice extends FinalTerms {
 
 export type Ending = Release | Notice;
 
+/** A notice has to outlast either the locks or the group lease. After stalls, the group lease can be the shorter. */
+export interface NoticeBounds {
+  /** See `noticeDurationMs`. */
+  readonly locksMs: number;
+  /** What remains of this pod's group lease. It exceeds the Lease's duration only if that was restored or edited. */
+  readonly groupLeaseMs: number;
+}
+
 /**
  * Marks a notice on the disk. Version 0.9.0 takes it for a recovery ticket that the Lease does not have, and so does
  * not release the group too early.
@@ -68,12 +76,11 @@ export function releaseOver(record: GroupRecord, ending: Ending): GroupRecord | 
 }
 
 /** Returns the notice of the group, or null if `record` no longer names that group. */
-export function noticeOver(record: GroupRecord, notice: Notice, wantedMs: number): GroupRecord | null {
+export function noticeOver(record: GroupRecord, notice: Notice, bounds: NoticeBounds): GroupRecord | null {
   if (record.isReleased || record.groupId !== notice.groupId) return null;
   const { tickets: _, ...withoutTickets } = record;
   const { jobs } = notice.inheritance;
-  // No lock outlasts the group lease either, which can be the shorter of the two after stalls.
-  const durationMs = Math.min(wantedMs, record.durationMs);
+  const durationMs = Math.min(bounds.locksMs, Math.max(record.durationMs, wholeSecondsMs(bounds.groupLeaseMs)));
   const ended = { groupId: NOTICE_GROUP_ID, tokenBase: record.tokenBase + 1, leader: null, holder: null, pair: null };
   return { ...withoutTickets, ...ended, ...(jobs !== undefined && { jobs }), durationMs };
 }

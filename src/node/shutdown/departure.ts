@@ -129,15 +129,16 @@ class Departure {
     const now = node.clock.now();
     const { leaseDurationMs, clockDrift } = node.timing;
     const longestLeaseMs = Math.max(replica.core.promise.largestMs, leaseDurationMs);
-    const durationMs = noticeDurationMs(longestLeaseMs, drainMs, clockDrift);
-    const end = holderMs(now.holderMs + usableLeaseMs(durationMs, clockDrift));
+    const locksMs = noticeDurationMs(longestLeaseMs, drainMs, clockDrift);
+    const end = holderMs(now.holderMs + usableLeaseMs(locksMs, clockDrift));
     await replica.perform({ kind: "close", end, longestLeaseMs });
     if (!replica.core.isClosed) return;
     await groupLease.stop();
     if (replica.hasLeft) return;
     const notice = noticeOf(finalTermsOf(replica, this.#options), longestLeaseMs);
     await replica.detachFromDisk(() => replicas.storeEnding(notice));
-    groupLease.giveNotice(notice, durationMs);
+    const groupLeaseMs = (replica.groupLeaseLeftMs(node.clock.now()) ?? 0) / usableLeaseMs(1, clockDrift);
+    groupLease.giveNotice(notice, { locksMs, groupLeaseMs: Math.floor(groupLeaseMs) });
   }
 
   /**

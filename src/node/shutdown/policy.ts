@@ -148,10 +148,12 @@ function isLastVoter({ group, sinceSignalMs }: ShutdownFacts): boolean {
 
 /**
  * A learner may have been killed, for example while it drained under the previous leader. One that is only paused keeps
- * its connection. Closing cannot be undone, so the group stays open for that learner until the leader removes it.
+ * its connection. Closing cannot be undone, so the group stays open for that learner until the leader removes it. A
+ * connection proves nothing if the learner has never replied to this leader, because an idle one is rarely checked.
  */
 function hasExited({ isConnected, silentMs }: PeerFacts, sinceSignalMs: number): boolean {
-  return !isConnected && sinceSignalMs >= SHUTDOWN_REPLY_TIMEOUT_MS && silentMs > sinceSignalMs;
+  if (isConnected && silentMs < Infinity) return false;
+  return sinceSignalMs >= SHUTDOWN_REPLY_TIMEOUT_MS && silentMs > sinceSignalMs;
 }
 
 /**

@@ -37,7 +37,8 @@ const BASE = {
 
 const STAYING: PeerFacts = { isLeaving: false, isConnected: true, silentMs: 100 };
 const LEAVING: PeerFacts = { ...STAYING, isLeaving: true };
-const NEVER_REPLIED: PeerFacts = { ...STAYING, isConnected: false, silentMs: Infinity };
+const NEVER_REPLIED: PeerFacts = { ...STAYING, silentMs: Infinity };
+const KILLED: PeerFacts = { ...STAYING, isConnected: false, silentMs: 1_500 };
 const PAUSED: PeerFacts = { ...STAYING, silentMs: 1_500 };
 const RECONNECTING: PeerFacts = { ...STAYING, isConnected: false };
 
@@ -89,7 +90,8 @@ const TABLES: Record<string, readonly Row[]> = {
     ["has a learner that stays", { ...WITH_LEARNER, sinceSignalMs: 1_000 }, FOR_APPLICATION],
     ["has a learner that leaves", { ...WITH_LEARNER, peers: [LEAVING] }, NOTICE],
     ["has a learner that may yet reply", { ...WITH_LEARNER, peers: [NEVER_REPLIED] }, FOR_APPLICATION],
-    ["has a learner that is gone", { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [NEVER_REPLIED] }, NOTICE],
+    ["has a learner that never replies", { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [NEVER_REPLIED] }, NOTICE],
+    ["has a learner that was killed", { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [KILLED] }, NOTICE],
     ["has a learner that is paused", { ...WITH_LEARNER, sinceSignalMs: 1_000, peers: [PAUSED] }, FOR_APPLICATION],
     [
       "has a learner that reconnects",
