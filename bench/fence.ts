@@ -1,14 +1,20 @@
 /**
  * Measures a read-modify-write transaction with and without the SQL fence, under the same lock from real sidecars.
  * Run it with `npm run build && node bench/fence.ts`. The databases are on loopback, and do not sync their commits.
+ * `--against 0.10.0` adds the fence of that release's library as a third variant.
  */
 import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
 import mysql from "mysql2/promise";
 import pg from "pg";
 import { Fence, type Hold, withLock } from "../clients/typescript/src/index.ts";
 import { MariaDb } from "../test/process/support/mariadb.ts";
 import { Postgres } from "../test/process/support/postgres.ts";
+import { type Released, unpackClients } from "../test/support/released.ts";
+import { createTemporaryDirectory } from "../test/support/temporary-directory.ts";
 import { withGroup } from "./group.ts";
 import { urlsOf } from "./load-program.ts";
 import { median, percentile } from "./statistics.ts";
@@ -16,13 +22,21 @@ import { median, percentile } from "./statistics.ts";
 const WARM_UP_MS = 1_000;
 const MEASURE_MS = 5_000;
 const COUNTED_TRANSACTIONS = 100;
-const VARIANTS = ["unfenced", "fenced"] as const;
 const READ = "SELECT balance FROM accounts WHERE id = 1";
 
-type Variant = (typeof VARIANTS)[number];
 type Transaction = (hold: Hold) => Promise<void>;
+
+interface Variant {
+  readonly title: string;
+  readonly fence: Fence | null;
+}
+
 /** A pool with one connection. */
-type Pool = Readonly<Record<Variant, Transaction>> & { close(): Promise<void> };
+interface Pool {
+  transactionOf(variant: Variant): Transaction;
+  close(): Promise<void>;
+}
+
 /** Runs one transaction under a lock. */
 type Locked = (transaction: Transaction) => Promise<void>;
 
@@ -33,7 +47,12 @@ interface Target {
   open(url: string): Pool;
 }
 
-const fence = new Fence("bench");
+const { against } = parseArgs({ options: { against: { type: "string" } } }).values;
+const VARIANTS: readonly Variant[] = [
+  { title: "unfenced", fence: null },
+  { title: "fenced", fence: new Fence("bench") },
+  ...(against === undefined ? [] : [{ title: `fenced by ${against}`, fence: await fenceOf(against) }]),
+];
 
 const TARGETS: readonly Target[] = [
   {
@@ -43,8 +62,10 @@ const TARGETS: readonly Target[] = [
     open(connectionString) {
       const pool = new pg.Pool({ connectionString, max: 1 });
       return {
-        unfenced: async () => transact(await pool.connect(), depositInPostgres),
-        fenced: (hold) => fence.transaction(pool, hold, depositInPostgres),
+        transactionOf: ({ fence }) =>
+          fence === null
+            ? async () => transact(await pool.connect(), depositInPostgres)
+            : (hold) => fence.transaction(pool, hold, depositInPostgres),
         close: () => pool.end(),
       };
     },
@@ -57,13 +78,27 @@ const TARGETS: readonly Target[] = [
     open(uri) {
       const pool = mysql.createPool({ uri, connectionLimit: 1 });
       return {
-        unfenced: async () => transact(await pool.getConnection(), depositInMySql),
-        fenced: (hold) => fence.transaction(pool, hold, depositInMySql),
+        transactionOf: ({ fence }) =>
+          fence === null
+            ? async () => transact(await pool.getConnection(), depositInMySql)
+            : (hold) => fence.transaction(pool, hold, depositInMySql),
         close: () => pool.end(),
       };
     },
   },
 ];
+
+async function fenceOf(version: Released): Promise<Fence> {
+  const directory = await createTemporaryDirectory();
+  try {
+    unpackClients(version, directory.path);
+    await writeFile(join(directory.path, "package.json"), '{"type": "module"}');
+    const library = (await import(join(directory.path, "clients/typescript/src/index.ts"))) as { Fence: typeof Fence };
+    return new library.Fence("bench");
+  } finally {
+    await directory.remove();
+  }
+}
 
 async function depositInPostgres(client: pg.PoolClient): Promise<void> {
   const { rows } = await client.query<{ balance: number }>(READ);
@@ -88,14 +123,15 @@ async function transact<Connection extends { query(sql: string): Promise<unknown
   }
 }
 
-/** The variants alternate, so that a change in the machine's load affects both. */
-async function measureLatency(pool: Pool, locked: Locked, durationMs: number): Promise<Record<Variant, number[]>> {
-  const samples: Record<Variant, number[]> = { unfenced: [], fenced: [] };
+/** The variants alternate in both directions, so that neither the machine's load nor the order favors one. */
+async function measureLatency(pool: Pool, locked: Locked, durationMs: number): Promise<Map<Variant, number[]>> {
+  const samples = new Map(VARIANTS.map((variant): [Variant, number[]] => [variant, []]));
+  const order = [VARIANTS, [...VARIANTS.slice(0, 1), ...VARIANTS.slice(1).toReversed()]].flat();
   for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
-    for (const variant of VARIANTS) {
+    for (const variant of order) {
       const startMs = performance.now();
-      await locked(pool[variant]);
-      samples[variant].push(performance.now() - startMs);
+      await locked(pool.transactionOf(variant));
+      samples.get(variant)?.push(performance.now() - startMs);
     }
   }
   return samples;
@@ -123,9 +159,9 @@ async function countRoundTrips(target: Target, url: string, locked: Locked, vari
   const pool = target.open(address.href);
   try {
     // The first transaction also connects and prepares statements.
-    await locked(pool[variant]);
+    await locked(pool.transactionOf(variant));
     roundTrips = 0;
-    for (let count = 0; count < COUNTED_TRANSACTIONS; count++) await locked(pool[variant]);
+    for (let count = 0; count < COUNTED_TRANSACTIONS; count++) await locked(pool.transactionOf(variant));
     return roundTrips / COUNTED_TRANSACTIONS;
   } finally {
     await pool.close();
@@ -138,11 +174,10 @@ async function report(target: Target, url: string, workload: string, locked: Loc
   await measureLatency(pool, locked, WARM_UP_MS);
   const samples = await measureLatency(pool, locked, MEASURE_MS);
   await pool.close();
-  for (const variant of VARIANTS) {
-    const values = samples[variant];
+  for (const [variant, values] of samples) {
     const latencies = [median(values), percentile(values, 0.99)].map((ms) => `${ms.toFixed(2)} ms`);
     const roundTrips = await countRoundTrips(target, url, locked, variant);
-    printRow([target.title, workload, variant, values.length, ...latencies, roundTrips]);
+    printRow([target.title, workload, variant.title, values.length, ...latencies, roundTrips]);
   }
 }
 
