@@ -59,7 +59,8 @@ const (
 		"WHEN 'on' THEN 'tenure.checked' ELSE 'tenure: the fenced transaction has ended' END)"
 	postgresNoSettingCode = "42704"
 	postgresFailedCode    = "25P02"
-	postgresMayNotEndCode = "TN004"
+	// This begins the message of the error TN004. Some drivers do not report the code.
+	postgresMustWait = "tenure: the claim of"
 
 	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
 		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
@@ -111,11 +112,12 @@ func claimPostgres(
 			"{resource_hex}", hex.EncodeToString([]byte(resource)),
 			"{token}", strconv.FormatInt(token, 10),
 			"{idle_ms}", strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10),
+			"{may_commit}", "true",
 			"{level}", level,
 		).Replace(postgresAwaitClaim))
 		return err
 	}
-	if err = await("EXCEPTION"); postgres.codeOf(err) != postgresMayNotEndCode {
+	if err = await("EXCEPTION"); err == nil || !strings.Contains(err.Error(), postgresMustWait) {
 		return err
 	}
 	slog.Warn(err.Error())

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { Client } from "pg";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
@@ -22,6 +23,8 @@ const LARGE_RESULT = "SELECT repeat('x', 1000000) FROM generate_series(1, 50)";
 const IS_POLLING =
   "EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ExclusiveLock' " +
   "GROUP BY pid HAVING bool_or(granted) AND NOT bool_and(granted))";
+const REQUIRE_READ_COMMITTED =
+  "ALTER TABLE tenure_fence ADD CHECK (current_setting('transaction_isolation') = 'read committed')";
 const SUPERSEDED = { code: "TN001" };
 const UNFENCED = { code: "TN002" };
 const UNCLAIMED = { code: "TN003" };
@@ -90,10 +93,47 @@ async function untilWaiting(sessions: number): Promise<void> {
   await expect.poll(() => admin("SELECT count(*)::int FROM pg_locks WHERE NOT granted")).toBe(sessions);
 }
 
+/** Creates a login that may use the tables, and returns its URL. */
+async function createLogin(name: string, options = ""): Promise<string> {
+  await admin(`CREATE ROLE ${name} LOGIN ${options}`, "GRANT USAGE ON SCHEMA public TO PUBLIC");
+  await admin("GRANT SELECT, INSERT, UPDATE ON tenure_fence, account TO PUBLIC");
+  return postgres.url.replace("postgres@", `${name}@`);
+}
+
+/**
+ * Starts a holder whose statement waits for the advisory lock 1. Its last request is already sent, so the session is
+ * never idle. Without that request, the transaction is a pipeline that commits at the protocol's Sync message.
+ */
+async function queueCommit(ending: string | null): Promise<void> {
+  const holder = await open();
+  const { connection } = holder;
+  connection.stream.pause();
+  onTestFinished(() => void connection.stream.destroy());
+  const statements = [
+    ending === null ? "SELECT" : "BEGIN ISOLATION LEVEL REPEATABLE READ",
+    fence(1),
+    "SET LOCAL synchronous_commit = on",
+    "INSERT INTO account VALUES (1)",
+    "SELECT pg_advisory_xact_lock_shared(1)",
+  ];
+  for (const text of [...statements, ...(ending === null ? ["SELECT"] : [])]) {
+    connection.parse({ name: "", text, types: [] }, false);
+    connection.bind({}, false);
+    connection.execute({}, false);
+  }
+  if (ending === null) connection.sync();
+  else connection.query(ending);
+}
+
 const missing = missingPostgres() ?? missingPgBouncer();
 beforeAll(async () => {
   if (missing !== null) return undefined;
-  postgres = await Postgres.start();
+  // A transaction that turns synchronous_commit on waits for a standby that never responds.
+  postgres = await Postgres.start(
+    "synchronous_standby_names=absent",
+    "synchronous_commit=local",
+    "max_prepared_transactions=2",
+  );
   return () => postgres.stop();
 });
 beforeEach(async (context) => {
@@ -281,6 +321,26 @@ describe("tenure_fence", () => {
   });
 });
 
+describe("a library's claim", () => {
+  it("changes no setting of a serializable connection behind PgBouncer", async () => {
+    await admin(INSTALL, REQUIRE_READ_COMMITTED, fence(1, ""));
+    await admin("ALTER DATABASE postgres SET default_transaction_isolation = serializable");
+    onTestFinished(async () => void (await admin("ALTER DATABASE postgres RESET ALL")));
+    const pgBouncer = await startPgBouncer(postgres, { resets: false });
+    onTestFinished(() => pgBouncer.stop());
+    const [client, other] = [await open(pgBouncer.url), await connect(pgBouncer.url)];
+    const session =
+      "SELECT concat(pg_backend_pid(), current_user, string_agg(name || setting, ' ')) FROM pg_settings " +
+      "WHERE name NOT LIKE 'plpgsql.%'";
+    const before = await other(session);
+    const hold = { token: 2, lost: AbortSignal.abort() } as Hold;
+    const { rows } = await new Fence("bank", { idleTimeoutMs: 3_600_000 }).transaction(client, hold, () =>
+      client.query("SHOW transaction_isolation"),
+    );
+    expect([rows, await other(session)]).toEqual([[{ transaction_isolation: "serializable" }], before]);
+  });
+});
+
 describe("a successor", () => {
   beforeEach(async () => void (await admin(INSTALL, fence(1))));
 
@@ -365,6 +425,108 @@ describe("a successor", () => {
     expect(await resume()).toBe("closed");
   });
 
+  it.for(["lock_timeout", "statement_timeout"])("ends a busy holder despite a short %s", async (setting) => {
+    const [holder, successor] = [await connect(), await connect()];
+    await holder("BEGIN", fence(1), WRITE);
+    const batch = (async (): Promise<never> => {
+      for (;;) await holder("SELECT pg_sleep(0.02)");
+    })().catch(String);
+    const attempt = `SET LOCAL ${setting} = '90ms'; ${claim(2)}`;
+    await expect.poll(() => successor(attempt).catch(codeOf)).toBe("2");
+    expect(await batch).toMatch(/connection|ECONNRESET|EPIPE/iu);
+    expect(await admin(BALANCE)).toBe(0);
+  });
+
+  it("rejects a former holder that takes no shared lock while the claim is in progress", async () => {
+    const [gate, holder, late] = [await connect(), await connect(), await connect()];
+    await gate("SELECT pg_advisory_lock(1)");
+    const running = holder(`${fence(1)}; SELECT pg_advisory_xact_lock(1)`);
+    await untilWaiting(1);
+    const claimed = (await connect())(claim(2));
+    await expect.poll(() => admin(`SELECT ${IS_POLLING}`)).toBe(true);
+    // Only the first 16 resources of a transaction queue behind a claim.
+    await late("BEGIN", "SELECT tenure_fence('bank', n::text, 1, '1 h') FROM generate_series(1, 16) AS n");
+    await expect(late(fence(1))).rejects.toThrow("superseded by a claim in progress");
+    await gate("SELECT pg_advisory_unlock(1)");
+    await running;
+    expect(await claimed).toBe("2");
+  });
+
+  const SPELLINGS = [
+    "COMMIT",
+    "end work;",
+    "/* traceparent */ Commit Transaction -- done",
+    "-- done\nCOMMIT AND CHAIN",
+    "SELECT 1; COMMIT; BEGIN",
+    "PREPARE TRANSACTION 'spelling'",
+  ];
+  it.for([
+    { during: "a deferred trigger", event: "PgSleep", endings: SPELLINGS },
+    {
+      during: "the wait for a standby",
+      event: "SyncRep",
+      endings: [...SPELLINGS, `${"SELECT;".repeat(200)} END`, null],
+    },
+  ])("never interrupts a commit during $during", async ({ event, endings }) => {
+    const isDeferred = event === "PgSleep";
+    await admin(
+      "CREATE FUNCTION hold_commit() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN " +
+        "SET LOCAL synchronous_commit = local; " +
+        "WHILE NOT pg_try_advisory_xact_lock_shared(2) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN NULL; END$$",
+      "CREATE CONSTRAINT TRIGGER hold_commit AFTER INSERT ON account INITIALLY DEFERRED " +
+        `FOR EACH ROW WHEN (${isDeferred}) EXECUTE FUNCTION hold_commit()`,
+      "SELECT pg_advisory_lock(1), pg_advisory_lock(2)",
+    );
+    for (const ending of endings) await queueCommit(ending);
+    await untilWaiting(endings.length);
+    const successor = await open();
+    const warning = warningOf(successor);
+    const claimed = successor.query(claim(2));
+    await expect.poll(() => admin(`SELECT ${IS_POLLING}`)).toBe(true);
+    // The successor may end a session before its commit, so it must not look until every commit has begun.
+    const blocker = await connect();
+    await blocker("BEGIN", "LOCK pg_locks");
+    await admin("SELECT pg_advisory_unlock(1)");
+    const committing = `FROM pg_stat_activity WHERE wait_event = '${event}'`;
+    const untilCommitting = (): Promise<void> =>
+      expect.poll(() => admin(`SELECT count(*)::int ${committing}`)).toBe(endings.length);
+    await untilCommitting();
+    await blocker("COMMIT");
+    if (!isDeferred) expect(await warning).toContain("is waiting for a synchronous standby");
+    // The successor looks ten times a second.
+    await delay(500);
+    await untilCommitting();
+    expect(await admin("SELECT sum(balance)::int FROM account")).toBe(0);
+    await admin(isDeferred ? "SELECT pg_advisory_unlock(2)" : `SELECT pg_cancel_backend(pid) ${committing}`);
+    await expect.poll(() => admin("COMMIT PREPARED 'spelling'").catch(codeOf)).toBeUndefined();
+    await claimed;
+    expect(await admin("SELECT sum(balance)::int FROM account")).toBe(endings.length);
+  });
+
+  it("explains that it is waiting for a prepared transaction", async () => {
+    await admin("BEGIN", fence(1), WRITE, "PREPARE TRANSACTION 'former'");
+    const successor = await open();
+    const warning = warningOf(successor);
+    const claimed = successor.query(fence(2));
+    expect(await warning).toContain("its transaction is prepared");
+    await admin("COMMIT PREPARED 'former'");
+    expect([(await claimed).rowCount, await admin(BALANCE)]).toEqual([1, 1]);
+  });
+
+  it.for([
+    { rights: "its own login", name: "same", grantee: null },
+    { rights: "grants to its login", name: "granted", grantee: "granted" },
+    { rights: "grants to the role", name: "member", grantee: "member_group" },
+  ])("ends a frozen holder under SET ROLE with $rights, and keeps the role", async ({ name, grantee }) => {
+    await admin(`CREATE ROLE ${name}_group`);
+    const url = await createLogin(name, `${grantee === name ? "" : "NOINHERIT"} IN ROLE ${name}_group`);
+    if (grantee !== null) await admin(`GRANT pg_signal_backend, pg_read_all_stats TO ${grantee}`);
+    const resume = await freeze(fence(1), LARGE_RESULT, grantee === null ? url : await createLogin(`${name}_former`));
+    const successor = await connect(url);
+    expect(await successor(`SET ROLE ${name}_group`, `${claim(2)}; SELECT current_user`)).toBe(`${name}_group`);
+    expect([await successor("SHOW role"), await resume()]).toEqual([`${name}_group`, "closed"]);
+  });
+
   it("reports a deadlock between two claims, although its idle timeout is shorter than the detection", async () => {
     const [first, second] = [await connect(), await connect()];
     await first("BEGIN", fence(2));
@@ -373,14 +535,18 @@ describe("a successor", () => {
     expect(new Set(outcomes)).toEqual(new Set(["2", "40P01"]));
   });
 
-  it("explains that it may not end the session of another role, and keeps waiting", async () => {
-    await admin("CREATE ROLE other LOGIN", "GRANT USAGE ON SCHEMA public TO other");
-    await admin("GRANT SELECT, INSERT, UPDATE ON tenure_fence TO other");
-    const resume = await freeze(fence(1));
-    const successor = await open(postgres.url.replace("postgres@", "other@"));
+  it.for([
+    { name: "other", options: "" },
+    { name: "watcher", options: "IN ROLE pg_read_all_stats" },
+    { name: "signaler", options: "IN ROLE pg_signal_backend" },
+  ])("explains that the role $name may not end a session, and keeps waiting", async ({ name, options }) => {
+    const resume = await freeze(fence(1), LARGE_RESULT, await createLogin(`${name}_former`));
+    const successor = await open(await createLogin(name, options));
     const warning = warningOf(successor);
     const claimed = successor.query(claim(2));
-    expect(await warning).toMatch(/the role other may not end the session \d+ of the role postgres/u);
+    expect(await warning).toMatch(
+      new RegExp(`the role ${name} may not end the session \\d+ of the role ${name}_former`, "u"),
+    );
     expect([await resume(), (await claimed).rowCount]).toEqual(["committed", 1]);
   });
 
@@ -439,10 +605,10 @@ describe("tenure_guard", () => {
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
     const dump = join(directory.path, "app.dump");
-    execFileSync("pg_dump", ["--format=custom", `--file=${dump}`, postgres.url]);
+    execFileSync("pg_dump", ["--format=custom", `--file=${dump}`, postgres.url], { env: Postgres.env });
     await admin("CREATE DATABASE postgres_copy");
     const copy = `${postgres.url}_copy`;
-    const env = { ...process.env, PGOPTIONS: "-c tenure.fenced=on" };
+    const env = { ...Postgres.env, PGOPTIONS: "-c tenure.fenced=on" };
     for (const section of ["pre-data", "post-data", "data"]) {
       execFileSync("pg_restore", ["--jobs=4", `--section=${section}`, "-d", copy, dump], { env });
     }

@@ -11,8 +11,8 @@ const OWN_VARIABLES = new Set([
   "TENURE_WORKLOAD",
   "TENURE_GRACE_PERIOD",
 ]);
-/** The names in sql/fence.sql. */
-const SQL_NAMES = new Set(["tenure_fence", "tenure_guard", "tenure_guard_rows"]);
+/** The names in sql/fence.sql, including a setting of PostgreSQL that looks like an error code. */
+const SQL_NAMES = new Set(["tenure_fence", "tenure_guard", "tenure_guard_rows", "lock_timeout"]);
 /** The suffixes that Prometheus appends to a histogram's name. */
 const SERIES = /_(?:bucket|sum|count)$/u;
 

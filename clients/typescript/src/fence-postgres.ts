@@ -36,7 +36,7 @@ const SERIALIZATION_FAILURE = "40001";
 const DEADLOCK = "40P01";
 const MISSING_TABLE = "42P01";
 const FAILED_TRANSACTION = "25P02";
-const MAY_NOT_END_SESSION = "TN004";
+const MUST_WAIT = "TN004";
 
 /** The guard trigger tests `tenure.fenced`. */
 function checkStatement(ms: number): string {
@@ -70,11 +70,12 @@ export class PostgresDialect implements Dialect {
     const block = AWAIT_CLAIM.replace("{scope_hex}", Buffer.from(scope).toString("hex"))
       .replace("{resource_hex}", Buffer.from(resource).toString("hex"))
       .replace("{token}", String(BigInt(token)))
-      .replace("{idle_ms}", String(this.#idleTimeoutMs));
+      .replace("{idle_ms}", String(this.#idleTimeoutMs))
+      .replace("{may_commit}", "true");
     try {
       await this.connection.query(block.replace("{level}", "EXCEPTION"));
     } catch (error) {
-      if (fieldOf(error, "code") !== MAY_NOT_END_SESSION) throw error;
+      if (fieldOf(error, "code") !== MUST_WAIT) throw error;
       log(String(fieldOf(error, "message")).replace("tenure: ", ""));
       await this.connection.query(block.replace("{level}", "WARNING"));
     }

@@ -6,9 +6,12 @@ export const SHARE_TOKEN = `pg_advisory_xact_lock_shared(
     # hashtext(concat(resource, '/', 'tenure_fence'::regclass::oid, '/', scope)) # CAST($3 AS bigint))`;
 
 // The start of a statement that raises the token, unless turn.is_next is false because it would have to wait.
+// It also declines above READ COMMITTED, where concurrent claims would fail each other.
 // Unlike an upsert, it does not lock a row that already has the token.
 export const TRY_CLAIM = `WITH turn AS (
-  SELECT CASE WHEN max(token) >= CAST($3 AS bigint) THEN true ELSE pg_try_advisory_xact_lock(
+  SELECT CASE WHEN max(token) >= CAST($3 AS bigint) THEN true
+    WHEN current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN false
+    ELSE pg_try_advisory_xact_lock(
     hashtext(concat(CAST($1 AS text), '/', CAST($2 AS text)))::bigint << 32
     # hashtext(concat(CAST($2 AS text), '/', 'tenure_fence'::regclass::oid, '/', CAST($1 AS text)))
     # CAST(coalesce(max(token), 0) AS bigint)) END AS is_next
@@ -24,7 +27,8 @@ export const TRY_CLAIM = `WITH turn AS (
 SELECT CAST(is_next AS int) AS is_next`;
 
 // Waits for former holders, ends those that are overdue, and raises the token. A block has no parameters, so
-// the names are inserted in hexadecimal. The level EXCEPTION makes it fail with TN004 if it may not end one.
+// the names are inserted in hexadecimal. The level EXCEPTION makes it fail with TN004 instead of warning.
+// Outside a transaction block, may_commit lets it continue at READ COMMITTED without changing the session.
 export const AWAIT_CLAIM = `DO $$ DECLARE
   own_scope text := convert_from(decode('{scope_hex}', 'hex'), 'UTF8');
   own_resource text := convert_from(decode('{resource_hex}', 'hex'), 'UTF8');
@@ -35,17 +39,30 @@ export const AWAIT_CLAIM = `DO $$ DECLARE
   is_tracked boolean := true;
   stored bigint;
 BEGIN
+IF {may_commit} AND current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+  COMMIT;
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+END IF;
 <<claim>>
 DECLARE
   began timestamptz := clock_timestamp();
   patience interval := idle_ms * interval '1 ms';
+  own_role text := current_setting('role');
   own_lock_timeout text := current_setting('lock_timeout');
   give_up timestamptz := began + nullif(own_lock_timeout::interval, '0');
+  pause interval := least('0.1 s', (give_up - began) / 4,
+    nullif(current_setting('statement_timeout')::interval, '0') / 4);
   wake timestamptz;
-  former record;
-  is_next boolean := false;
-  forbidden text;
+  is_last_look boolean;
+  former int;
+  seen record;
+  overdue text[];
+  overdue_before text[];
+  acting_role text;
+  is_permitted boolean;
+  obstacle text;
   has_warned boolean := false;
+  is_next boolean := false;
 BEGIN
   WHILE NOT is_next LOOP
     SELECT coalesce(max(token), 0) INTO stored
@@ -53,39 +70,72 @@ BEGIN
     EXIT claim WHEN stored >= own_token;
     BEGIN
       IF NOT pg_try_advisory_xact_lock(row_key # stored) THEN
+        is_last_look := clock_timestamp() >= give_up AND wake IS NOT NULL;
         wake := CASE WHEN clock_timestamp() < began + patience THEN began + patience
           ELSE clock_timestamp() + current_setting('deadlock_timeout')::interval + '0.1 s' END;
-        PERFORM pg_stat_clear_snapshot();
+        overdue_before := overdue;
+        overdue := NULL;
         BEGIN
           FOR former IN
-            SELECT pid, usename, wait_event_type, query_start > began + patience
-              OR (wait_event_type = 'Client' OR query_start IS NULL)
-                AND least(state_change, began) + patience <= clock_timestamp() AS is_overdue
-            FROM pg_stat_activity
-            WHERE datname = current_database() AND pid <> pg_backend_pid() AND pid IN (
-              SELECT pid
-              FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint # row_key) AS k (held)
-              WHERE locktype = 'advisory' AND objsubid = 1 AND granted GROUP BY pid
-              HAVING bool_or(held = stored) AND NOT bool_or(held = own_token) AND (
-                bool_and(held <> stored OR mode = 'ShareLock') OR bool_or(held > stored AND held < own_token)))
+            SELECT pid FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint # row_key) AS k (held)
+            WHERE locktype = 'advisory' AND objsubid = 1 AND granted AND pid IS DISTINCT FROM pg_backend_pid()
+              AND database = (SELECT datid FROM pg_stat_activity WHERE pid = pg_backend_pid())
+            GROUP BY pid HAVING bool_or(held = stored) AND (pid IS NULL OR NOT bool_or(held = own_token) AND (
+              bool_and(held <> stored OR mode = 'ShareLock') OR bool_or(held > stored AND held < own_token)))
           LOOP
-            BEGIN
-              PERFORM pg_terminate_backend(former.pid) WHERE former.is_overdue;
-              IF clock_timestamp() >= began + patience AND former.wait_event_type IS DISTINCT FROM 'Lock' THEN
-                wake := clock_timestamp() + '0.1 s';
-              END IF;
-            EXCEPTION WHEN insufficient_privilege THEN
-              forbidden := concat('end the session ', former.pid, ' of the role ', former.usename,
-                '. Use one role for all holders, or grant pg_signal_backend and pg_read_all_stats');
-            END;
+            IF former IS NULL THEN
+              obstacle := 'its transaction is prepared. Commit or roll back the entry in pg_prepared_xacts';
+              CONTINUE;
+            END IF;
+            FOREACH acting_role IN ARRAY ARRAY[own_role, 'none'] LOOP
+              BEGIN
+                PERFORM set_config('role', acting_role, true) WHERE acting_role <> own_role;
+                PERFORM pg_stat_clear_snapshot();
+                SELECT usesysid, state, wait_event_type, wait_event, deadline,
+                  concat_ws(' ', pid, backend_xid, extract(epoch FROM xact_start)) AS transaction_id,
+                  clock_timestamp() >= deadline
+                    AND (wait_event_type = 'Client' OR query_start > greatest(began, deadline)) AS is_overdue,
+                  wait_event_type IS DISTINCT FROM 'Client' AND (
+                    wait_event_type IN ('IO', 'IPC', 'LWLock') OR backend_xmin IS NULL
+                    OR query ~* concat($re$(^|;)(\\s|--[^\\n]*\\n|/\\*.*\\*/)*$re$,
+                      $re$(commit|end(?!.*\\$)|rollback|abort|prepare\\s+transaction)\\M$re$)) AS may_be_ending
+                INTO seen
+                FROM pg_stat_get_activity(former), least(xact_start + patience, began + patience) AS deadline;
+                is_permitted := CASE
+                  WHEN seen.is_overdue AND seen.transaction_id = ANY (overdue_before)
+                    AND seen.may_be_ending IS NOT TRUE THEN pg_terminate_backend(former) IS NOT NULL
+                  ELSE seen.state IS NOT NULL OR NOT FOUND END;
+                PERFORM set_config('role', own_role, true) WHERE acting_role <> own_role;
+              EXCEPTION WHEN insufficient_privilege THEN
+                is_permitted := false;
+              END;
+              EXIT WHEN is_permitted;
+            END LOOP;
+            IF NOT is_permitted THEN
+              obstacle := concat('the role ', current_user, ' may not end the session ', former, ' of the role ',
+                seen.usesysid::regrole, '. Use one login for all holders, ',
+                'or grant pg_signal_backend and pg_read_all_stats');
+            ELSIF seen.state = 'disabled' THEN
+              obstacle := concat('track_activities is off in the session ', former);
+            ELSIF seen.wait_event = 'SyncRep' AND clock_timestamp() > greatest(began + pause, seen.deadline) THEN
+              obstacle := concat('the commit of the session ', former, ' is waiting for a synchronous standby');
+            END IF;
+            IF seen.is_overdue THEN
+              overdue := overdue || seen.transaction_id;
+            END IF;
+            IF seen.wait_event_type IS DISTINCT FROM 'Lock'
+              OR seen.is_overdue AND (seen.transaction_id = ANY (overdue_before)) IS NOT TRUE
+            THEN
+              wake := least(wake, greatest(seen.deadline, clock_timestamp() + pause));
+            END IF;
           END LOOP;
         EXCEPTION WHEN insufficient_privilege THEN
-          forbidden := 'read pg_locks and pg_stat_activity';
+          obstacle := concat('the role ', current_user, ' may not read pg_locks and pg_stat_activity');
         END;
-        IF forbidden IS NOT NULL AND NOT has_warned THEN
+        IF obstacle IS NOT NULL AND NOT has_warned THEN
           has_warned := true;
           RAISE {level} USING ERRCODE = 'TN004', MESSAGE = concat('tenure: the claim of "', own_resource,
-            '" keeps waiting for a former holder, because the role ', current_user, ' may not ', forbidden);
+            '" has to wait for a former holder, and ', obstacle);
         END IF;
         PERFORM set_config('lock_timeout',
           greatest(1, ceil(extract(epoch FROM least(wake, give_up) - clock_timestamp()) * 1000))::text, true);
@@ -100,7 +150,7 @@ BEGIN
     EXCEPTION
       WHEN SQLSTATE 'TN999' THEN NULL;
       WHEN lock_not_available THEN
-        IF clock_timestamp() >= give_up THEN
+        IF is_last_look IS NOT FALSE AND clock_timestamp() >= give_up THEN
           RAISE;
         END IF;
         PERFORM pg_try_advisory_xact_lock(~(row_key # stored));

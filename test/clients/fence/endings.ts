@@ -15,7 +15,7 @@ export interface Ending {
   readonly steps: readonly Step[];
 }
 
-export const CREATE_ENDINGS: readonly string[] = [
+const CREATE_TABLE: readonly string[] = [
   "CREATE TABLE endings (id INT PRIMARY KEY, amount INT DEFAULT 0, visits INT DEFAULT 0)",
   `INSERT INTO endings (id) VALUES ${Array.from({ length: 20 }, (_, index) => `(${index + 1})`).join(", ")}`,
 ];
@@ -35,17 +35,25 @@ const POSTGRES = {
   disconnect: "SELECT pg_terminate_backend(pg_backend_pid())",
 };
 
-/** The victim of a deadlock is the smaller transaction. */
-const MYSQL: typeof POSTGRES = {
-  rival:
-    "BEGIN NOT ATOMIC START TRANSACTION; UPDATE endings SET visits = 1 WHERE id > 1; " +
+/** MySQL has no anonymous blocks. The victim of a deadlock is the smaller transaction. */
+const CREATE_PROCEDURES = [
+  "CREATE PROCEDURE rival() BEGIN START TRANSACTION; UPDATE endings SET visits = 1 WHERE id > 1; " +
     "UPDATE endings SET visits = 1 WHERE id = 1; ROLLBACK; END",
-  awaitRival:
-    "BEGIN NOT ATOMIC WHILE (SELECT variable_value FROM information_schema.global_status " +
-    "WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS') = 0 DO DO SLEEP(0.01); END WHILE; END",
+  "CREATE PROCEDURE await_rival() WHILE (SELECT count FROM information_schema.innodb_metrics " +
+    "WHERE name = 'lock_row_lock_current_waits') = 0 DO DO SLEEP(0.01); END WHILE",
+];
+
+const MYSQL: typeof POSTGRES = {
+  rival: "CALL rival()",
+  awaitRival: "CALL await_rival()",
   passGuard: "DO 0",
   disconnect: "KILL CONNECTION_ID()",
 };
+
+export const setUpEndings = (isMySql: boolean): readonly string[] => [
+  ...CREATE_TABLE,
+  ...(isMySql ? CREATE_PROCEDURES : []),
+];
 
 const run = (...statements: readonly string[]): Step[] => statements.map((sql) => ["run", sql]);
 
@@ -72,8 +80,10 @@ export async function prepareEndings(server: {
   readonly url: string;
   query(sql: string): Promise<unknown>;
 }): Promise<{ readonly FENCE_ENDINGS: string }> {
-  await server.query(CREATE_ENDINGS.join("; "));
-  const lines = endingsOf(server.url.startsWith("mysql:")).map(({ name, error, stored, steps }) =>
+  const isMySql = server.url.startsWith("mysql:");
+  const statements = setUpEndings(isMySql);
+  await server.query(isMySql ? `DELIMITER //\n${statements.join("//\n")}` : statements.join("; "));
+  const lines = endingsOf(isMySql).map(({ name, error, stored, steps }) =>
     [name, error, stored, ...steps.map((step) => step.join(" "))].join("\t"),
   );
   return { FENCE_ENDINGS: lines.join("\n") };

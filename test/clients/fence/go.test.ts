@@ -5,8 +5,8 @@ import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbounce
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
 import { dsnOf, missingGo, PASSED, testWith } from "./go-cases.ts";
 
-async function startPostgres(): Promise<Postgres> {
-  const postgres = await Postgres.start();
+async function startPostgres(...settings: readonly string[]): Promise<Postgres> {
+  const postgres = await Postgres.start(...settings);
   onTestFinished(() => postgres.stop());
   return postgres;
 }
@@ -23,14 +23,14 @@ describe("the Go client's fence", () => {
     const missing = missingGo() ?? missingPostgres();
     context.skip(missing !== null, missing ?? "");
     const postgres = await startPostgres();
-    const tests = "-run=RowsAreOpen|ASuccessorEnds";
+    const tests = "-run=RowsAreOpen|ASuccessorEnds|ClaimsAtReadCommitted";
     expect(await testWith(postgres, "postgres", `${postgres.url}?sslmode=disable`, tests)).toMatch(PASSED);
   });
 
   it("works through PgBouncer in transaction mode", async (context) => {
     const missing = missingGo() ?? missingPostgres() ?? missingPgBouncer();
     context.skip(missing !== null, missing ?? "");
-    const postgres = await startPostgres();
+    const postgres = await startPostgres("default_transaction_isolation=serializable");
     const pgBouncer = await startPgBouncer(postgres);
     onTestFinished(() => pgBouncer.stop());
     // By default, pgx names its prepared statements, which PgBouncer supports only from version 1.21.

@@ -15,7 +15,7 @@ describe.skipIf(missing !== null)("the Java fence (needs javac, mvn and the data
   });
 
   it("works through PgBouncer in transaction mode", async () => {
-    const postgres = await Postgres.start();
+    const postgres = await Postgres.start("default_transaction_isolation=serializable");
     onTestFinished(() => postgres.stop());
     const pgBouncer = await startPgBouncer(postgres);
     onTestFinished(() => pgBouncer.stop());

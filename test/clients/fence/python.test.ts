@@ -21,7 +21,7 @@ it("fences transactions in PostgreSQL", async () => {
 });
 
 it("fences transactions through PgBouncer", async () => {
-  const postgres = await Postgres.start();
+  const postgres = await Postgres.start("default_transaction_isolation=serializable");
   onTestFinished(() => postgres.stop());
   const pooler = await startPgBouncer(postgres);
   onTestFinished(() => pooler.stop());

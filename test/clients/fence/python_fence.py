@@ -310,7 +310,7 @@ class Cases(Fixture):
         connection = self.db.connection
         if IS_MYSQL:
             self.db.query("SET net_write_timeout = 1")
-        large = f"SELECT REPEAT('x', 1000) FROM {'seq_1_to_50000' if IS_MYSQL else 'generate_series(1, 50000)'}"
+        large = "SELECT REPEAT('x', 6000) FROM endings a, endings b, endings c"
         with lock() as frozen, suppress(Exception), self.db.fenced(FENCE, frozen):
             # Neither call reads the rows.
             connection.query(large, unbuffered=True) if IS_MYSQL else connection.pgconn.send_query(large.encode())
@@ -338,7 +338,7 @@ class Cases(Fixture):
     def test_logs_why_it_keeps_waiting_for_another_role(self):
         if self.kind != "psycopg2" or not HAS_SESSIONS:
             return
-        self.db.query("GRANT ALL ON tenure_fence, account TO pg_monitor; SET ROLE pg_monitor")
+        self.db.query("GRANT ALL ON tenure_fence, account TO pg_monitor; SET SESSION AUTHORIZATION pg_monitor")
         self.db.commit()
         former = self.enterContext(closing(KINDS["psycopg"]()))
         warning = "the role pg_monitor may not end the session"
@@ -353,6 +353,56 @@ class Cases(Fixture):
             token = successor.result()
         self.assertEqual(ADMIN.query("SELECT token FROM tenure_fence"), token)
         self.assertEqual((ADMIN.query("SELECT COUNT(*) FROM journal"), balance()), (1, 1))
+
+    def test_ends_a_busy_holder_under_set_role_with_a_short_timeout(self):
+        if self.kind not in ("psycopg autocommit", "psycopg2") or not HAS_SESSIONS:
+            return
+        self.db.query("GRANT ALL ON tenure_fence, account TO pg_monitor; SET ROLE pg_monitor; SET lock_timeout = 50")
+        self.db.commit()
+
+        def retry() -> None:
+            self.sidecar.revoke("account")
+            with lock() as successor, impatient_fence() as fence:
+                while balance() == 0:
+                    try:
+                        self.deposit(successor, fence)
+                    except Exception as error:
+                        self.assertIn("lock timeout", str(error))
+
+        former = self.enterContext(closing(KINDS["psycopg"]()))
+        with ThreadPoolExecutor(1) as pool, lock() as hold, self.assertRaises(PsycopgError), former.fenced(FENCE, hold):
+            successor = pool.submit(retry)
+            while not successor.done():
+                former.query("SELECT pg_sleep(0.02)")
+        successor.result()
+        self.assertEqual(balance(), 1)
+
+    def use_serializable(self):
+        """Behind PgBouncer, this is the server's default."""
+        if HAS_SESSIONS:
+            self.db.query("SET default_transaction_isolation = serializable")
+            self.db.commit()
+
+    def test_claims_at_read_committed_and_keeps_the_level_of_the_connection(self):
+        if IS_MYSQL:
+            return  # Its claims do not depend on the level.
+        is_read_committed = "current_setting('transaction_isolation') = 'read committed'"
+        ADMIN.query(f"ALTER TABLE tenure_fence ADD CONSTRAINT level CHECK ({is_read_committed})")
+        self.addCleanup(ADMIN.query, "ALTER TABLE tenure_fence DROP CONSTRAINT level")
+        self.use_serializable()
+        for _ in "insert", "update":
+            with lock() as hold, self.db.fenced(FENCE, hold):
+                self.assertEqual(self.db.query("SHOW transaction_isolation"), "serializable")
+        self.assertEqual(self.db.query("SHOW transaction_isolation"), "serializable")
+
+    def test_claims_although_a_hook_begins_each_transaction_with_a_query(self):
+        if IS_MYSQL or self.kind != "SQLAlchemy Session":
+            return
+        self.use_serializable()
+        sqlalchemy.event.listen(self.db.connection, "after_begin", lambda *args: args[2].exec_driver_sql("SELECT 1"))
+        with lock() as hold:
+            self.deposit(hold)
+        self.assertEqual(balance(), 1)
 
     def test_accepts_a_cursor_that_returns_named_tuples(self):
         if self.kind != "psycopg2":

@@ -15,7 +15,7 @@ import { FakeSidecar } from "../../../clients/typescript/src/testing.ts";
 import { MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer, startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, Postgres } from "../../process/support/postgres.ts";
-import { CREATE_ENDINGS, endingsOf } from "./endings.ts";
+import { endingsOf, setUpEndings } from "./endings.ts";
 import { type Driver, type Handle, MYSQL2, OLDER_PG, PG, type Query } from "./typescript-drivers.ts";
 
 interface Server {
@@ -27,6 +27,8 @@ const CONCURRENCY = 8;
 const BALANCE = "SELECT balance FROM accounts WHERE id = 0";
 const DEPOSIT = "UPDATE accounts SET balance = balance + 1 WHERE id = 0";
 const TOKEN = "SELECT token FROM tenure_fence";
+/** MariaDB runs the first comment, and MySQL 8 the second. */
+const READ_MYSQL_LEVEL = "SELECT /*M! @@tx_isolation */ /*!80000 @@transaction_isolation */";
 const CLOSED = /\bconn|closed|timeout|ECONNRESET|EPIPE/iu;
 /** This timeout outlasts a test, so that no stall ends a transaction, and no successor ends a former holder. */
 const PATIENT = { idleTimeoutMs: 3_600_000 };
@@ -114,7 +116,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     pool = driver.pool(server.url, CONCURRENCY);
     await pool.query("CREATE TABLE accounts (id INT PRIMARY KEY, balance INT NOT NULL)");
     await pool.query("INSERT INTO accounts VALUES (0, 0), (1, 0)");
-    for (const sql of CREATE_ENDINGS) await pool.query(sql);
+    for (const sql of setUpEndings(isMySql)) await pool.query(sql);
     const setup = FakeSidecar.install();
     await createFenceTable().finally(() => setup.uninstall());
   });
@@ -313,12 +315,54 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
     const logged = vi.spyOn(console, "error").mockImplementation(() => void warned());
     onTestFinished(() => logged.mockRestore());
     await database.query("GRANT ALL ON tenure_fence, accounts TO pg_monitor");
-    await database.query("SET ROLE pg_monitor");
+    await database.query("SET SESSION AUTHORIZATION pg_monitor");
     const former = pool.transaction(fence, await acquire(), (query) => deposit(query).then(started).then(warned));
     await started();
     expect(await takeOver(database, idleTimeoutMs)).toBe("1");
     expect(logged.mock.calls.join(" ")).toContain("the role pg_monitor may not end the session");
     await former;
+  });
+
+  it.for(canSetRole ? ["lock_timeout"] : [])("ends a busy holder under SET ROLE with a short %s", async (setting) => {
+    const [database, started] = [await connect(), barrier(2)];
+    await database.query("GRANT ALL ON tenure_fence, accounts TO pg_monitor");
+    await database.query("SET ROLE pg_monitor");
+    await database.query(`SET ${setting} = 50`);
+    const busy = pool.transaction(fence, await acquire(), async (query) => {
+      await deposit(query).then(started);
+      for (;;) await query("SELECT pg_sleep(0.02)");
+    });
+    const outcome = busy.catch(String);
+    await started();
+    sidecar.revoke("account");
+    const [impatient, hold] = [new Fence("billing", { idleTimeoutMs: 500 }), await acquire()];
+    const attempt = (): Promise<unknown> => database.transaction(impatient, hold, () => {}).catch(String);
+    await expect.poll(() => attempt().then(() => pool.query(TOKEN))).toBe(String(hold.token));
+    expect(await outcome).toMatch(CLOSED);
+  });
+
+  it.for(hasSessions ? ISOLATION_LEVELS : [])("claims unrelated locks at %s, and keeps that level", async (level) => {
+    const read = isMySql ? READ_MYSQL_LEVEL : "SHOW transaction_isolation";
+    if (!isMySql) {
+      // Whether claims at a higher level would conflict depends on their timing, so this constraint rejects them all.
+      const isReadCommitted = "current_setting('transaction_isolation') = 'read committed'";
+      await pool.query(`ALTER TABLE tenure_fence ADD CONSTRAINT level CHECK (${isReadCommitted})`);
+      onTestFinished(async () => void (await pool.query("ALTER TABLE tenure_fence DROP CONSTRAINT level")));
+    }
+    const work = async (worker: number): Promise<void> => {
+      const database = await connect();
+      await database.query(`SET SESSION ${isMySql ? "" : "CHARACTERISTICS AS"} TRANSACTION ISOLATION LEVEL ${level}`);
+      const before = await database.query(read);
+      // The first claim inserts the row, and the second updates it.
+      for (let round = 0; round < 2; round++) {
+        const within = await withLock(`own/${worker}`, (hold) =>
+          database.transaction(fence, hold, (query) => query(read)),
+        );
+        expect([within, await database.query(read)]).toEqual([before, before]);
+      }
+    };
+    await Promise.all(Array.from({ length: 4 }, (_, worker) => work(worker)));
+    expect(await pool.query("SELECT count(*) FROM tenure_fence")).toBe("4");
   });
 
   it.for(ISOLATION_LEVELS)("overlaps a holder's transactions at %s, and aborts none", async (isolation) => {

@@ -46,6 +46,16 @@ export class Postgres {
     this.url = `postgresql://postgres@127.0.0.1:${port}/postgres`;
   }
 
+  /** Selects another version for the rest of the process, so the calling test file must not share its process. */
+  static useProgramsIn(directory: string): void {
+    ENV.PATH = `${directory}:${ENV.PATH}`;
+  }
+
+  /** The environment in which programs such as `pg_dump` have the version of the server. */
+  static get env(): NodeJS.ProcessEnv {
+    return ENV;
+  }
+
   /** @param settings such as `work_mem=1MB` */
   static async start(...settings: readonly string[]): Promise<Postgres> {
     const directory = await createTemporaryDirectory();

@@ -7,7 +7,7 @@ a shared row lock, so a successor's claim waits for the transactions that passed
 import asyncio
 import threading
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import cache
 from math import ceil
@@ -202,20 +202,37 @@ class _Transaction:
                 await self._claim()
                 first.is_done = True
 
-    async def _claim(self, level: str = "EXCEPTION") -> None:
+    async def _claim(self) -> None:
+        async with self._claim_transaction():
+            if await self._try_claim():
+                return
+        await self._await_claim("EXCEPTION", sets_isolation=not self._driver.is_autocommit)
+
+    def _claim_transaction(self) -> AbstractAsyncContextManager[None]:
+        return nullcontext() if self._driver.is_autocommit else self._driver.transaction()
+
+    async def _try_claim(self) -> bool:
+        row = await self._query(self._driver.dialect.claim)
+        return row is None or bool(int(row[0]))
+
+    async def _await_claim(self, level: str, *, sets_isolation: bool) -> None:
+        block = AWAIT_CLAIM.replace("{level}", level).replace("{may_commit}", str(self._driver.is_autocommit))
         try:
-            async with AsyncExitStack() as stack:
-                if not self._driver.is_autocommit:
-                    await stack.enter_async_context(self._driver.transaction())
-                row = await self._query(self._driver.dialect.claim)
-                if row is not None and not int(row[0]):
-                    await self._query(AWAIT_CLAIM.replace("{level}", level))
+            async with self._claim_transaction():
+                if sets_isolation:
+                    await self._query(sql.POSTGRESQL_READ_COMMITTED)
+                if not await self._try_claim():
+                    await self._query(block)
             return
         except Exception as error:
-            if sql.code_of(error) != sql.MAY_NOT_END_SESSION:
+            if sql.code_of(error) == sql.MUST_WAIT:
+                logger.warning("%s", str(error).partition("tenure: ")[2].partition("\n")[0])
+                level = "WARNING"
+            elif sql.code_of(error) == sql.TOO_LATE_FOR_ISOLATION and sets_isolation:
+                sets_isolation = False  # A hook of the application begins each transaction with a query.
+            else:
                 raise
-            logger.warning("%s", str(error).partition("tenure: ")[2].partition("\n")[0])
-        await self._claim("WARNING")
+        await self._await_claim(level, sets_isolation=sets_isolation)
 
     async def _check(self) -> int | None:
         row = await self._query(self._driver.dialect.check)

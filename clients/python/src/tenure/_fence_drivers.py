@@ -273,7 +273,10 @@ class _Psycopg2(_DbApi):
             _warn_of_rollback()
 
     def _execute(self, cursor: Any, sql: str, arguments: list[object]) -> Any:
-        return cursor.execute(self._prefix + sql if self._connection.status == _READY else sql, arguments)
+        prefix = self._prefix if self._connection.status == _READY else ""
+        # The prefix may contain a query, after which the isolation level cannot change.
+        is_first = sql == statements.POSTGRESQL_READ_COMMITTED
+        return cursor.execute(f"{sql}; {prefix}" if is_first else prefix + sql, arguments)
 
 
 class _Psycopg(_DbApi):

@@ -15,7 +15,8 @@ CONFLICT = {"40001", "40P01", 1213}
 MISSING_TABLE = {"42P01", 1146}
 TRANSACTION_IN_PROGRESS = 1568
 READ_ONLY = "25006"
-MAY_NOT_END_SESSION = "TN004"
+TOO_LATE_FOR_ISOLATION = "25001"
+MUST_WAIT = "TN004"
 #: PostgreSQL's failed transaction, and MySQL's missing savepoint.
 TRANSACTION_ENDED = {"25P02", 1305}
 
@@ -63,6 +64,7 @@ POSTGRESQL_IS_MARKED = "SELECT 1 WHERE current_setting('tenure.checked', true) =
 MYSQL_COUNT_STATEMENTS = "SHOW SESSION STATUS LIKE 'Questions'"
 POSTGRESQL_HAS_COMMITTED = "SELECT 1 WHERE txid_status(:id) = 'committed'"
 
+POSTGRESQL_READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
 POSTGRESQL_READ_WRITE = "SET TRANSACTION READ WRITE; "
 POSTGRESQL_DEFAULT_ACCESS = (
     "SELECT set_config('transaction_read_only', current_setting('default_transaction_read_only'), true); "
@@ -75,4 +77,6 @@ def code_of(error: BaseException | None) -> object:
         return None
     if error.args and isinstance(error.args[0], int):
         return error.args[0]
+    if error.args and isinstance(error.args[0], dict):  # pg8000 reports the fields of the server's response.
+        return error.args[0].get("C")
     return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or code_of(error.__cause__)

@@ -347,7 +347,7 @@ func TestLogsWhyASuccessorKeepsWaitingForAnotherRole(t *testing.T) {
 	f := setUp(t)
 	old, _ := f.holder(1)
 	successor, _ := f.holder(2)
-	f.exec("GRANT ALL ON tenure_fence, deposits TO pg_monitor")
+	f.exec("DROP ROLE IF EXISTS stranger; CREATE ROLE stranger LOGIN; GRANT ALL ON tenure_fence TO stranger")
 	resume := f.pause(f.fence, old)
 	// The former holder commits only after the warning, and once the successor is waiting again.
 	logged, result := make(logEntries, 10), make(chan error, 1)
@@ -359,10 +359,55 @@ func TestLogsWhyASuccessorKeepsWaitingForAnotherRole(t *testing.T) {
 		f.awaitBlocked(nil)
 		result <- resume()
 	}()
-	f.takeOver(f.open("&role=pg_monitor"), successor)
+	f.takeOver(f.open("&user=stranger"), successor)
 	f.expect(<-result, nil)
-	if !strings.Contains(warning, "the role pg_monitor may not end the session") {
+	if !strings.Contains(warning, "the role stranger may not end the session") {
 		t.Errorf("got the log %q", warning)
+	}
+}
+
+func TestASuccessorEndsABusyHolderUnderSetRoleWithAShortTimeout(t *testing.T) {
+	if isMySQL || !hasSessions {
+		return
+	}
+	f := setUp(t)
+	old, _ := f.holder(1)
+	successor, _ := f.holder(2)
+	f.exec("GRANT ALL ON tenure_fence TO pg_monitor")
+	started, result := make(chan struct{}), make(chan error, 1)
+	go func() {
+		result <- f.transact(old, func(tx *sql.Tx) (err error) {
+			for close(started); err == nil; {
+				_, err = tx.Exec("SELECT pg_sleep(0.02)")
+			}
+			return err
+		})
+	}()
+	<-started
+	db := f.open("&role=pg_monitor&lock_timeout=50")
+	impatient := &tenure.Fence{Scope: "billing", IdleTimeout: 500 * time.Millisecond}
+	for f.value("SELECT token FROM tenure_fence") != "2" {
+		err := impatient.Transaction(f.ctx, db, successor, func(*sql.Tx) error { return nil })
+		if err != nil && !strings.Contains(err.Error(), "lock timeout") {
+			f.expectClosed(err)
+		}
+	}
+	f.expectClosed(<-result)
+}
+
+func TestClaimsAtReadCommittedAndKeepsTheLevelOfTheConnection(t *testing.T) {
+	if isMySQL {
+		return // Its claims do not depend on the level.
+	}
+	f := setUp(t)
+	f.db.SetMaxOpenConns(1)
+	f.exec("ALTER TABLE tenure_fence ADD CHECK (current_setting('transaction_isolation') = 'read committed')")
+	// Behind PgBouncer, this is the server's default.
+	f.exec("SET default_transaction_isolation = serializable")
+	for _, token := range []int64{1, 2} {
+		hold, _ := f.holder(token)
+		f.expect(f.transact(hold, write), nil)
+		f.expectValue("SHOW transaction_isolation", "serializable")
 	}
 }
 
@@ -450,18 +495,18 @@ func TestGivesUpIfTheClaimHasNoEffect(t *testing.T) {
 
 func TestRepeatsAClaimThatFailsToSerialize(t *testing.T) {
 	f := setUp(t)
-	// A sequence counts the attempts, because it does not roll back.
-	f.exec("DROP SEQUENCE IF EXISTS attempts")
-	f.exec("CREATE SEQUENCE attempts")
+	// A sequence or a MyISAM table counts the attempts, because it does not roll back.
+	f.exec(forDialect("DROP SEQUENCE IF EXISTS attempts", "DROP TABLE IF EXISTS attempts"))
+	f.exec(forDialect("CREATE SEQUENCE attempts", "CREATE TABLE attempts ENGINE=MyISAM SELECT 0 AS n"))
 	f.exec(forDialect(
 		"CREATE OR REPLACE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS "+
 			"$$BEGIN IF nextval('attempts') < 3 THEN RAISE serialization_failure; END IF; RETURN NEW; END$$; "+
 			"CREATE TRIGGER fail BEFORE INSERT ON tenure_fence FOR EACH ROW EXECUTE FUNCTION fail()",
-		"CREATE TRIGGER fail BEFORE INSERT ON tenure_fence FOR EACH ROW "+
-			"IF nextval(attempts) < 3 THEN SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213; END IF",
+		"CREATE TRIGGER fail BEFORE INSERT ON tenure_fence FOR EACH ROW BEGIN UPDATE attempts SET n = n + 1; "+
+			"IF (SELECT n FROM attempts) < 3 THEN SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213; END IF; END",
 	))
 	hold, _ := f.holder(1)
 	f.expect(f.transact(hold, write), nil)
-	f.expectValue(forDialect("SELECT nextval('attempts')", "SELECT nextval(attempts)"), "4")
+	f.expectValue(forDialect("SELECT nextval('attempts')", "SELECT n + 1 FROM attempts"), "4")
 	f.expectDeposits("1")
 }

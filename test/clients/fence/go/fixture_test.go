@@ -185,7 +185,7 @@ func (f *fixture) pause(fence *tenure.Fence, hold *tenure.Hold) (resume func() e
 func (f *fixture) awaitBlocked(result chan error) bool {
 	query := forDialect(
 		"SELECT count(*) FROM pg_locks WHERE NOT granted",
-		"SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'",
+		"SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_row_lock_current_waits'",
 	)
 	for f.value(query) == "0" {
 		if len(result) > 0 {

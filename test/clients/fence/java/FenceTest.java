@@ -18,7 +18,9 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionService;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -232,7 +234,7 @@ final class FenceTest extends DatabaseTest {
     void logsWhyASuccessorKeepsWaitingForAnotherRole() throws Exception {
         if (!IS_POSTGRES || !HAS_SESSIONS) return;
         Connection second = connect();
-        execute(second, "GRANT ALL ON tenure_fence, deposits TO pg_monitor; SET ROLE pg_monitor");
+        execute(second, "GRANT ALL ON tenure_fence, deposits TO pg_monitor; SET SESSION AUTHORIZATION pg_monitor");
         List<String> messages = new CopyOnWriteArrayList<>();
         Logger logger = Logger.getLogger("tenure");
         logger.setFilter(record -> !messages.add(record.getMessage()));
@@ -249,6 +251,41 @@ final class FenceTest extends DatabaseTest {
         logger.setFilter(null);
         successor.get();
         assertEquals(1, deposits());
+    }
+
+    @Test
+    void endsABusyHolderUnderSetRoleWithAShortTimeout() throws Exception {
+        if (!IS_POSTGRES || !HAS_SESSIONS) return;
+        Connection second = connect();
+        execute(second, "GRANT ALL ON tenure_fence, deposits TO pg_monitor");
+        execute(second, "SET ROLE pg_monitor; SET lock_timeout = 50");
+        CountDownLatch started = new CountDownLatch(1);
+        Future<Void> busy = start(() -> fence.transaction(connection, hold, () -> {
+            started.countDown();
+            while (true) query(connection, "SELECT pg_sleep(0.02)");
+        }));
+        started.await();
+        while (deposits() == 0) {
+            try {
+                succeed(second).get();
+            } catch (ExecutionException error) {
+                assertEquals("55P03", ((SQLException) error.getCause()).getSQLState());
+            }
+        }
+        assertThrows(ExecutionException.class, busy::get);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void claimsAtReadCommittedAndKeepsTheLevelOfTheConnection(boolean autoCommit) throws Exception {
+        if (!IS_POSTGRES) return;
+        String level = "current_setting('transaction_isolation')";
+        execute(observer, "ALTER TABLE tenure_fence ADD CHECK (" + level + " = 'read committed')");
+        // Behind PgBouncer, this is the server's default.
+        connection.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
+        connection.setAutoCommit(autoCommit);
+        assertEquals("serializable", fence.transaction(connection, hold, () -> query(connection, "SELECT " + level)));
+        assertEquals("serializable", query(connection, "SELECT " + level));
     }
 
     /**

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 final class PostgresFenceRow extends FenceRow {
     private static final String UNDEFINED_TABLE = "42P01";
     private static final String FAILED_TRANSACTION = "25P02";
-    private static final String MAY_NOT_END_SESSION = "TN004";
+    private static final String MUST_WAIT = "TN004";
     private static final Pattern PARAMETER = Pattern.compile("\\$([123])");
     /** The guard trigger tests {@code tenure.fenced}. */
     private static final String LOCK = """
@@ -56,11 +56,12 @@ final class PostgresFenceRow extends FenceRow {
                 .replace("{scope_hex}", hexOf(scope))
                 .replace("{resource_hex}", hexOf(resource))
                 .replace("{token}", Long.toString(token))
-                .replace("{idle_ms}", Long.toString(idleTimeout.toMillis()));
+                .replace("{idle_ms}", Long.toString(idleTimeout.toMillis()))
+                .replace("{may_commit}", "true");
         try {
             execute(block.replace("{level}", "EXCEPTION"));
         } catch (SQLException error) {
-            if (!MAY_NOT_END_SESSION.equals(error.getSQLState())) throw error;
+            if (!MUST_WAIT.equals(error.getSQLState())) throw error;
             Log.inCaller(Level.WARNING, error.getMessage().replaceAll("^.*?tenure: |\n.*", ""));
             execute(block.replace("{level}", "WARNING"));
         }
