@@ -4,13 +4,13 @@
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
  * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO,
- *   crane, supercronic and Node-RED.
+ *   crane, supercronic, Node-RED, PostgreSQL 18 and MySQL 8.4.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
  * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules. Node-RED, which a
- * cluster test runs, comes from npm.
+ * cluster test runs, comes from npm. The database servers are available only from conda-forge.
  *
  * Nothing outside .cache is modified, and tools that are already present are not reinstalled.
  */
@@ -29,6 +29,13 @@ export const NODE_RED = join(
   TOOLS,
   `node-red-${createHash("sha256").update(NODE_RED_LOCK).digest("hex").slice(0, 12)}`,
 );
+const SERVER_PACKAGES = { postgresql: "postgresql=18.6", mysql: "mysql-server=8.4.2" };
+const environmentOf = (conda: string): string => join(TOOLS, conda.replace("=", "-"));
+/** The conda environment of each database server. */
+export const SERVERS = {
+  postgresql: environmentOf(SERVER_PACKAGES.postgresql),
+  mysql: environmentOf(SERVER_PACKAGES.mysql),
+};
 
 interface Tool {
   /** The import path of the Go program. */
@@ -100,7 +107,7 @@ const TABLE = {
 
 export type ToolName = keyof typeof TABLE;
 /** The requirements that are not Go programs, and their directories. */
-const DIRECTORIES = { schemas: SCHEMAS, "node-red": NODE_RED };
+const DIRECTORIES = { schemas: SCHEMAS, "node-red": NODE_RED, ...SERVERS };
 export type Requirement = ToolName | keyof typeof DIRECTORIES;
 
 const isTool = (name: string): name is ToolName => name in TABLE;
@@ -119,7 +126,7 @@ export function pathOf(name: ToolName): string {
 export function toolSkipReason(...names: readonly Requirement[]): string | null {
   const absent = names.filter((name) => !existsSync(isTool(name) ? pathOf(name) : DIRECTORIES[name]));
   const tools: Readonly<Record<ToolName, Tool>> = TABLE;
-  const isSlow = absent.some((name) => (isTool(name) ? tools[name].slow === true : name === "node-red"));
+  const isSlow = absent.some((name) => (isTool(name) ? tools[name].slow === true : name !== "schemas"));
   const command = `npm run tools${isSlow ? ` -- ${absent.join(" ")}` : ""}`;
   return absent.length === 0 ? null : `needs ${absent.join(", ")}: ${command}`;
 }
@@ -166,18 +173,22 @@ function build({ path, version, module, ldflags = "" }: Tool, directory: string,
   return tidy.status === 0 ? go(["build", ...flags, "-o", out, path], directory) : tidy;
 }
 
+function createEnvironment(prefix: string, conda: string, downloads: string): boolean {
+  const options = ["--yes", "--quiet", "--override-channels", "--channel=conda-forge", `--prefix=${prefix}`];
+  const env = { ...process.env, MAMBA_ROOT_PREFIX: downloads };
+  const args = ["create", ...options, conda];
+  return spawnSync("micromamba", args, { env, stdio: "ignore", timeout: FETCH_TIMEOUT_MS }).status === 0;
+}
+
 /** Installs the tools that conda-forge provides. Each gets its own environment, because two are versions of Helm. */
 function installFromConda(names: readonly ToolName[]): void {
   const directory = join(TOOLS, `.conda-${process.pid}`);
-  const env = { ...process.env, MAMBA_ROOT_PREFIX: directory };
   for (const name of names) {
     const { conda, version, condaVersion = version.slice(1) }: Tool = TABLE[name];
     if (conda === undefined) continue;
     const startedMs = performance.now();
     const prefix = join(directory, name);
-    const options = ["--yes", "--quiet", "--override-channels", "--channel=conda-forge", `--prefix=${prefix}`];
-    const args = ["create", ...options, `${conda}=${condaVersion}`];
-    spawnSync("micromamba", args, { env, stdio: "ignore", timeout: FETCH_TIMEOUT_MS });
+    createEnvironment(prefix, `${conda}=${condaVersion}`, directory);
     const program = join(prefix, "bin", name === "helm3" ? "helm" : name);
     if (!existsSync(program)) continue;
     mkdirSync(dirname(pathOf(name)), { recursive: true });
@@ -228,6 +239,21 @@ function installNodeRed(): boolean {
   return true;
 }
 
+/** A server needs its whole environment, which contains its own path and therefore cannot be moved into place. */
+function installServer(conda: string): boolean {
+  const startedMs = performance.now();
+  const downloads = join(TOOLS, `.conda-${process.pid}`);
+  const isInstalled = createEnvironment(environmentOf(conda), conda, downloads);
+  rmSync(downloads, { recursive: true, force: true });
+  if (isInstalled) {
+    console.log(`${conda} from conda-forge: ${secondsSince(startedMs)} s`);
+  } else {
+    rmSync(environmentOf(conda), { recursive: true, force: true });
+    console.error(`${conda} could not be installed. Check that micromamba is installed and can reach conda-forge`);
+  }
+  return isInstalled;
+}
+
 function run(wanted: readonly string[]): void {
   const unknown = wanted.filter((name) => !ALL.includes(name));
   if (unknown.length > 0) {
@@ -242,6 +268,9 @@ function run(wanted: readonly string[]): void {
   installFromConda(NAMES.filter(isAbsent));
   for (const name of NAMES) if (isAbsent(name) && !install(name)) process.exitCode = 1;
   if (wanted.includes("node-red") && !existsSync(NODE_RED) && !installNodeRed()) process.exitCode = 1;
+  for (const [name, conda] of Object.entries(SERVER_PACKAGES)) {
+    if (wanted.includes(name) && !existsSync(environmentOf(conda)) && !installServer(conda)) process.exitCode = 1;
+  }
   if (wanted.length > 0 && !wanted.includes("schemas")) return;
   try {
     prepareSchemas();

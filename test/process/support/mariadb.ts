@@ -13,13 +13,20 @@ const run = promisify(execFile);
 /** Debian installs the server in a directory that only root has on PATH. */
 const ENV = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin`, LC_ALL: "C" };
 /** Small files and no syncs make the server start quickly. */
-const SETTINGS = [
-  "--skip-name-resolve",
-  "--innodb-log-file-size=8M",
-  "--innodb-buffer-pool-size=32M",
-  "--innodb-flush-log-at-trx-commit=0",
-  "--debug-no-sync",
-];
+const SETTINGS = ["--skip-name-resolve", "--innodb-buffer-pool-size=32M", "--innodb-flush-log-at-trx-commit=0"];
+
+/** What differs between MariaDB and MySQL. */
+interface Flavor {
+  readonly install: readonly [program: string, ...options: string[]];
+  readonly server: string;
+  readonly settings: readonly string[];
+}
+
+let flavor: Flavor = {
+  install: ["mariadb-install-db", "--auth-root-authentication-method=normal", "--skip-test-db"],
+  server: "mariadbd",
+  settings: ["--innodb-log-file-size=8M", "--debug-no-sync"],
+};
 /** A slow machine could reach the defaults of these limits. */
 const TIMEOUTS = ["connect_timeout", "net_read_timeout", "innodb_lock_wait_timeout"].map(
   (name) => `${name}=${HANG_TIMEOUT_MS / 1_000}`,
@@ -48,21 +55,35 @@ export class MariaDb {
     this.port = port;
   }
 
+  /** Starts MySQL instead for the rest of the process, so the calling test file must not share its process. */
+  static useMySqlIn(directory: string): void {
+    const server = join(directory, "mysqld");
+    const settings = ["--innodb-redo-log-capacity=8M", "--skip-log-bin", "--loose-mysqlx=OFF"];
+    flavor = { install: [server, "--initialize-insecure"], server, settings };
+  }
+
   /** @param settings such as `innodb_lock_wait_timeout=5` */
   static async start(...settings: readonly string[]): Promise<MariaDb> {
     const directory = await createTemporaryDirectory();
     const { path } = directory;
     const options = { env: ENV, cwd: path };
     // Servers that share a temporary directory delete each other's temporary tables when they start.
-    const common = ["--no-defaults", `--datadir=${path}/data`, `--tmpdir=${path}`, ...SETTINGS];
-    await run("mariadb-install-db", [...common, "--auth-root-authentication-method=normal", "--skip-test-db"], options);
+    const common = ["--no-defaults", `--datadir=${path}/data`, `--tmpdir=${path}`, ...SETTINGS, ...flavor.settings];
+    const [installer, ...installation] = flavor.install;
+    await run(installer, [...common, ...installation], options);
     const port = await freePort();
     const own = [`user=${userInfo().username}`, "bind-address=127.0.0.1", `port=${port}`, `socket=${path}/socket`];
     const all = [...own, `log-error=${path}/server.err`, "character-set-server=utf8mb4", ...TIMEOUTS, ...settings];
-    const server = spawn("mariadbd", [...common, ...all.map((each) => `--${each}`)], { ...options, stdio: "ignore" });
+    const server = spawn(flavor.server, [...common, ...all.map((each) => `--${each}`)], {
+      ...options,
+      stdio: "ignore",
+    });
     const mariaDb = new MariaDb(directory, server, port);
     process.once("exit", mariaDb.#kill);
-    const create = `CREATE DATABASE IF NOT EXISTS ${mariaDb.database}; SELECT 1`;
+    const account = `${mariaDb.user}@'${mariaDb.host}'`;
+    const create =
+      `CREATE USER IF NOT EXISTS ${account}; GRANT ALL ON *.* TO ${account}; ` +
+      `CREATE DATABASE IF NOT EXISTS ${mariaDb.database}; SELECT 1`;
     const endMs = performance.now() + HANG_TIMEOUT_MS;
     for (; performance.now() < endMs && server.exitCode === null; await delay(50)) {
       if (await mariaDb.#execute(create).catch(() => null)) return mariaDb;

@@ -40,7 +40,7 @@ function isListening(port: number): Promise<boolean> {
  * A client's next transaction usually gets the same server connection, but not always. The connection is therefore
  * reset after each transaction, so that code that relies on session state fails every time.
  */
-export async function startPgBouncer(postgres: Postgres, { resets = true } = {}): Promise<PgBouncer> {
+export async function startPgBouncer(postgres: Postgres, { resets = true, size = 20 } = {}): Promise<PgBouncer> {
   const directory = await createTemporaryDirectory();
   const port = await freePort();
   const configuration = [
@@ -52,6 +52,7 @@ export async function startPgBouncer(postgres: Postgres, { resets = true } = {})
     "unix_socket_dir =",
     "auth_type = any",
     "pool_mode = transaction",
+    `default_pool_size = ${size}`,
     `server_reset_query_always = ${resets ? 1 : 0}`,
     // The JDBC driver sends this parameter.
     "ignore_startup_parameters = extra_float_digits",
