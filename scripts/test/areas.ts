@@ -23,7 +23,7 @@ const AREAS: readonly (readonly [paths: string, ...tests: string[]])[] = [
   ["{{sql,test/clients/fence}/**,clients/**/*[fF]ence*}", "{bank,clients/fence-timing}/*", "process/fencing-recipes"],
   ["{sql/**,clients/**/*[fF]ence*}", "clients/fence-servers", "process/fence-{handovers,upgrade}"],
   ["{{charts,manifests,clients/helm}/**,Dockerfile,.dockerignore}", "chart/*", "process/chart", "cluster", "nodes"],
-  ["{examples,docs/getting-started}/**", "process/{examples,routes/*,quick-start,schedulers,compose}"],
+  ["{examples,docs/getting-started,docs/guides}/**", "process/{examples,routes/*,quick-start,schedulers,compose}"],
   ["examples/**", "process/{once-per-schedule,orders,shared-queue,redis-example}"],
   ["{demo,playground}/**", "process/{demo*,pages/*}", "unit/playground/*"],
   ["test/maelstrom/**", "process/maelstrom"],

@@ -63,7 +63,7 @@ describe("the lease that is recommended for a singleton", () => {
     runHelm(["install", "app", "charts/tenure", "--dry-run=client", ...options]).stdout;
 
   it("is in every command of the singletons' pages", () => {
-    const pages = /high-availability|sidecar-injection|examples\/kubernetes/u;
+    const pages = /high-availability|admission-policy|examples\/kubernetes/u;
     const installations = commands.filter(({ page, chart }) => pages.test(page) && chart === "tenure");
     expect(installations.length).toBeGreaterThanOrEqual(4);
     for (const { command, options } of installations) {
@@ -83,7 +83,7 @@ describe("the lease that is recommended for a singleton", () => {
   });
 });
 
-describe("the Prometheus of the quick start", () => {
+describe("the Prometheus of the poller's example", () => {
   needs("kubeconform", "schemas");
 
   it("matches the Kubernetes schemas", () => {

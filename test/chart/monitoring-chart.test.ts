@@ -196,7 +196,8 @@ describe("monitoring in the chart", () => {
   });
 
   it("accepts the values in the monitoring guide", () => {
-    const guide = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
+    const pages = ["operations/monitoring.md", "reference/prometheus.md"];
+    const guide = pages.map((page) => readFileSync(join(ROOT, "docs", page), "utf8")).join("");
     const shown = [...guide.matchAll(/(?<=^```yaml\n)monitoring:[^]*?(?=^```)/gmu)].map(
       ([block]) => parse(block) as object,
     );

@@ -28,7 +28,7 @@ import { watchOptions } from "../support/watch-options.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";
 
 const skipReason = missingPromtool();
-const GUIDE = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
+const GUIDE = readFileSync(join(ROOT, "docs", "reference", "prometheus.md"), "utf8");
 
 /** @param files further files for the document's directory */
 function checkRules(document: unknown, command = "check", files: Readonly<Record<string, string>> = {}): ToolRun {
@@ -231,7 +231,7 @@ describe("promtool check metrics", () => {
 });
 
 describe("promtool check config", () => {
-  it("accepts the scrape configuration in the monitoring guide", (context) => {
+  it("accepts the scrape configuration in the reference", (context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
     const [shown = ""] = /(?<=^```yaml\n)scrape_configs:[^]*?(?=^```)/mu.exec(GUIDE) ?? [];
     // Debian's build lacks Kubernetes service discovery. The rest of the configuration is checked unchanged.

@@ -1,12 +1,12 @@
 /**
- * Runs the local commands of docs/getting-started/quick-start.md verbatim, in their own namespaces because they use
- * fixed ports. A private PostgreSQL server takes the place of the container, as the page allows.
+ * Runs the local commands of the first pages verbatim, in their own namespaces because they use fixed ports. A private
+ * PostgreSQL server takes the place of the container, as the poller's page allows.
  */
 import { execFile, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -15,40 +15,72 @@ import { expectNoViolation } from "../support/violation.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
-const PAGE = readFileSync(join(ROOT, "docs", "getting-started", "quick-start.md"), "utf8");
-const [LOCAL = ""] = PAGE.split("## On a cluster");
-const [START = "", , ...STEPS] = [...LOCAL.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, commands = ""]) => commands);
-
 const MACHINE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const TERMINALS = `
-  ip link set lo up || exit
-  sh -c "$START" >"$TMPDIR/output" &
-  until grep -qs Ready "$TMPDIR/output"; do sleep 0.1; done
-  docker() { :; }
-  ${STEPS.join("")}
-`;
-/** A row of the view `leaders`. */
-const ROW = /^ (?<token>\d+) \|/gmu;
 
-it("the quick start fails over, and rejects the late write", async (context) => {
+/** The page's shell blocks before the heading. */
+function commandsOf(page: string, heading: string): readonly string[] {
+  const [text = ""] = readFileSync(join(ROOT, page), "utf8").split(heading);
+  return [...text.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, commands = ""]) => commands);
+}
+
+const [START = "", ...QUICK_START] = commandsOf("docs/getting-started/quick-start.md", "## On a cluster");
+
+/** Starts the quick start's sidecars in one terminal, and runs the commands in another. */
+async function besideSidecars(context: TestContext, commands: string, env: Record<string, string> = {}) {
   const missing = missingProgram(["ip", "curl", "jq"]);
   context.skip(missing !== null, `needs ${missing}`);
-  context.skip(missingPostgres() !== null, missingPostgres() ?? "");
   context.skip(spawnSync("unshare", [...MACHINE, "true"]).status !== 0, "needs root to create namespaces");
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
+  const terminals = `
+    ip link set lo up || exit
+    sh -c "$START" >"$TMPDIR/output" &
+    until grep -qs Ready "$TMPDIR/output"; do sleep 0.1; done
+    ${commands}
+  `;
+  return promisify(execFile)("unshare", [...MACHINE, "bash", "-c", terminals], {
+    cwd: ROOT,
+    env: { PATH: process.env["PATH"], TMPDIR: directory.path, START, ...env },
+    timeout: WAIT_TIMEOUT_MS,
+    killSignal: "SIGKILL",
+  });
+}
+
+it("the quick start fails over to a worker with a higher token", async (context) => {
+  const { stdout } = await besideSidecars(context, QUICK_START.join(""));
+  expect(stdout).toMatch(/^(?:first works with token \d+\n)+(?:second works with token \d+\n)+$/u);
+  const tokens = [...new Set(stdout.match(/\d+/gu))].map(Number);
+  expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));
+});
+
+it("the guide's first consumer finishes its message before the second begins", async (context) => {
+  context.skip(missingProgram(["redis-server", "go"]) !== null, "needs redis-server and go");
+  const commands = `
+    redis-server --bind 127.0.0.1 --save '' >/dev/null &
+    until redis-cli ping >/dev/null 2>&1; do sleep 0.1; done
+    export PATH="$PWD/dist:$PATH"
+    ${commandsOf("docs/guides/leader-election.md", "### In Kubernetes").join("")}
+    until [ "$(redis-cli llen inbox)" = 0 ]; do sleep 0.1; done
+  `;
+  const { stdout } = await besideSidecars(context, commands);
+  expect(stdout).toMatch(/^3\n(?:handling a message .*\nhandled the message\n){3}$/u);
+  expect(new Set(stdout.match(/token \d+/gu)).size).toBe(2);
+});
+
+/** A row of the view `leaders`. */
+const ROW = /^ (?<token>\d+) \|/gmu;
+
+it("the fenced poller fails over, and its late write is rejected", async (context) => {
+  context.skip(missingPostgres() !== null, missingPostgres() ?? "");
   const postgres = await Postgres.start();
   onTestFinished(() => postgres.stop());
   // A Unix socket is reachable from any network namespace.
   const socket = await postgres.query("SHOW unix_socket_directories");
   const database = { PGHOST: socket, PGPORT: String(postgres.port), PGUSER: "postgres" };
 
-  const { stdout, stderr } = await promisify(execFile)("unshare", [...MACHINE, "bash", "-c", TERMINALS], {
-    cwd: ROOT,
-    env: { PATH: process.env["PATH"], TMPDIR: directory.path, START, ...database },
-    timeout: WAIT_TIMEOUT_MS,
-    killSignal: "SIGKILL",
-  });
+  const [start, , ...steps] = commandsOf("examples/poller/README.md", "## On a cluster");
+  expect(start).toBe(START);
+  const { stdout, stderr } = await besideSidecars(context, `docker() { :; }\n${steps.join("")}`, database);
 
   const rows = (await postgres.query("SELECT token, extract(epoch FROM at) * 1000 FROM work")).split("\n");
   const writes = rows.map((row) => {

@@ -17,7 +17,7 @@ import {
 } from "./slow-episodes.ts";
 import { World } from "./world.ts";
 
-const PAGE = new URL("../../docs/concepts/failure-modes.md", import.meta.url);
+const PAGE = new URL("../../docs/reference/failures.md", import.meta.url);
 const conditions = Object.keys(CONDITIONS) as Condition[];
 
 function healthyGroup(pods: number): World {

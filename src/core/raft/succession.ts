@@ -1,6 +1,6 @@
 /**
- * The ranking of voters and learners as the next leader (docs/guides/leader-election.md). Irrelevant to safety: any
- * voter with the whole log may take over.
+ * The ranking of voters and learners as the next leader (docs/reference/choosing-the-leader.md). Irrelevant to safety:
+ * any voter with the whole log may take over.
  */
 import { FAILURE_MEMORY_MS, LEARNER_CONNECT_INTERVAL_MS } from "../../base/limits.ts";
 import type { Now } from "../../base/types.ts";

@@ -10,11 +10,18 @@ export function withLocalCharts(text: string): string {
     .replaceAll(/(?<= -f )https:\S+\/raw\/v[^/]+\//gu, "");
 }
 
-/** Returns the code block after the comment `<!-- run: NAME -->`. */
-export function recipe(name: string, page = "docs/install/sidecar-injection.md"): string {
-  const text = readFileSync(join(ROOT, page), "utf8");
+const INJECTION = [
+  "docs/install/sidecar-injection.md",
+  "docs/reference/inject.md",
+  "docs/reference/admission-policy.md",
+];
+
+/** Returns the code block after the comment `<!-- run: NAME -->`, by default from the pages on injection. */
+export function recipe(name: string, page?: string): string {
+  const pages = page === undefined ? INJECTION : [page];
+  const text = pages.map((each) => readFileSync(join(ROOT, each), "utf8")).join("");
   const block = new RegExp(`<!-- run: ${name} -->\n *\`\`\`\\w+\n([^]*?) *\`\`\``, "u").exec(text)?.[1];
-  if (block === undefined) throw new Error(`${page} has no block named ${name}`);
+  if (block === undefined) throw new Error(`there is no block named ${name} in ${pages.join(", ")}`);
   return withLocalCharts(block);
 }
 
