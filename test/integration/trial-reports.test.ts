@@ -98,4 +98,29 @@ describe("a trial", () => {
     await cluster.run(3 * TRIAL_MS);
     expect(verdictsOf(cluster).at(-1)).toBe("proven");
   });
+
+  it.each([
+    ["waits beside it", true],
+    ["gave up waiting before it started", false],
+  ])("judges a library by its requests if a tenure-run %s", async (_, keepsWaiting) => {
+    const cluster = await RolloutCluster.of(1, { revision: "v2", behavior: "neverRequests", kind: "library" });
+    const pod = cluster.leader;
+    const { programs } = featuresOf(cluster.world.node(pod.slot));
+    const connect = (): (() => void) => present(pod.api, "the sidecar must run").trackConnection("task");
+    if (!keepsWaiting) {
+      const close = connect();
+      programs.reportWorkload("app");
+      close();
+    }
+    pod.behavior = "works";
+    await cluster.until("the library leads", () => pod.starts > 0);
+    if (keepsWaiting) {
+      // After a restart of the sidecar, a report can precede the first request of tenure-run.
+      programs.reportWorkload("app");
+      connect();
+      programs.reportWorkload("app");
+    }
+    await cluster.run(3 * TRIAL_MS);
+    expect(verdictsOf(cluster)).toEqual(["proven"]);
+  });
 });

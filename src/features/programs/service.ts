@@ -109,8 +109,7 @@ export class NodePrograms implements Hooks, ProgramReports {
 
   #noteReport(): void {
     const { pod, options } = this.#node;
-    const nowMs = options.clock.monotonic();
-    this.runs.supervisor.onOtherReport((client) => pod.activity.sessions.idleMs(client, nowMs), nowMs);
+    this.runs.supervisor.onOtherReport(pod.activity.sessions.connectedClients, options.clock.monotonic());
   }
 
   /** Also forgets the pods that are no longer members. */

@@ -23,16 +23,13 @@ export interface ReportedHealth {
 export class Supervisor {
   /** The arrival of the latest report of any kind. */
   reportedAtMs = -Infinity;
-  /** The client that reports. Its ID is null if it has reported only while it waited for the lock. */
-  #sender: { readonly client: string | null } | null = null;
+  /** The ID of the client that reports, or null if it is unknown. */
+  #sender: string | null = null;
   #latest: (ReportedHealth & { readonly token: FencingToken; readonly atMs: number }) | null = null;
 
   /** Before 0.11.0, `tenure-run` has an ordinary client ID, and only its reports tell it from a library. */
   is(client: string | null): boolean {
-    if (client === null) return false;
-    return (
-      client.endsWith(SUPERVISOR_ID_SUFFIX) || (this.#sender !== null && (this.#sender.client ?? client) === client)
-    );
+    return client !== null && (client.endsWith(SUPERVISOR_ID_SUFFIX) || client === this.#sender);
   }
 
   healthUnder(token: FencingToken): ReportedHealth | null {
@@ -42,8 +39,7 @@ export class Supervisor {
   /** @param owner the client that holds the report's token, or null if that tenure has ended */
   onProgramReport({ token, state, startTimeoutMs }: OwnProgramReport, owner: string | null, nowMs: number): void {
     this.reportedAtMs = nowMs;
-    // The next client may be the service that follows a task in an init container.
-    if (owner !== null) this.#sender = { client: owner };
+    if (owner !== null) this.#sender = owner;
     const latest = this.#latest;
     if (latest !== null && token < latest.token) return;
     const isRepeated = latest?.token === token && latest.readyMs !== null;
@@ -58,13 +54,14 @@ export class Supervisor {
   }
 
   /**
-   * Records a report that a standby sends too, and that therefore does not identify its client.
+   * Records a report that a standby sends too. It has no token, so it identifies a client only if the pod has no other.
+   * A library that is taken for `tenure-run` could never pass its trial.
    *
-   * @param idleMsOf returns the time since a client's last request for the lock
+   * @param clients the connected clients of the default lock
    */
-  onOtherReport(idleMsOf: (client: string) => number, nowMs: number): void {
+  onOtherReport(clients: readonly string[], nowMs: number): void {
     this.reportedAtMs = nowMs;
-    const client = this.#sender?.client ?? null;
-    if (client === null || idleMsOf(client) > REPORT_INTERVAL_MS) this.#sender = { client: null };
+    const [first] = clients;
+    if (first !== undefined) this.#sender = clients.length === 1 ? first : null;
   }
 }
