@@ -6,6 +6,7 @@ import { START_TIMEOUT_MS, TRIAL_MS } from "../simulation/rollouts/application.t
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { CurrentHosts } from "../simulation/rollouts/hosts.ts";
 import type { RolloutPod, Template } from "../simulation/rollouts/pod.ts";
+import { DEFAULT_TIMING } from "../simulation/scenario.ts";
 import { withLease } from "./support/lock-clients.ts";
 import { featuresOf } from "../simulation/features.ts";
 
@@ -311,9 +312,11 @@ describe("a trial", () => {
   };
   const stallApplication = (durationMs: number) => (_: RolloutCluster, pod: RolloutPod) =>
     pod.freezeApplication(durationMs);
+  // A stretched lease would outlast most of the stalls, which would then interrupt too few trials.
+  const unstretched = { timing: { ...DEFAULT_TIMING, maxLeaseStretch: 1 } };
 
   it.each([
-    ["its whole pod", { kind: "tenure-run" }, stallSidecar],
+    ["its whole pod", { kind: "tenure-run", options: unstretched }, stallSidecar],
     ["tenure-run", { kind: "tenure-run" }, stallApplication(6_000)],
     ["a library", { kind: "library" }, stallApplication(6_000)],
   ] as const)("does not fail if a saturated node keeps stalling %s", async (_, changes, stall) => {
