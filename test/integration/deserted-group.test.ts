@@ -1,14 +1,15 @@
 /** Witnesses release a group in which no responsive member can hold a lock (G10). */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/node-world.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { DEFAULT_LOCK } from "../simulation/upgrade/holds.ts";
-import { NAMED_LOCKS } from "../simulation/upgrade/pod.ts";
-import { CURRENT, RELEASES } from "../simulation/upgrade/releases.ts";
+import { NAMED_LOCKS, type Pod } from "../simulation/upgrade/pod.ts";
+import { CURRENT, type Release, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
+import type { UpgradeWorld } from "../simulation/upgrade/world.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { evict, startWorkers, withDefaults } from "./support/kubelet.ts";
 import { lockClient } from "./support/lock-clients.ts";
@@ -197,28 +198,92 @@ describe("a witness that releases the group", () => {
   });
 });
 
+interface MixedGroup {
+  readonly world: UpgradeWorld;
+  readonly app: Pod;
+  readonly witnesses: readonly Pod[];
+}
+
+/** One application pod and its witnesses in the upgrade simulation, which checks every deadline and token. */
+function mixedGroup(release: Release, witnessReleases: readonly Release[]): MixedGroup {
+  const replicas = 1 + witnessReleases.length;
+  const world = createWorld(1, release, { replicas, rates: "exact", groupLeaseMs: 300_000, fastRecovery: true });
+  const app = present(world.pods[0], "there must be a pod");
+  world.directory.faulty = false;
+  world.directory.isTerminating = () => false;
+  world.directory.size = 1;
+  app.start();
+  const witnesses = witnessReleases.map((image, index) => {
+    const pod = present(world.machines[1 + index], "there must be a slot");
+    [pod.hasApplication, pod.options] = [false, { witness: true }];
+    startUnlisted(world, pod, image);
+    return pod;
+  });
+  runUntil(world, 20_000, () => false);
+  return { world, app, witnesses };
+}
+
+function startUnlisted({ directory }: UpgradeWorld, pod: Pod, image: Release): void {
+  pod.image = image;
+  directory.size = pod.position + 1;
+  pod.start();
+  directory.size = 1;
+}
+
+/** Expects that a later group grants the default lock within client-go's lease, and then the named locks. */
+function expectLocksFromNextGroup(world: UpgradeWorld, ceiling: number): void {
+  const isRegained = (lock: string): boolean => (world.holds.latest.get(lock)?.token ?? 0) > ceiling;
+  expect(runUntil(world, CLIENT_GO_LEASE_MS, () => isRegained(DEFAULT_LOCK))).toBe(true);
+  expect(runUntil(world, CLIENT_GO_LEASE_MS, () => NAMED_LOCKS.every(isRegained))).toBe(true);
+}
+
+const ceilingOf = ({ lease }: UpgradeWorld): number => Number(lease.annotations["tenure/token-ceiling"]);
+
 describe.each(RELEASES.filter(({ revision }) => revision >= 7))("a pod of version $version", (release) => {
   it("takes all locks back from the witnesses that it is partitioned from", () =>
     outsideMicrotasks(() => {
-      const world = createWorld(1, release, { replicas: 3, rates: "exact", groupLeaseMs: 300_000, fastRecovery: true });
-      const app = present(world.pods[0], "there must be a pod");
-      const witnesses = world.pods.slice(1);
-      world.directory.faulty = false;
-      app.start();
-      for (const pod of witnesses) {
-        [pod.image, pod.hasApplication, pod.options] = [CURRENT, false, { witness: true }];
-        pod.start();
-      }
-      world.directory.size = 1;
-      world.directory.isTerminating = () => false;
-      runUntil(world, 20_000, () => false);
+      const { world, app, witnesses } = mixedGroup(release, [CURRENT, CURRENT]);
       for (const { position } of witnesses) {
         world.network.cut(app.position, position);
         world.network.cut(position, app.position);
       }
-      const ceiling = Number(world.lease.annotations["tenure/token-ceiling"]);
-      const isRegained = (lock: string): boolean => (world.holds.latest.get(lock)?.token ?? 0) > ceiling;
-      expect(runUntil(world, CLIENT_GO_LEASE_MS, () => isRegained(DEFAULT_LOCK))).toBe(true);
-      expect(runUntil(world, CLIENT_GO_LEASE_MS, () => NAMED_LOCKS.every(isRegained))).toBe(true);
+      expectLocksFromNextGroup(world, ceilingOf(world));
+    }));
+});
+
+describe.each(RELEASES.filter(({ revision }) => revision >= 8))("a witness of version $version", (release) => {
+  const isLeaseReleased = ({ lease }: UpgradeWorld): boolean => lease.annotations["tenure/released"] === "true";
+
+  it("follows the release of a current witness, and joins the next group", () =>
+    outsideMicrotasks(() => {
+      const { world, app, witnesses } = mixedGroup(release, [CURRENT, release]);
+      const [current, older] = witnesses.map((pod) => present(pod.sidecar, "it must run").services.node);
+      const ceiling = ceilingOf(world);
+      app.kill("deleted");
+      expect(runUntil(world, CLIENT_GO_LEASE_MS, () => isLeaseReleased(world))).toBe(true);
+      expect(runUntil(world, 20_000, () => !isLeaseReleased(world))).toBe(false);
+      app.start();
+      expectLocksFromNextGroup(world, ceiling);
+      const groupId = world.lease.annotations["tenure/group"];
+      expect([current?.groupId, older?.groupId]).toEqual([groupId, groupId]);
+    }));
+
+  it("completes the release that it finds on its disk after a rollback", () =>
+    outsideMicrotasks(() => {
+      const { world, app, witnesses } = mixedGroup(release, [CURRENT]);
+      const witness = present(witnesses[0], "there must be a witness");
+      const ceiling = ceilingOf(world);
+      vi.spyOn(world, "onEvent").mockImplementation((_sidecar, { kind }) => {
+        if (kind === "groupDeserted") witness.apiCuts = 1;
+      });
+      app.kill("deleted");
+      runUntil(world, CLIENT_GO_LEASE_MS, () => false);
+      expect([witness.apiCuts, isLeaseReleased(world)]).toEqual([1, false]);
+      witness.kill("kept");
+      witness.apiCuts = 0;
+      startUnlisted(world, witness, release);
+      expect(runUntil(world, 3_000, () => isLeaseReleased(world))).toBe(true);
+      app.start();
+      expectLocksFromNextGroup(world, ceiling);
     }));
 });
