@@ -44,8 +44,9 @@ export class Witness {
   /** Whether this pod leads a deserted group, and could release it now if it were the only voter. */
   isGroupDeserted({ core, lock }: Replica, now: Now): boolean {
     if (this.#isStopped || !core.isWaitOver(now) || lock.outstandingDeadline(now) !== null) return false;
+    const { groupLease, features } = this.#options;
     // Without the API server, no group could follow this one, to which the silent members may still return.
-    return this.#reachesLease(now) && !this.#options.groupLease.isTicketInUse && isDeserted(core.view(now), now);
+    return this.#reachesLease(now) && !groupLease.isTicketInUse && isDeserted(core.view(now), features, now);
   }
 
   /** Whether this pod leads a group that new pods may not find, because neither the Service nor the Lease names it. */
@@ -94,14 +95,16 @@ export class Witness {
 }
 
 /** A silent member keeps the group for as long as its named locks can be valid, so that a pause does not end them. */
-function isDeserted(view: CoreView, { monotonicMs: nowMs }: Now): boolean {
+function isDeserted(view: CoreView, features: readonly Hooks[], { monotonicMs: nowMs }: Now): boolean {
   const { eligible, held, hasBacklog, leaderSeenAt, leaderLeaseMs, peers } = view;
   if (eligible || held !== null || hasBacklog || nowMs < (leaderSeenAt ?? nowMs) + ARRIVAL_TIMEOUT_MS) return false;
   const silentSince = nowMs - namedLockTtlMs(leaderLeaseMs);
-  return peers.filter(mayHoldLock).every(({ lastContactAt }) => (lastContactAt ?? -Infinity) <= silentSince);
+  const lockUsers = peers.filter((peer) => mayHoldLock(peer, features));
+  return lockUsers.every(({ lastContactAt }) => (lastContactAt ?? -Infinity) <= silentSince);
 }
 
-/** The peer protocol shows a witness only as ineligible. A stopping pod is ineligible too, but may be draining. */
-function mayHoldLock({ eligible, locksOnly, drainMs }: PeerView): boolean {
+/** The peer protocol shows a witness only as ineligible. So is a pod that is still draining its named locks. */
+function mayHoldLock({ member, eligible, locksOnly, drainMs }: PeerView, features: readonly Hooks[]): boolean {
+  if (features.some((feature) => feature.isHolder?.(member.id) === true)) return true;
   return eligible || locksOnly || drainMs !== undefined;
 }

@@ -3,7 +3,7 @@
  * src/feature.ts has the other parts of a feature, which concern the adapters.
  */
 import type { TenureError } from "../base/errors.ts";
-import type { FencingToken, Member, Now } from "../base/types.ts";
+import type { FencingToken, Member, MemberId, Now } from "../base/types.ts";
 import type { JobRecord } from "../core/job-records/table.ts";
 import type { Core } from "../core/raft/core.ts";
 import type { Effects, Input } from "../core/raft/effect.ts";
@@ -68,6 +68,8 @@ export interface Hooks {
   leaveGroup?(keepsHolds: boolean): void;
   /** For how long grants may outlast the promises of the group. A release and an older member wait for that (N13). */
   overhangMs?(now: Now): number;
+  /** Whether this Raft leader knows of a lock that the member holds. A witness then keeps the group (G10). */
+  isHolder?(member: MemberId): boolean;
   /** Called before the node releases its data directory. */
   flush?(): Promise<void> | null;
 

@@ -146,6 +146,22 @@ describe("a witness keeps the group", () => {
     await world.until("the group is released", () => isReleased(world));
   });
 
+  it("while an ineligible pod drains a named lock", async () => {
+    const world = new FeatureWorld(4);
+    for (const pod of [APP, OTHER]) await world.add(pod, withDefaults());
+    // The witness joins last, which makes it the successor of the evicted leader.
+    await world.add(WITNESS, { ...withDefaults(), witness: true });
+    startWorkers(world, (pod) => pod === OTHER);
+    await world.run(8_000, 100);
+    world.node(OTHER).pod.setEligible(false, 30_000);
+    world.node(OTHER).replica?.offer({ kind: "setEligible", eligible: false });
+    await world.run(3_000, 100);
+    evict(world, APP);
+    await world.run(15_000, 100);
+    expect([world.leader(), isDeserted(world)]).toEqual([WITNESS, false]);
+    await world.until("the group is released", () => isDeserted(world), 30_000);
+  });
+
   it("until the deadline of an evicted leader has passed", async () => {
     const world = await witnessed(1, withDefaults(15_000));
     const deadlineMs = world.clock.nowMs + new NodeApplication(world.node(APP)).leader().remainingMs;

@@ -43,6 +43,7 @@ export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: J
       if (!keepsHolds) locks.leaveGroup();
     },
     overhangMs: (now) => locks.overhangMs(now),
+    isHolder: (member) => locks.isHolder(member),
     // An application that has only ever used named locks has no reason to send requests while it needs none.
     isInUse: (now) => (locks.hasBeenUsed && !pod.activity.hasSeenRequest) || locks.isInUse(now),
   };

@@ -5,7 +5,7 @@
  * It outlives the pod's groups. While the pod is in none, requests wait, and their reason is the state of the node.
  */
 import { TenureError } from "../../../base/errors.ts";
-import type { FencingToken, Member, MonotonicMs, Now } from "../../../base/types.ts";
+import type { FencingToken, Member, MemberId, MonotonicMs, Now } from "../../../base/types.ts";
 import type { Extension } from "../../../core/lease/issued-deadline.ts";
 import type { LeaseTiming } from "../../../core/lease/timing.ts";
 import { ClientSessions } from "../../../node/client-liveness.ts";
@@ -117,6 +117,10 @@ export class LocalLocks {
   /** See `overhangMs` in src/features/locks/protocol. It remains available after the pod has left the group. */
   overhangMs(now: Now): number {
     return this.#latestDriver?.state.overhangMs(now) ?? 0;
+  }
+
+  isHolder(member: MemberId): boolean {
+    return this.#requests.driver?.state.isHolder(member) ?? false;
   }
 
   onMessage(from: Member, message: LockMessage): void {

@@ -6,7 +6,14 @@
  * effects. It only reads the core's state, so no vote or heartbeat waits for it.
  */
 import { assert, unreachable } from "../../../base/assert.ts";
-import { type LogIndex, type Member, type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
+import {
+  type LogIndex,
+  type Member,
+  type MemberId,
+  type MonotonicMs,
+  monotonicMs,
+  type Now,
+} from "../../../base/types.ts";
 import { type LeaseTiming, namedLockTtlMs } from "../../../core/lease/timing.ts";
 import type { Core } from "../../../core/raft/core.ts";
 import type { LeadershipView, LeadingView } from "../../../core/raft/leadership-view.ts";
@@ -125,6 +132,11 @@ export class LockStateMachine {
     const leader = leading === null ? null : this.#leader;
     const end = leader?.grantsEnd(now) ?? now.monotonicMs + namedLockTtlMs(largestPromiseMs);
     return Math.max(0, end - (now.monotonicMs + this.#timing.ttlMs));
+  }
+
+  /** Whether this node leads, and its table has a lock that the member holds. */
+  isHolder(member: MemberId): boolean {
+    return this.#leader?.isHolder(member) ?? false;
   }
 
   /** The current limit on the locks of the group. */

@@ -202,6 +202,10 @@ export class LockLeader {
     return Math.max(this.#graceEnd(now) ?? this.#priorGrantsExpireAt, ...holders.map((each) => each.leaseExpiresAt));
   }
 
+  isHolder(member: MemberId): boolean {
+    return (this.#currentSessions.get(member)?.holds.size ?? 0) > 0;
+  }
+
   get footprint(): number {
     let entries = this.#table.footprint + this.#permits.footprint + this.#grantable.size + this.#bufferedReports.length;
     for (const { holds, interests, backlog } of this.#sessions.values()) {
