@@ -134,9 +134,11 @@ BEGIN
         own_role text := current_setting('role');
         own_lock_timeout text := current_setting('lock_timeout');
         give_up timestamptz := began + nullif(own_lock_timeout::interval, '0');
+        time_limit interval := least(give_up - began, nullif(current_setting('statement_timeout')::interval, '0'));
         -- Ending a session takes up to three looks at it, which must fit into the caller's timeouts.
-        pause interval := least('0.1 s', (give_up - began) / 4,
-          nullif(current_setting('statement_timeout')::interval, '0') / 4);
+        pause interval := least('0.1 s', time_limit / 4);
+        -- Even an old transaction may be about to commit, so it gets all the time that those timeouts can spare.
+        grace interval := least(patience, time_limit - '1 s');
         wake timestamptz;
         is_last_look boolean;
         former int;
@@ -179,7 +181,8 @@ BEGIN
                     BEGIN
                       PERFORM set_config('role', acting_role, true) WHERE acting_role <> own_role;
                       PERFORM pg_stat_clear_snapshot();
-                      -- The deadline counts from the start of the former transaction, so that a retry keeps it.
+                      -- If the grace is short, the deadline counts from the start of the former transaction, so that
+                      -- a retry keeps it. That of a frozen holder counts from its last activity.
                       -- A statement may finish if it began before the deadline or before this claim.
                       SELECT usesysid, state, wait_event_type, wait_event, deadline,
                         concat_ws(' ', pid, backend_xid, extract(epoch FROM xact_start)) AS transaction_id,
@@ -192,7 +195,9 @@ BEGIN
                           OR query ~* concat($re$(^|;)(\s|--[^\n]*\n|/\*.*\*/)*$re$,
                             $re$(commit|end(?!.*\$)|rollback|abort|prepare\s+transaction)\M$re$)) AS may_be_ending
                       INTO seen
-                      FROM pg_stat_get_activity(former), least(xact_start + patience, began + patience) AS deadline;
+                      FROM pg_stat_get_activity(former), least(
+                        greatest(least(xact_start, began) + patience, began + grace),
+                        CASE WHEN wait_event_type = 'Client' THEN state_change + patience END) AS deadline;
                       -- A signal during a commit would skip the wait for a standby, or reach the next client of a
                       -- pooler. The second look leaves time for the commit that usually follows a long statement.
                       is_permitted := CASE

@@ -437,6 +437,28 @@ describe("a successor", () => {
     expect(await admin(BALANCE)).toBe(0);
   });
 
+  it.for([
+    { lockTimeout: "0", waitMs: 1000 },
+    { lockTimeout: "1600ms", waitMs: 600 },
+  ])(
+    "leaves an old transaction time to commit, with the lock timeout $lockTimeout",
+    async ({ lockTimeout, waitMs }) => {
+      const [holder, successor] = [await connect(), await connect()];
+      await holder("BEGIN", fence(1));
+      await delay(1000);
+      const running = holder(
+        "DO $$BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) " +
+          "LOOP PERFORM pg_sleep(0.01); END LOOP; END$$",
+      );
+      await expect.poll(() => admin("SELECT count(*)::int FROM pg_stat_activity WHERE wait_event = 'PgSleep'")).toBe(1);
+      const startedMs = performance.now();
+      const attempt = `SET LOCAL lock_timeout = '${lockTimeout}'; SELECT tenure_fence('bank', 'a', 2, '1 s')`;
+      await expect.poll(() => successor(attempt).catch(codeOf)).toBe("2");
+      expect(performance.now() - startedMs).toBeGreaterThanOrEqual(waitMs);
+      await running;
+    },
+  );
+
   it("rejects a former holder that takes no shared lock while the claim is in progress", async () => {
     const [gate, holder, late] = [await connect(), await connect(), await connect()];
     await gate("SELECT pg_advisory_lock(1)");

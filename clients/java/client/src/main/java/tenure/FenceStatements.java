@@ -55,8 +55,9 @@ DECLARE
   own_role text := current_setting('role');
   own_lock_timeout text := current_setting('lock_timeout');
   give_up timestamptz := began + nullif(own_lock_timeout::interval, '0');
-  pause interval := least('0.1 s', (give_up - began) / 4,
-    nullif(current_setting('statement_timeout')::interval, '0') / 4);
+  time_limit interval := least(give_up - began, nullif(current_setting('statement_timeout')::interval, '0'));
+  pause interval := least('0.1 s', time_limit / 4);
+  grace interval := least(patience, time_limit - '1 s');
   wake timestamptz;
   is_last_look boolean;
   former int;
@@ -105,7 +106,9 @@ BEGIN
                     OR query ~* concat($re$(^|;)(\\s|--[^\\n]*\\n|/\\*.*\\*/)*$re$,
                       $re$(commit|end(?!.*\\$)|rollback|abort|prepare\\s+transaction)\\M$re$)) AS may_be_ending
                 INTO seen
-                FROM pg_stat_get_activity(former), least(xact_start + patience, began + patience) AS deadline;
+                FROM pg_stat_get_activity(former), least(
+                  greatest(least(xact_start, began) + patience, began + grace),
+                  CASE WHEN wait_event_type = 'Client' THEN state_change + patience END) AS deadline;
                 is_permitted := CASE
                   WHEN seen.is_overdue AND seen.transaction_id = ANY (overdue_before)
                     AND seen.may_be_ending IS NOT TRUE THEN pg_terminate_backend(former) IS NOT NULL
