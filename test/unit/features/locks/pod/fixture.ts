@@ -3,6 +3,7 @@ import { fencingToken, holderMs, logIndex, type MonotonicMs, monotonicMs } from 
 import { type JobRecord, JobTable } from "../../../../../src/core/job-records/table.ts";
 import type { LockInterest } from "../../../../../src/features/locks/protocol/interest.ts";
 import type { JobOperations, JobOutcome } from "../../../../../src/features/jobs/operations.ts";
+import { StuckJobs } from "../../../../../src/features/jobs/stuck-jobs.ts";
 import { LocalLocks } from "../../../../../src/features/locks/pod/local-locks.ts";
 import type { JobOperation } from "../../../../../src/core/job-records/operation.ts";
 import type { Clock } from "../../../../../src/ports/clock.ts";
@@ -63,6 +64,7 @@ export class LocksFixture {
     const submit: JobOperations["submit"] = (operation, done) =>
       void this.submitted.push({ operation: operation(), done });
     const jobs = {
+      stuck: new StuckJobs(),
       driver: { latest: recordOf, committed: recordOf, isMixed: false },
       submit,
       amend: (name: string, run: number, keepUntil: number) => submit(() => ({ kind: "amend", name, run, keepUntil })),
