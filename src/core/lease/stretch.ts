@@ -61,9 +61,9 @@ export class LeaseStretch {
   readonly #holdMs: number;
   readonly #memoryMs: number;
   readonly #stalls: StallHistory;
+  /** When each factor begins to shrink. A short stall keeps its own factor after that of a longer one has ended. */
+  readonly #shrinksAt = new Map<number, number>();
   #maxFactor: number;
-  #peak = 1;
-  #shrinksAt = -Infinity;
 
   constructor(timing: LeaseTiming, stalls = new StallHistory()) {
     this.#stalls = stalls;
@@ -106,12 +106,15 @@ export class LeaseStretch {
   /** From now on, the lease is not stretched beyond `durationMs`. */
   limit(durationMs: number): void {
     this.#maxFactor = Math.min(this.#maxFactor, Math.max(1, durationMs / this.#leaseDurationMs));
-    this.#peak = Math.min(this.#peak, this.#maxFactor);
   }
 
   factorAt(now: MonotonicMs): number {
-    const shrunk = Math.max(0, now - this.#shrinksAt) / namedLockTtlMs(this.#leaseDurationMs);
-    return Math.max(1, this.#peak - shrunk);
+    let factor = 1;
+    for (const [peak, shrinksAt] of this.#shrinksAt) {
+      const shrunk = Math.max(0, now - shrinksAt) / namedLockTtlMs(this.#leaseDurationMs);
+      factor = Math.max(factor, Math.min(peak, this.#maxFactor) - shrunk);
+    }
+    return factor;
   }
 
   #factorFor(delayMs: number): number {
@@ -130,8 +133,7 @@ export class LeaseStretch {
   }
 
   #raise(factor: number, holdMs: number, now: MonotonicMs): void {
-    if (factor <= 1 || factor < this.factorAt(now)) return;
-    this.#peak = factor;
-    this.#shrinksAt = Math.max(this.#shrinksAt, now + holdMs);
+    if (factor <= 1) return;
+    this.#shrinksAt.set(factor, Math.max(this.#shrinksAt.get(factor) ?? -Infinity, now + holdMs));
   }
 }

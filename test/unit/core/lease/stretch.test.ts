@@ -32,6 +32,14 @@ describe("LeaseStretch", () => {
     expect(factors).toEqual([4, 3, 1, 1]);
   });
 
+  it("keeps the factor of a shorter stall after the stretch of a longer one has ended", () => {
+    const stretch = new LeaseStretch(TIMING);
+    for (const second of [0, 120]) stretch.observeDelay(1_500, monotonicMs(1_000 * second));
+    stretch.observeDelay(900, monotonicMs(1_000_000));
+    const factors = [1_020, 1_100, 1_900, 1_910].map((second) => stretch.factorAt(monotonicMs(1_000 * second)));
+    expect(factors).toEqual([4, 3, 3, 1]);
+  });
+
   it.each([
     { stalls: [0, 59], shrinksAt: 119 },
     { stalls: [0, 120], shrinksAt: 1_020 },
