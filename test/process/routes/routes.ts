@@ -85,6 +85,7 @@ const CONSUMER: Route = {
   file: "consumer.sh",
   needs: ["redis-server"],
   leaseDuration: valuesOf("consumer").lease.duration,
+  failoverMs: 38_000,
   finishesOn: ["SIGTERM", "drain"],
   mayRepeatLast: true,
   async start(pods) {
