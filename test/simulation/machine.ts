@@ -32,6 +32,8 @@ export type PodRole = "worker" | "web" | "job";
 
 export class Machine {
   readonly position: number;
+  /** Determines whether the application accepts stretched deadlines, and whether it extends a drain. */
+  variant: number;
   /** A test may rename the slot between two pods. */
   name: string;
   readonly clock: MachineClock;
@@ -72,6 +74,7 @@ export class Machine {
 
   constructor(position: number, name: string, clock: MachineClock, settings: NodeSettings, env: Environment) {
     this.position = position;
+    this.variant = position;
     this.name = name;
     this.clock = clock;
     this.settings = settings;
@@ -294,7 +297,7 @@ export class Machine {
 
   /** The processes of some pods stand for plain pollers, which send neither `stretch` nor `after`. */
   get #terms(): PollTerms {
-    return { acceptsStretch: this.position % 3 !== 2, isContinuous: false };
+    return { acceptsStretch: this.variant % 3 !== 2, isContinuous: false };
   }
 
   /** Sends a long poll with `after`, unless one is pending. A response is sent from within the sidecar, so it waits. */
@@ -326,7 +329,7 @@ export class Machine {
     const { isLeader, token, deadlineMonotonicNs, reason, remainingMs, leaseMs } = response;
     checks.onResponse(sidecar, process, token);
     // The processes of some pods stand for clients that never extend.
-    if (reason === "draining" && this.position % 4 !== 1) this.#extendAs(sidecar, process, this.#terms.acceptsStretch);
+    if (reason === "draining" && this.variant % 4 !== 1) this.#extendAs(sidecar, process, this.#terms.acceptsStretch);
     if (!isLeader || token === null || deadlineMonotonicNs === null) return;
     const until = holderMs(Math.max(countedUntil, deadlineOnHolderClock(deadlineMonotonicNs, sidecar)));
     checks.onGrant(sidecar, process, token, until);

@@ -45,6 +45,8 @@ export class WitnessedWorkload {
     const world = new FeatureWorld(SLOTS.pods.length + SLOTS.witnesses.length, seed, () => SWARM);
     this.world = world;
     this.wanted = { ...wanted };
+    // The two runs can elect different pods, so all pods must run the same application.
+    for (const machine of world.env.machines) machine.variant = seed;
     this.#api = { requestMs: apiLatencyMs / 2, responseMs: apiLatencyMs / 2, timeoutMs: API_TIMEOUT_MS };
     world.directory.isTerminating = (slot) =>
       SLOTS.pods.includes(slot) && (world.machine(slot).running || this.#lost.has(world.machine(slot)));
@@ -77,7 +79,8 @@ export class WitnessedWorkload {
     this.#forget(machines);
     for (const machine of machines) {
       const { pods } = machine;
-      this.#act(() => machine.terminate(0));
+      // An application that exits early by chance would shorten the shutdown in only one of the two runs.
+      this.#act(() => machine.terminate(0, false));
       this.world.after(graceMs, () => machine.pods === pods && machine.deletePod());
     }
   }
