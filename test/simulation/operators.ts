@@ -13,7 +13,7 @@ export interface FaultScheduler {
 }
 
 /** The default termination grace period of a pod. */
-const GRACE_PERIOD_MS = 30_000;
+export const GRACE_PERIOD_MS = 30_000;
 
 export class Operators {
   readonly #env: Environment;

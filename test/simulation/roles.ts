@@ -6,6 +6,7 @@
 import { MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS, SEAT_RETENTION_MS } from "../../src/base/limits.ts";
 import { majoritySize } from "../../src/core/lease/majority.ts";
 import type { Environment } from "./environment.ts";
+import { GRACE_PERIOD_MS } from "./operators.ts";
 import { checkRecovery, longestLeaseMs, waitUntil } from "./liveness.ts";
 import type { Machine, PodRole } from "./machine.ts";
 import type { Prng } from "./prng.ts";
@@ -68,7 +69,7 @@ export function checkRoles(world: World): void {
   if (job !== undefined && machines.length > 1) {
     act(() => assign(job, "job"));
     checkRecovery(world, env);
-    act(() => machines.filter(({ role }) => role !== "job").forEach((machine) => machine.terminate(0)));
+    act(() => machines.filter(({ role }) => role !== "job").forEach((machine) => deletePod(world, machine)));
     world.runUntil(scheduler.nowMs + FAILOVER_LEASES * longestLeaseMs(world));
     checkRecovery(world, env);
     awaitSeats(world);
@@ -131,4 +132,11 @@ function checkFailover(world: World, act: (action: () => void) => void): void {
   env.counters.workerFailover += 1;
   act(() => leader.start());
   checkRecovery(world, env);
+}
+
+/** A voter that has missed its own removal waits for a leader until the kubelet kills it (G7). */
+function deletePod({ scheduler }: World, machine: Machine): void {
+  const { sidecar } = machine;
+  machine.terminate(0);
+  scheduler.after(GRACE_PERIOD_MS, () => sidecar !== null && machine.sidecar === sidecar && machine.onExit());
 }

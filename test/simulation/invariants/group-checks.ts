@@ -32,10 +32,11 @@ export class GroupChecks {
     return Math.max(0, this.#tokenTimeMs - this.#context.scheduler.nowMs);
   }
 
-  /** The Lease is gone, so the next group has no predecessor. */
+  /** The Lease and all applications are gone, so the next group has no predecessor. */
   onUninstall(): void {
     this.#last = null;
     this.#reliedOnUntilMs = 0;
+    this.#latestDeadlineMs = 0;
   }
 
   /** Counts a recovery once the pod has entered the new group. `previous` is its last view of the old one. */
