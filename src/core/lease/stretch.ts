@@ -112,9 +112,9 @@ export class LeaseStretch {
     let factor = 1;
     for (const [peak, shrinksAt] of this.#shrinksAt) {
       const shrunk = Math.max(0, now - shrinksAt) / namedLockTtlMs(this.#leaseDurationMs);
-      factor = Math.max(factor, Math.min(peak, this.#maxFactor) - shrunk);
+      factor = Math.max(factor, peak - shrunk);
     }
-    return factor;
+    return Math.min(factor, this.#maxFactor);
   }
 
   #factorFor(delayMs: number): number {

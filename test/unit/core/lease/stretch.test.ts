@@ -81,6 +81,15 @@ describe("LeaseStretch", () => {
     expect(stretch.factorAt(monotonicMs(200_000))).toBe(1);
   });
 
+  it("shrinks no faster when it is limited on its way down", () => {
+    const [limited, unlimited] = [new LeaseStretch(TIMING), new LeaseStretch(TIMING)];
+    for (const stretch of [limited, unlimited]) stretch.observeDelay(1_500, monotonicMs(0));
+    limited.limit(5_000);
+    expect(limited.factorAt(monotonicMs(65_000))).toBe(2.5);
+    expect(limited.factorAt(monotonicMs(70_000))).toBe(2);
+    expect(unlimited.factorAt(monotonicMs(70_000))).toBe(2);
+  });
+
   it("never lets a later named lock expire before an earlier one (L9)", () => {
     const steps = fc.array(fc.record({ afterMs: fc.oneof(fc.nat(40_000), fc.nat(1_000_000)), delayMs: fc.nat(2_000) }));
     fc.assert(
