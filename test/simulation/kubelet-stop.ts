@@ -2,6 +2,7 @@
  * Liveness of the shutdown: pods that get SIGTERM and 2 s to run, in any order and whatever they hold, cost their
  * replacements no more than a notice (G9).
  */
+import { maxStretchOf } from "../../src/core/lease/stretch.ts";
 import { storedPodUid } from "../../src/node/replica-manager.ts";
 import { currentLeaseMs } from "./disturbances.ts";
 import type { JobSchedule } from "./job-schedule.ts";
@@ -39,44 +40,64 @@ export function checkKubeletStop(world: World, jobs: JobSchedule | null): void {
   const gapMs = isNative ? prng.pick([0, 100, 1_000, MAX_SURVIVAL_MS, 3 * MAX_SURVIVAL_MS]) : 200;
   const waiting = [...machines];
   let longestMs = leaseMs;
+  let isExempt = false;
   while (waiting.length > 0) {
     for (const machine of waiting.splice(prng.below(waiting.length), 1)) {
       longestMs = Math.max(longestMs, ...machines.map(({ sidecar }) => sidecar?.core?.promise.largestMs ?? 0));
-      scheduler.after(0, () => evict(world, machine, isNative ? 0 : DRAIN_TIMEOUT_MS));
+      const onKill = (): void => void (isExempt ||= awaitsLongerLease(machine, longestMs));
+      scheduler.after(0, () => evict(world, machine, isNative ? 0 : DRAIN_TIMEOUT_MS, onKill));
     }
     world.runUntil(scheduler.nowMs + (prng.happens(0.3) ? gapMs : prng.between(0, gapMs)));
   }
   world.runUntil(scheduler.nowMs + MAX_SURVIVAL_MS);
 
-  const boundMs = Math.max(MAX_WAIT_MS, MAX_WAIT_LEASES * longestMs) / (1 - swarm.driftBound);
-  const record = env.groupLease.object?.record;
-  check(
-    record?.isReleased === true || (record?.durationMs ?? 0) < boundMs,
-    "shutdown",
-    () => `the pods have left the Lease ${JSON.stringify(record)}`,
-  );
   scheduler.after(0, () => {
     for (const machine of machines) {
       machine.present = true;
       machine.start();
     }
   });
-  const untilMs = scheduler.nowMs + boundMs;
-  const isHeld = (): boolean => machines.some(({ sidecar }) => (sidecar?.lastView?.held ?? null) !== null);
-  waitUntil(world, isHeld, { untilMs, stepMs: swarm.unitMs / 10, rule: "shutdown", missing: "a replacement" });
-  env.counters.kubeletStop += 1;
+  if (!isExempt) checkReplacements(world, Math.max(MAX_WAIT_MS, MAX_WAIT_LEASES * longestMs) / (1 - swarm.driftBound));
+  world.runUntil(scheduler.nowMs);
   for (const machine of machines) machine.apiTiming = null;
   network.settings = swarm.healthyLink;
   checkRecovery(world, env);
 }
 
+function checkReplacements(world: World, boundMs: number): void {
+  const { env, machines, scheduler, swarm } = world;
+  const record = env.groupLease.object?.record;
+  check(
+    record?.isReleased === true || (record?.durationMs ?? 0) < boundMs,
+    "shutdown",
+    () => `the pods have left the Lease ${JSON.stringify(record)}`,
+  );
+  const untilMs = scheduler.nowMs + boundMs;
+  const isHeld = (): boolean => machines.some(({ sidecar }) => (sidecar?.lastView?.held ?? null) !== null);
+  waitUntil(world, isHeld, { untilMs, stepMs: swarm.unitMs / 10, rule: "shutdown", missing: "a replacement" });
+  env.counters.kubeletStop += 1;
+}
+
+/**
+ * The documented exception for a rollout that shortens the lease: a successor whose settings do not let it cover its
+ * predecessor's deadline may not demote the other voters before that deadline (L11).
+ */
+function awaitsLongerLease({ sidecar }: Machine, longestMs: number): boolean {
+  const leading = sidecar?.core?.leadershipView().leading ?? null;
+  if (sidecar === null || leading?.tookOver !== true) return false;
+  const { timing } = sidecar.node.options;
+  return maxStretchOf(timing) * timing.leaseDurationMs < longestMs && sidecar.clock.monotonic() < leading.waitUntil;
+}
+
 /** The application may confirm that it has stopped, or act until it is killed. */
-function evict({ env }: World, machine: Machine, drainTimeoutMs: number): void {
+function evict({ env }: World, machine: Machine, drainTimeoutMs: number, onKill: () => void): void {
   const { pods } = machine;
   machine.present = false;
   machine.terminate(drainTimeoutMs, env.prng.happens(0.3));
   env.scheduler.after(MAX_SURVIVAL_MS, () => {
-    if (machine.pods === pods) machine.deletePod();
+    if (machine.pods !== pods) return;
+    onKill();
+    machine.deletePod();
   });
 }
 
