@@ -6,9 +6,10 @@
  * schedules therefore leave out the exceptions in docs/internals/group-lease.md#what-a-witness-can-cost.
  */
 import { present } from "../../src/base/assert.ts";
+import { namedLockTtlMs } from "../../src/core/lease/timing.ts";
 import type { Machine } from "./machine.ts";
 import { Prng } from "./prng.ts";
-import { LONGEST_DEFAULT_GROUP_LEASE_MS } from "./scenario.ts";
+import { DEFAULT_TIMING, LONGEST_DEFAULT_GROUP_LEASE_MS } from "./scenario.ts";
 import type { Counters } from "./swarm.ts";
 import { check } from "./violation.ts";
 import { type Kind, WitnessedWorkload } from "./witnessed-workload.ts";
@@ -23,6 +24,8 @@ const SETTLE_MS = 15_000;
 const LONGEST_WAIT_MS = LONGEST_DEFAULT_GROUP_LEASE_MS + 60_000;
 /** The time that a new pod gets to become ready in a rolling update. */
 const SURGE_MS = 3_000;
+/** What the kubelet allows after an eviction. */
+const SHORT_GRACE_MS = 2_000;
 const RANDOM_FAULTS_MS = 60_000;
 
 export interface Step {
@@ -114,7 +117,7 @@ export function drawWitnessSchedule(seed: number): WitnessSchedule {
     kind: prng.pick(["pods", "pods", "witnesses"]),
     target: prng.pick(["all", "all", "leader", "other"]),
     durationMs: Math.round(prng.pick([prng.between(0, 15_000), prng.logUniform(100, 40_000)])),
-    graceMs: prng.pick([2_000, 30_000]),
+    graceMs: prng.pick([SHORT_GRACE_MS, 30_000]),
     pods: isAutoscaled ? prng.pick([0, 0, 1, 1, 2, 4]) : prng.pick([0, pods]),
   }));
   const witnesses = isAutoscaled || pods > 2 ? 2 : 1;
@@ -125,12 +128,16 @@ interface StepResult {
   readonly leaderlessMs: number;
   /** The duration in the Lease when the step began. */
   readonly groupLeaseMs: number;
+  /** The longest leader lease when the step began, which a stall in an earlier step may have stretched. */
+  readonly leaseMs: number;
 }
 
 /** Returns the results of the installation and of each step. */
 function play(workload: WitnessedWorkload, steps: readonly Step[]): readonly StepResult[] {
   const measure = (act: () => void): StepResult => {
     const groupLeaseMs = workload.world.groupLease.object?.record?.durationMs ?? 0;
+    const promises = workload.live.pods.map(({ sidecar }) => sidecar?.core?.promise.largestMs ?? 0);
+    const leaseMs = Math.max(DEFAULT_TIMING.leaseDurationMs, ...promises);
     workload.leaderlessMs = 0;
     act();
     workload.run(SETTLE_MS);
@@ -138,7 +145,7 @@ function play(workload: WitnessedWorkload, steps: readonly Step[]): readonly Ste
       workload.runWhile(() => workload.isLeaderless, LONGEST_WAIT_MS);
       workload.run(SETTLE_MS);
     }
-    return { leaderlessMs: workload.leaderlessMs, groupLeaseMs };
+    return { leaderlessMs: workload.leaderlessMs, groupLeaseMs, leaseMs };
   };
   const installation = measure(() => workload.fill("witnesses", "pods"));
   return [installation, ...steps.map((step) => measure(() => FAULTS[step.fault](workload, step)))];
@@ -149,12 +156,16 @@ export function compareWitnesses(schedule: WitnessSchedule): { workload: Witness
   const { seed, pods, witnesses, apiLatencyMs, steps } = schedule;
   const without = play(new WitnessedWorkload(seed, { pods, witnesses: 0 }, apiLatencyMs), steps);
   const workload = new WitnessedWorkload(seed, { pods, witnesses }, apiLatencyMs);
-  const added = play(workload, steps).map(({ leaderlessMs, groupLeaseMs }, index) => {
+  const added = play(workload, steps).map(({ leaderlessMs, groupLeaseMs, leaseMs }, index) => {
     const control = present(without[index], "both runs must have every step");
+    const step = steps[index - 1];
     // A group that is lost either way waits for its group lease, whose default is longer with three voters.
     const isLost = control.leaderlessMs >= control.groupLeaseMs;
     const longerLeaseMs = isLost ? Math.max(0, groupLeaseMs - control.groupLeaseMs) : 0;
-    const addedMs = leaderlessMs - control.leaderlessMs - longerLeaseMs;
+    // The runs can differ in whether a stall has stretched the lease, and a notice lasts as long as a named lock.
+    const longerNoticeMs =
+      step?.graceMs === SHORT_GRACE_MS ? namedLockTtlMs(Math.max(0, leaseMs - control.leaseMs)) : 0;
+    const addedMs = leaderlessMs - control.leaderlessMs - longerLeaseMs - longerNoticeMs;
     const times = `${leaderlessMs} ms with witnesses, and ${control.leaderlessMs} ms without`;
     const played = JSON.stringify({ ...schedule, steps: steps.slice(0, index) });
     check(addedMs <= MAX_ADDED_MS, "witness", () => `the last step has no leader for ${times}: ${played}`);

@@ -124,11 +124,14 @@ export class WitnessedWorkload {
     for (let passedMs = 0; passedMs < limitMs && condition(); passedMs += STEP_MS) this.run(STEP_MS);
   }
 
-  /** Lets the random faults of the default simulation overlap, on disks that take time. */
+  /** Lets the random faults of the default simulation overlap, with mixed applications and disks that take time. */
   injectFaults(durationMs: number): void {
     const { world } = this;
     world.syncMs = () => world.env.prng.exponential(20);
-    for (const machine of world.env.machines) machine.apiTiming = null;
+    for (const machine of world.env.machines) {
+      machine.apiTiming = null;
+      machine.variant = machine.position;
+    }
     world.injectFaults(durationMs);
     this.run(durationMs);
   }
