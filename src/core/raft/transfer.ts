@@ -78,6 +78,8 @@ export function handOverWhenDue(
   const mayFindSuccessor = (transferTarget(state, null, now) ?? pendingSuccessor(state, to, now)) !== null;
   // An election would have to wait for the current, possibly stretched, promises.
   if (mayFindSuccessor && now.monotonicMs < startedAt + state.leaderLeaseMs) return;
+  // Its winner would also have to commit this log, after a quorum of the same disks has synced the votes.
+  if (mayFindSuccessor && state.commitIndex < state.log.lastIndex) return;
   // No successor is available. Try to commit the release, then step down and let an election decide.
   if (claim !== null && haveTenuresEnded) appendRelease(state, claim, out);
   openRound(state, leadership, now, out);

@@ -1,10 +1,10 @@
-/** A leader that resigns while only learners could take over waits for one of them to be promoted (ADR 8). */
+/** A leader that resigns waits for its log to commit, and for a promotion if only learners could take over (ADR 8). */
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../../support/cluster.ts";
 import { baseOf, configurationOf, hardStateOf, nowOf, promote } from "../../../support/entries.ts";
 import { appendReply, appendRequest } from "../../../support/messages.ts";
 import { eventsOf, only, sent, CoreFixture } from "../../../support/core-fixture.ts";
-import { D, U } from "../../../support/timing.ts";
+import { D, H, U } from "../../../support/timing.ts";
 
 /** Returns m0 as the holder and sole voter, with an up-to-date learner m1. */
 function holder(): CoreFixture {
@@ -56,6 +56,19 @@ describe("a resigning leader whose only successor is a learner", () => {
     expect(alone.entries.at(-1)).toMatchObject({ kind: "release" });
   });
 
+  it("waits longer under a stretched lease", () => {
+    const node = new CoreFixture({ base: baseOf(configurationOf([0], [1])), timing: { maxLeaseStretch: 4 } }).hold();
+    node.after(H + 0.6 * D).tick();
+    node.persisted();
+    node.ack(1);
+    node.resign();
+    for (let ms = 0; ms < 2 * D; ms += 50) {
+      node.after(50).tick();
+      node.ack(1);
+    }
+    expect(node.view.role).toBe("leader");
+  });
+
   it("hands over to a successor that appears while it is about to step down", () => {
     const node = new CoreFixture({ base: baseOf(configurationOf([0, 1])) }).hold();
     node.receive(1, appendReply(1, { round: 0, eligible: false }));
@@ -79,6 +92,36 @@ describe("a resigning leader whose only successor is a learner", () => {
     const three = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
     three.ack(3);
     expect(three.core.transferTarget("m3", nowOf(three.nowMs))).toBeNull();
+  });
+});
+
+describe("a resigning leader whose log is not committed yet", () => {
+  /** Resigns during a promotion. For two lease durations, the voters then reply without having synced it. */
+  function waiting(): CoreFixture {
+    const node = new CoreFixture({ base: baseOf(configurationOf([0, 1, 2], [3])) }).hold();
+    const matchIndex = node.view.lastIndex;
+    node.change(promote(3));
+    node.resign();
+    node.persisted();
+    for (let ms = 0; ms < 2 * D; ms += 50) {
+      node.after(50).tick();
+      for (const voter of [1, 2, 3]) node.ack(voter, { matchIndex });
+    }
+    return node;
+  }
+
+  it("waits for slow disks and hands over, instead of forcing an election", () => {
+    const node = waiting();
+    expect(node.view).toMatchObject({ role: "leader", held: null });
+    node.ack(1);
+    expect(sent(node.ack(2), "handover")).toHaveLength(1);
+  });
+
+  it("steps down once the voters stop replying", () => {
+    const node = waiting();
+    expect(node.view.role).toBe("leader");
+    node.after(D).tick();
+    expect(node.view.role).toBe("follower");
   });
 });
 
