@@ -65,8 +65,8 @@ describe("a resigning leader whose only successor is a learner", () => {
     for (let ms = 0; ms < 2 * D; ms += 50) {
       node.after(50).tick();
       node.ack(1);
+      expect(node.view).toMatchObject({ role: "leader", revoked: true });
     }
-    expect(node.view.role).toBe("leader");
   });
 
   it("hands over to a successor that appears while it is about to step down", () => {
