@@ -51,7 +51,9 @@ function compile(root: string, mutants: readonly Mutant[]): string {
     for (const name of ["src", "package.json"]) cpSync(join(root, name), join(copy, name), { recursive: true });
     symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
     const files = mutants.flatMap((mutant, index) => writeVariant(copy, mutant, index));
-    const config = { extends: join(root, "tsconfig.json"), files, include: ["src/**/*.d.ts", "src/features/*/api.ts"] };
+    // The features extend the types of the ports.
+    const include = ["src/**/*.d.ts", "src/features/*/api.ts", "src/ports"];
+    const config = { extends: join(root, "tsconfig.json"), files, include };
     writeFileSync(join(copy, "tsconfig.json"), JSON.stringify(config));
     const tsc = join(root, "node_modules", ".bin", "tsc");
     const { status, stdout, stderr, error } = spawnSync(tsc, ["--pretty", "false"], {

@@ -45,6 +45,10 @@ describe("the mutants", () => {
     expect(invalid.filter((mutant) => !errors.has(mutant))).toEqual([]);
   });
 
+  it("can be checked one at a time", () => {
+    expect(compileErrors(ROOT, [inserting("")]).size).toBe(0);
+  });
+
   it("are invalid with a syntax error", () => {
     expect(compileErrors(ROOT, [inserting("if (")]).size).toBe(1);
   });
