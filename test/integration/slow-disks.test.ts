@@ -4,10 +4,11 @@
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
+import { memberId } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
 import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
-import { lockClient } from "./support/lock-clients.ts";
+import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 
 it.each([3, 5])(
   "hands over and responds to /resign immediately when the holder's disk hangs, with %i voters",
@@ -25,6 +26,21 @@ it.each([3, 5])(
     expect({ hasResponded, holders: world.holders().length }).toEqual({ hasResponded: true, holders: 1 });
   },
 );
+
+it.each([2, 3, 5])("replaces a leader of %i voters that resigns while its disk hangs on a new member", async (size) => {
+  const world = await NodeWorld.formed(size, DEFAULTS);
+  await world.run(6_000, 100);
+  const holder = world.leader();
+  const replica = present(world.node(holder).replica, "the holder must be in a group");
+  world.syncMs = (nth) => (nth === holder ? 60_000 : 0);
+  const member = { ...world.self(holder), id: memberId("f".repeat(32)), name: "app-20" };
+  replica.offer({ kind: "change", change: { kind: "addLearner", member, supportsTickets: true } });
+  await world.run(10);
+  void replica.handovers.resign(null, null).catch(() => undefined);
+  // Three leases until the leader falls silent, and one for the failover.
+  await world.run(9_000, 100);
+  expect(world.holders().filter((other) => other !== holder)).toHaveLength(1);
+});
 
 it("hands over within three syncs when all five voters have slow disks", async () => {
   const world = await NodeWorld.formed(5);

@@ -26,6 +26,7 @@ const LONGEST_WAIT_MS = LONGEST_DEFAULT_GROUP_LEASE_MS + 60_000;
 const SURGE_MS = 3_000;
 /** What the kubelet allows after an eviction. */
 const SHORT_GRACE_MS = 2_000;
+const DELETING_FAULTS = new Set<Step["fault"]>(["scale", "recreate", "roll", "recreateWhileWitnessesLackApi"]);
 const RANDOM_FAULTS_MS = 60_000;
 
 export interface Step {
@@ -163,8 +164,8 @@ export function compareWitnesses(schedule: WitnessSchedule): { workload: Witness
     const isLost = control.leaderlessMs >= control.groupLeaseMs;
     const longerLeaseMs = isLost ? Math.max(0, groupLeaseMs - control.groupLeaseMs) : 0;
     // The runs can differ in whether a stall has stretched the lease, and a notice lasts as long as a named lock.
-    const longerNoticeMs =
-      step?.graceMs === SHORT_GRACE_MS ? namedLockTtlMs(Math.max(0, leaseMs - control.leaseMs)) : 0;
+    const isEviction = step?.graceMs === SHORT_GRACE_MS && DELETING_FAULTS.has(step.fault);
+    const longerNoticeMs = isEviction ? namedLockTtlMs(Math.max(0, leaseMs - control.leaseMs)) : 0;
     const addedMs = leaderlessMs - control.leaderlessMs - longerLeaseMs - longerNoticeMs;
     const times = `${leaderlessMs} ms with witnesses, and ${control.leaderlessMs} ms without`;
     const played = JSON.stringify({ ...schedule, steps: steps.slice(0, index) });

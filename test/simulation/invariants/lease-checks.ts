@@ -280,6 +280,8 @@ export class LeaseChecks {
       state.transferSince = { term, atMs: nowMs, isOverdue: false };
       return;
     }
+    // It may also wait for its log to commit. slow-disks.test.ts checks that a hung disk ends that wait.
+    if (view.commitIndex < view.lastIndex) return;
     const { heartbeatIntervalMs } = settings.timing;
     if (!ticked || nowMs - since.atMs < state.longestLeaseMs + 2 * heartbeatIntervalMs + ROUNDING_MS) return;
     // Two consecutive timers may be late: the one that ends the wait for a voter and the one that ends the handover.
