@@ -104,7 +104,7 @@ const RULES: readonly Case[] = [
   sampled(notice("it outlasts every deadline", "holds", "T=40 LONGEST=10 DRAIN=15")),
   notice("without a drain", "holds", "DRAIN=0"),
   notice("a group lease that is shorter than a lock", "holds", "T=4 LONGEST=6"),
-  sampled(witness("a deserted group is released safely", "holds", "D=4")),
+  sampled(witness("a deserted group is released safely", "holds", "D=20")),
   drain("L11, an early handover", "holds", "EARLY_HANDOVER"),
   long(stretch("L11, voters change after an early handover", "holds", "EARLY_HANDOVER")),
   sampled(drain("an extension delays every successor", "holds", "LEASE=6 TIMEOUT=20")),
