@@ -62,9 +62,9 @@ export class WorkerProcess {
     createInterface({ input: this.#child.stdout }).on("line", (line) => this.#read(line));
     children.add(this.#child);
     this.#closed = new Promise((resolve) => {
-      this.#child.once("close", () => {
+      this.#child.once("close", (status, signal) => {
         children.delete(this.#child);
-        if (!this.#isKilled) journal.violations.push(`${name} exited: ${stderr}`);
+        if (!this.#isKilled) journal.violations.push(`${name} exited with ${signal ?? status}: ${stderr}`);
         resolve();
       });
     });
