@@ -117,6 +117,14 @@ describe("documentation", () => {
     expect(findBrokenLinks(tree)).toEqual([]);
   });
 
+  // GitHub treats such a line as HTML, and shows its links and code spans as plain text.
+  it("has no line of prose that begins with a comment", () => {
+    const findings = filesOf(tree, PAGE).flatMap(([page, text]) =>
+      [...withoutCode(text).matchAll(/^ *<!--.*?--> *\S/gmu)].map(({ index }) => at(page, text, index)),
+    );
+    expect(findings).toEqual([]);
+  });
+
   it("passes the same checks once it has an owner", () => {
     const owned = withOwner(tree, { owner: "some-org", name: "tenure" });
     const checks = [findBrokenLinks, findMissingPaths, findPlaceholders, findVersionConditions, findMissingCommands];
