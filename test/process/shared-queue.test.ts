@@ -24,7 +24,6 @@ const IN_ORDER = `SELECT bool_and(item > before) FROM
 it("every item is handled exactly once while consumers join and fail", async (test) => {
   const missing = missingPostgres() ?? missingProgram(["python3"]) ?? (await installPython(DATABASE_PACKAGES));
   // The consumers need PostgreSQL, Python and psycopg. CI installs them, and fails if this test is skipped.
-  // This test needs PostgreSQL and the Python drivers. .ci/run installs them, and fails if it is skipped.
   test.skip(missing !== null, missing ?? "");
   const group = await startGroup({ size: 3, env: { TENURE_APPLICATION_TIMEOUT: "1s" } });
   const postgres = await Postgres.start();

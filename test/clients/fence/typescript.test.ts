@@ -122,8 +122,7 @@ describe.for(TARGETS)("the fence on $title", ({ driver, missing, start }) => {
   });
 
   beforeEach(async (test) => {
-    // CI installs the databases, and fails if a test is skipped.
-    // These tests need the database server. .ci/run installs it, and fails if they are skipped.
+    // These tests need the database server. CI installs it, and fails if they are skipped.
     test.skip(missing !== null, missing ?? "");
     await pool.query("DELETE FROM tenure_fence");
     await pool.query("UPDATE accounts SET balance = 0");
