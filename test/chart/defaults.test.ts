@@ -151,7 +151,7 @@ describe("the sidecar", () => {
     expect(at(spec, "initContainers")).toHaveLength(1);
     expect(at(spec, "initContainers", 0)).toMatchObject({
       name: "tenure",
-      image: "tenure:0.11.0",
+      image: "tenure:0.12.0",
       restartPolicy: "Always",
       startupProbe: {
         httpGet: { path: "/readyz?wait&recovering", port: "ops" },
