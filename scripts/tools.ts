@@ -4,13 +4,13 @@
  * - `npm run tools` installs the common tools.
  * - `npm run tools -- NAME...` installs the named tools.
  * - `npm run tools -- --all` also installs the optional ones: Helm 3, Docker Compose, kube-apiserver, etcd, MinIO,
- *   crane, supercronic, Node-RED, PostgreSQL 18 and MySQL 8.4.
+ *   crane, supercronic, Node-RED, PostgreSQL 18, MySQL 8.4 and Prometheus. Debian's Prometheus cannot discover pods.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
  * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
  * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules. Node-RED, which a
- * cluster test runs, comes from npm. The database servers are available only from conda-forge.
+ * cluster test runs, comes from npm. The databases and Prometheus are available only from conda-forge.
  *
  * Nothing outside .cache is modified, and tools that are already present are not reinstalled.
  */
@@ -29,12 +29,13 @@ export const NODE_RED = join(
   TOOLS,
   `node-red-${createHash("sha256").update(NODE_RED_LOCK).digest("hex").slice(0, 12)}`,
 );
-const SERVER_PACKAGES = { postgresql: "postgresql=18.6", mysql: "mysql-server=8.4.2" };
+const SERVER_PACKAGES = { postgresql: "postgresql=18.6", mysql: "mysql-server=8.4.2", prometheus: "prometheus=2.34.0" };
 const environmentOf = (conda: string): string => join(TOOLS, conda.replace("=", "-"));
-/** The conda environment of each database server. */
+/** The conda environment of each server. */
 export const SERVERS = {
   postgresql: environmentOf(SERVER_PACKAGES.postgresql),
   mysql: environmentOf(SERVER_PACKAGES.mysql),
+  prometheus: environmentOf(SERVER_PACKAGES.prometheus),
 };
 
 interface Tool {
