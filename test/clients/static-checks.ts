@@ -21,7 +21,8 @@ export const goFiles = (): readonly string[] => checkedFiles().filter((file) => 
 
 /** Returns everything that a checker prints, and its exit status unless that is 0. */
 export function findingsOf(program: string, args: readonly string[], directory = ".", input = ""): string {
-  const env = { ...process.env, CGO_ENABLED: "0" };
+  // The benchmark's client-go needs a newer Go than the rest of the project.
+  const env = { ...process.env, CGO_ENABLED: "0", GOTOOLCHAIN: "auto" };
   const { status, stdout, stderr } = spawnSync(program, args, { cwd: join(ROOT, directory), env, input });
   const output = `${String(stdout)}${String(stderr)}`.replaceAll(/^go: downloading .*\n/gmu, "");
   return status === 0 ? output : `${output}exit status ${status}`;
