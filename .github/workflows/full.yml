@@ -9,13 +9,12 @@ permissions:
   contents: read
 
 jobs:
-  # Hosted runners have cgroup v2, so this job skips the tests on Kubernetes, and the cgroup v1 throttling test.
+  # Hosted runners have cgroup v2. If the project's own cluster does not start there, this job skips its tests.
   full:
     uses: ./.github/workflows/run.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
     with: { arguments: full }
 
-  # Runs test/cluster on kind. No workflow runs the suites that need the project's own cluster, which requires cgroup v1:
-  # adoption, differential, faults, inject, node-red, quorum-loss, reboot, singleton, upgrade, witness and workloads.
+  # Runs test/cluster on kind, except for the suites that need the project's own cluster.
   cluster:
     name: cluster, Kubernetes ${{ matrix.kubernetes }}
     runs-on: ubuntu-24.04

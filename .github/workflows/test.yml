@@ -1,6 +1,6 @@
 # Runs the gate on every change. For a pull request, it also runs the slower tests of the changed paths. Those measure
-# real time, so only the gate should be a required check. Hosted runners skip the cluster tests; to test a change to the
-# chart on kind, start the workflow `full` on its branch.
+# real time, so only the gate should be a required check. If the test cluster does not start on a hosted runner, its
+# tests are skipped; to test a change to the chart on kind, start the workflow `full` on its branch.
 name: test
 on:
   push:

@@ -220,7 +220,8 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       await storage.close();
     });
 
-    it("refuses a second storage on the same disk until the first is closed or crashes", async () => {
+    it("refuses a second storage on the same disk until the first is closed or crashes", async (context) => {
+      context.skip(process.platform !== "linux", "needs Linux");
       const storage = await member();
       await expect(fixture.open(observer)).rejects.toMatchObject({ code: "storage_in_use" });
       await storage.close();

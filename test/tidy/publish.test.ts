@@ -25,6 +25,10 @@ const SETTINGS = {
     ].map((name) => [name, "fake"]),
   ),
 };
+const SYSTEM_PATH = "/usr/bin:/bin";
+/** macOS has jq, but its Bash 3.2 is too old for the script. */
+const HAS_TOOLS =
+  spawnSync("bash", ["-c", "shopt -s inherit_errexit && jq --version"], { env: { PATH: SYSTEM_PATH } }).status === 0;
 const fails = (message: string): string => `echo '${message}' >&2; exit 1`;
 
 interface Result {
@@ -47,13 +51,13 @@ async function run(step: string, first: string, later = "true", settings: object
   writeFileSync(join(release, "calls"), "");
   const fake = `#!/bin/sh\nif [ -e seen ]; then echo "\${0##*/} $*" >>calls; ${later}; else : >seen; ${first}; fi\n`;
   for (const client of CLIENTS) writeFileSync(join(cwd, client), fake, { mode: 0o755 });
-  const env = { ...settings, PATH: `${cwd}:/usr/bin:/bin` };
+  const env = { ...settings, PATH: `${cwd}:${SYSTEM_PATH}` };
   const script = join(ROOT, ".github", "scripts", "publish.sh");
   const { status, stderr } = spawnSync(script, [step], { cwd, env, encoding: "utf8" });
   return { status, stderr, calls: readFileSync(join(release, "calls"), "utf8") };
 }
 
-describe.skipIf(spawnSync("jq", ["--version"]).status !== 0)("publish.sh (needs jq)", () => {
+describe.skipIf(!HAS_TOOLS)("publish.sh (needs jq and Bash 4.4)", () => {
   describe.each([
     ["image", "MANIFEST_UNKNOWN", /^crane push image fake\/a\/tenure:1\.0\.0\n/u],
     ["image", "DENIED", /^crane push /u],

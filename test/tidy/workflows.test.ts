@@ -36,16 +36,6 @@ it.each(["crane", "helm"] as const)("the release workflow uploads with the %s of
   expect(readFileSync(join(ROOT, WORKFLOWS, "release.yml"), "utf8")).toContain(`/cmd/${tool}@${version}\n`);
 });
 
-it("the full workflow names the cluster suites that it skips", () => {
-  const directory = join(ROOT, "test", "cluster");
-  const skipped = readdirSync(directory)
-    .filter((name) => name.endsWith(".test.ts"))
-    .filter((name) => readFileSync(join(directory, name), "utf8").includes("faultSkipReason()"))
-    .map((name) => name.replace(".test.ts", ""));
-  const workflow = readFileSync(join(ROOT, ".github", "workflows", "full.yml"), "utf8");
-  expect(/requires cgroup v1:\n +# (.*)\./u.exec(workflow)?.[1]?.split(/, | and /u)).toEqual(skipped.toSorted());
-});
-
 it("every change runs the gate, and a release waits for the full run", () => {
   const read = (name: string): unknown => parse(readFileSync(join(ROOT, WORKFLOWS, name), "utf8"));
   const uses = `./${WORKFLOWS}/run.yml`;

@@ -9,7 +9,6 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { type Fenced, FencedFile } from "../../../examples/store/fenced-file.ts";
 import { createStore } from "../../../examples/store/http-store.ts";
 import { SqlStore } from "../../../examples/store/sql-store.ts";
-import { missingProgram } from "../../support/example-worker.ts";
 import { type TestRequest, type TestResponse, sendRequest } from "../../support/http.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
@@ -93,7 +92,8 @@ describe("the fenced file", () => {
 
 describe("SQLite from Python", () => {
   it("rejects a token below the highest, and accepts an equal one", async (context) => {
-    context.skip(missingProgram(["python3"]) !== null, "needs python3");
+    // On a Mac without the developer tools, python3 exists but fails.
+    context.skip(spawnSync("python3", ["--version"]).status !== 0, "needs python3");
     const script = `
 import json, sys
 sys.path.insert(0, sys.argv[1])

@@ -83,7 +83,8 @@ describe("data directory", () => {
     await expect(load()).rejects.toMatchObject(failing("storage_corrupt", "customers.db"));
   });
 
-  it("has the same state and lock when opened through a symbolic link", async () => {
+  it("has the same state and lock when opened through a symbolic link", async (context) => {
+    context.skip(process.platform !== "linux", "needs Linux");
     await run(MEMBER_LIFECYCLE);
     const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
     await symlink(directory, join(temporary.path, "link"));
