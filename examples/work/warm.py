@@ -1,6 +1,7 @@
 """A stand-in for a program that starts slowly, and works only while it is promoted. See standby.sh."""
 
 import os
+import select
 import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
@@ -26,11 +27,12 @@ class Control(BaseHTTPRequestHandler):
 
 time.sleep(3)  # stands for loading a model or filling a cache
 server = HTTPServer(("127.0.0.1", int(os.environ.get("CONTROL_PORT", "8081"))), Control)
-server.timeout = 0.5
 print("warm", flush=True)
 
 # One thread handles the commands and does the work, so no work is in progress when a demotion returns.
 while True:
-    server.handle_request()
+    # Handle every waiting request first, so that none of them waits for more than one item of work.
+    while select.select([server], [], [], 0.5)[0]:
+        server.handle_request()
     if token is not None:
         work(token)

@@ -46,8 +46,18 @@ async function besideSidecars(context: TestContext, commands: string, env: Recor
   });
 }
 
-it("the quick start fails over to a worker with a higher token", async (context) => {
-  const { stdout } = await besideSidecars(context, QUICK_START.join(""));
+const SYSTEMS = [
+  { system: "Linux", NODE_OPTIONS: "" },
+  { system: "an imitation of macOS", NODE_OPTIONS: `--import=${import.meta.resolve("../support/like-macos.mjs")}` },
+];
+
+it.for(SYSTEMS)("the quick start fails over with a higher token on $system", async ({ NODE_OPTIONS }, context) => {
+  // The commands run in a POSIX shell, with no other programs than Node.js and sleep, and without /proc.
+  const bare = `
+    mkdir "$TMPDIR/bin" && ln -s "$(command -v node)" "$(command -v sleep)" "$TMPDIR/bin" || exit
+    unshare --mount /bin/sh -c 'mount -t tmpfs none /proc && PATH=$TMPDIR/bin exec /bin/sh -c "$COMMANDS"'
+  `;
+  const { stdout } = await besideSidecars(context, bare, { COMMANDS: QUICK_START.join(""), NODE_OPTIONS });
   expect(stdout).toMatch(/^(?:first works with token \d+\n)+(?:second works with token \d+\n)+$/u);
   const tokens = [...new Set(stdout.match(/\d+/gu))].map(Number);
   expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));

@@ -4,21 +4,14 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { missingProgram } from "../../support/example-worker.ts";
-import { LocalGroup } from "../../support/local-group.ts";
 import type { Sidecar } from "../../support/sidecar.ts";
 import { expectWithin, WAIT_TIMEOUT_MS } from "../../support/timeout.ts";
-import { expectNoViolation } from "../../support/violation.ts";
-import { hasNamespaces } from "../support/container.ts";
-import { freePort } from "../support/free-port.ts";
-import { NEEDS } from "../support/tenure-run.ts";
-import { type Entry, Pods, uptimeMs } from "./pods.ts";
+import { type Entry, type Pods, uptimeMs } from "./pods.ts";
 import { type Route, ROUTES } from "./routes.ts";
+import { startPods } from "./start.ts";
 
 /** Covers the default lease when it is stretched, but not the application timeout. */
 const RESUMES_WITHIN_MS = 18_000;
-/** Starting all groups at once would stall them. */
-const STAGGER_MS = 4_000;
 /** Longer than any deadline that has not been stretched, with the default lease. */
 const LONGEST_STALL_MS = 2_400;
 
@@ -47,12 +40,12 @@ const kill: Fault = async (pods, task, route) => {
   await awaitFailover(pods, task, route);
 };
 
-const terminate: Fault = async (pods, task, route) => {
+const terminate: Fault = async (pods, task) => {
   const { exited } = pods.container(task.name);
   pods.signal(task.name, "SIGTERM");
   await resumed(pods, task);
   expect(await Promise.race([exited, delay(WAIT_TIMEOUT_MS, "still running", { ref: false })])).toBe(0);
-  if (route.finishesOn.includes("SIGTERM")) expectFinished(pods, task);
+  expectFinished(pods, task);
 };
 
 const restartSidecar: Fault = async (pods, task, route) => {
@@ -68,13 +61,13 @@ const freeze: Fault = async (pods, task, route) => {
   thaw();
 };
 
-const drain: Fault = async (pods, task, route) => {
+const drain: Fault = async (pods, task) => {
   const sidecar = pods.group.member(task.name);
   await sidecar.request("PUT", "/eligibility", { body: { eligible: false } });
   // An unconfirmed drain would last for 10 s.
   await resumed(pods, task, 9_000);
   await sidecar.request("PUT", "/eligibility", { body: { eligible: true } });
-  if (route.finishesOn.includes("drain")) expectFinished(pods, task);
+  expectFinished(pods, task);
 };
 
 /** The task never ends by itself and no renewal arrives, so only the example can prevent an overlap. */
@@ -125,28 +118,9 @@ const stall: Fault = async (pods, task, route) => {
 /** The stalls come last, because the lease stays stretched for a minute. */
 const FAULTS = { kill, terminate, restartSidecar, freeze, breakWork, stall };
 
-async function startGroup({ leaseDuration }: Route): Promise<LocalGroup> {
-  // A restarted sidecar must be reachable at the same address.
-  const ports = new Map<string, string>();
-  for (const name of ["app-0", "app-1", "app-2"]) ports.set(name, String(await freePort()));
-  const lease = leaseDuration === undefined ? {} : { TENURE_LEASE_DURATION: leaseDuration };
-  const env = (name: string): Record<string, string> => ({ TENURE_HTTP_PORT: ports.get(name) ?? "", ...lease });
-  return LocalGroup.start({ size: 3, secure: true, defaultTiming: true, env });
-}
-
 it.concurrent.for(ROUTES)("$file does its work once through every fault", async (route, context) => {
-  const missing = missingProgram(route.needs);
-  context.skip(missing !== null, `needs ${missing}`);
-  context.skip(NEEDS !== "", NEEDS.slice(2, -1));
-  context.skip(!hasNamespaces, "needs root to create namespaces");
-  await delay(ROUTES.indexOf(route) * STAGGER_MS);
-  const pods = new Pods(await startGroup(route));
+  const pods = await startPods(context, route);
   let stage = "start";
-  context.onTestFinished(() => pods.close());
-  context.onTestFinished(() => {
-    expectNoViolation([...pods.violations(), ...(route.violations?.(pods) ?? [])]);
-    expect(pods.conflicts(route.mayRepeatLast ?? false)).toEqual([]);
-  });
   context.onTestFailed(() => console.error(`${route.file} failed in or after "${stage}"\n${pods.logs()}`));
 
   await route.start(pods);

@@ -12,18 +12,19 @@ const PERIOD_SECONDS = 6;
 
 export interface Route {
   readonly file: string;
+  /** The route's row in the guide's table "What happens to work in progress". */
+  readonly row: "Consumer" | "Polling" | "Long tasks" | "Scheduled job" | "Hot standby";
   readonly needs: readonly string[];
   /** The default lease applies otherwise. */
   readonly leaseDuration?: string;
   /** The limit for a failover, if a stretched lease or a frozen holder makes it longer than for a poller. */
   readonly failoverMs?: number;
-  /** The planned stops in which the current task is completed. */
-  readonly finishesOn: readonly ("SIGTERM" | "drain")[];
   /** True if each task acquires a named lock, whose deadline does not stretch. */
   readonly isScheduled?: true;
   /** True if a task is acknowledged in a separate step, so that an unplanned stop can repeat it. */
   readonly mayRepeatLast?: true;
-  start(pods: Pods): Promise<void> | void;
+  /** @param steps the length of a task, as in task.sh. The default is short enough for a sequence of faults. */
+  start(pods: Pods, steps?: number): Promise<void> | void;
   /** Waits until the pods can survive another fault. */
   settle?(pods: Pods): Promise<void>;
   /** Makes the work fail in this pod. By default, task.sh does that. */
@@ -44,31 +45,63 @@ function gapsOf(entries: readonly Entry[], step: number): readonly string[] {
 
 const unixSecondsOf = ({ atMs }: Entry): number => (Date.now() - uptimeMs() + atMs) / 1_000;
 
+const SPAWN_IMPORTS = 'import { execFile } from "node:child_process"; import { promisify } from "node:util";';
+/** Returns a statement that runs task.sh, for a JavaScript example that begins with SPAWN_IMPORTS. */
+const spawnTask = (token: string, steps: number, signal = "undefined"): string => `await promisify(execFile)(
+  "${TASK}", ["${steps}"], { env: { ...process.env, TENURE_TOKEN: ${token} }, signal: ${signal} });`;
+
+const NODE_POLLER: Route = {
+  file: "poller.mjs",
+  row: "Polling",
+  needs: [],
+  start(pods, steps = 1) {
+    const work = { "await sleep(500, null, { signal });": spawnTask("token", steps, "signal") };
+    const program = pods.write("program.mjs", SPAWN_IMPORTS + customized("poller/poller.mjs", work));
+    pods.run(() => [process.execPath, program]);
+  },
+};
+
+/** The worker of a chart without `workload.image`. It only logs, so it neither aborts a step nor reports a failure. */
+export const CHART_WORKER: Route = {
+  file: "worker.mjs",
+  row: "Polling",
+  needs: [],
+  start(pods, steps = 1) {
+    const work = { "await delay(STEP_MS);": spawnTask("status.token", steps) };
+    const program = pods.write("program.mjs", SPAWN_IMPORTS + customized("../charts/tenure/scripts/worker.mjs", work));
+    pods.run(() => [process.execPath, program]);
+  },
+};
+
 const SHELL_POLLER: Route = {
   file: "poller.sh",
+  row: "Polling",
   needs: ["bash", "curl"],
-  finishesOn: ["SIGTERM", "drain"],
-  start: (pods) => pods.run(() => [join(EXAMPLES, "poller", "poller.sh"), TASK, "1"]),
+  start: (pods, steps = 1) => pods.run(() => [join(EXAMPLES, "poller", "poller.sh"), TASK, String(steps)]),
 };
+
+/** Returns a Python expression that runs task.sh. */
+const checkCall = (steps: number): string =>
+  `__import__("subprocess").check_call(["env", f"TENURE_TOKEN={token}", "${TASK}", "${steps}"])`;
 
 const PYTHON_POLLER: Route = {
   file: "poller.py",
+  row: "Polling",
   needs: ["python3"],
-  finishesOn: ["drain"],
-  start(pods) {
-    const work = `lambda token: __import__("subprocess").check_call(["env", f"TENURE_TOKEN={token}", "${TASK}", "1"])`;
+  start(pods, steps = 1) {
+    const work = `lambda token: ${checkCall(steps)}`;
     const program = pods.write("program", customized("poller/poller.py", { "poll(print)": `poll(${work})` }));
     pods.run(() => ["python3", program]);
   },
 };
 
 function longTasks(file: string, replacements: Readonly<Record<string, string>>): Route {
-  const work = `system({ "TENURE_TOKEN" => token.to_s }, "${TASK}", "20", exception: true)`;
   return {
     file,
+    row: "Long tasks",
     needs: ["ruby"],
-    finishesOn: ["SIGTERM", "drain"],
-    start(pods) {
+    start(pods, steps = 20) {
+      const work = `system({ "TENURE_TOKEN" => token.to_s }, "${TASK}", "${steps}", exception: true)`;
       const program = pods.write("program", customized("work/tasks.rb", { "sleep(5)": work, ...replacements }));
       pods.run(() => ["ruby", program]);
     },
@@ -83,16 +116,16 @@ const TRANSLATED_TASKS = longTasks("tasks.rb with an open connection", {
 
 const CONSUMER: Route = {
   file: "consumer.sh",
+  row: "Consumer",
   needs: ["redis-server"],
   leaseDuration: valuesOf("consumer").lease.duration,
   failoverMs: 38_000,
-  finishesOn: ["SIGTERM", "drain"],
   mayRepeatLast: true,
-  async start(pods) {
+  async start(pods, steps = 4) {
     const queue = await startQueue();
     pods.onClose(() => queue.stop());
     queue.call(["rpush", "inbox", ...Array.from({ length: 500 }, (_, index) => String(index))]);
-    const consumer = [join(EXAMPLES, "work", "consumer.sh"), "sh", "-c", `exec ${TASK} 4 "$(cat)"`];
+    const consumer = [join(EXAMPLES, "work", "consumer.sh"), "sh", "-c", `exec ${TASK} ${steps} "$(cat)"`];
     pods.run(
       () => ["tenure-run", "--stop-signal", "SIGTERM", "--", ...consumer],
       () => ({ PATH, QUEUE_URL: queue.url, TMPDIR: pods.group.directory }),
@@ -104,16 +137,16 @@ const CONSUMER: Route = {
 /** The crontab with a short period in place of a night. schedule.test.ts checks the calendar. */
 const SCHEDULE: Route = {
   file: "crontab",
+  row: "Scheduled job",
   needs: [pathOf("supercronic")],
-  finishesOn: ["SIGTERM"],
   isScheduled: true,
   failoverMs: 38_000,
-  start(pods) {
+  start(pods, steps = 4) {
     const crontab = customized("work/crontab", {
       "*/5 * * * *": `*/2 * * * * * * export DUE=$(($(date +%s) / ${PERIOD_SECONDS} * ${PERIOD_SECONDS}));`,
       "02 | 03)": "*)",
       "$(date +%F)": "@$DUE",
-      "/app/report.sh": `${TASK} 4`,
+      "/app/report.sh": `${TASK} ${steps}`,
     });
     const command = cronCommand(pods.write("crontab", crontab));
     pods.run(
@@ -142,17 +175,16 @@ const SCHEDULE: Route = {
 
 const STANDBY: Route = {
   file: "standby.sh",
+  row: "Hot standby",
   needs: ["python3", "curl"],
   leaseDuration: valuesOf("standby").lease.duration,
   failoverMs: 38_000,
-  finishesOn: [],
-  async start(pods) {
+  async start(pods, steps = 0) {
     // The pods share the loopback interface.
     const ports = new Map<string, string>();
     for (const name of pods.group.names) ports.set(name, String(await freePort()));
-    const work = `__import__("subprocess").check_call(["env", f"TENURE_TOKEN={token}", "${TASK}", "0"])`;
     const source = customized("work/warm.py", {
-      'print(f"working with token {token}", flush=True)': work,
+      'print(f"working with token {token}", flush=True)': checkCall(steps),
       "global token": 'global token; assert not os.path.exists("stubborn-" + os.environ["POD"])',
     });
     const program = pods.write("program", source);
@@ -184,4 +216,5 @@ export const ROUTES: readonly Route[] = [
   CONSUMER,
   SHELL_POLLER,
   PYTHON_POLLER,
+  NODE_POLLER,
 ];
