@@ -61,6 +61,9 @@ const (
 	postgresFailedCode    = "25P02"
 	// This begins the message of the error TN004. Some drivers do not report the code.
 	postgresMustWait = "tenure: the claim of"
+	// These outcomes of postgresTryClaim leave the token as it was.
+	postgresContended = 0
+	postgresDeclined  = -1
 
 	mysqlClaim = "INSERT INTO tenure_fence (scope, resource, token) VALUES (?, ?, ?) " +
 		"ON DUPLICATE KEY UPDATE token = GREATEST(token, ?)"
@@ -95,15 +98,27 @@ func (d *dialect) claim(
 		return claimPostgres(ctx, conn, scope, resource, token, idleTimeout)
 	}
 	_, err := conn.ExecContext(ctx, mysqlClaim, scope, resource, token, token)
-	return endMySQLStatement(ctx, conn, err)
+	return endStatement(ctx, conn, err)
 }
 
 func claimPostgres(
 	ctx context.Context, conn *sql.Conn, scope, resource string, token int64, idleTimeout time.Duration,
 ) error {
-	var isNext bool
-	err := conn.QueryRowContext(ctx, postgresTryClaim+" FROM turn", scope, resource, token).Scan(&isNext)
-	if err != nil || isNext {
+	idleMs := strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10)
+	var outcome int
+	try := func(mayDecline string) error {
+		statement := strings.NewReplacer("{may_decline}", mayDecline, "{idle_ms}", idleMs).Replace(postgresTryClaim)
+		return conn.QueryRowContext(ctx, statement, scope, resource, token).Scan(&outcome)
+	}
+	err := try("true")
+	if err == nil && outcome == postgresDeclined {
+		// Some drivers reject an isolation level in BeginTx.
+		if _, err = conn.ExecContext(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED"); err == nil {
+			err = try("false")
+		}
+		err = endStatement(ctx, conn, err)
+	}
+	if err != nil || outcome != postgresContended {
 		return err
 	}
 	await := func(level string) error {
@@ -111,7 +126,7 @@ func claimPostgres(
 			"{scope_hex}", hex.EncodeToString([]byte(scope)),
 			"{resource_hex}", hex.EncodeToString([]byte(resource)),
 			"{token}", strconv.FormatInt(token, 10),
-			"{idle_ms}", strconv.FormatInt(roundUp(idleTimeout, time.Millisecond), 10),
+			"{idle_ms}", idleMs,
 			"{may_commit}", "true",
 			"{level}", level,
 		).Replace(postgresAwaitClaim))
@@ -128,13 +143,14 @@ func claimPostgres(
 func (d *dialect) peek(ctx context.Context, conn *sql.Conn, scope, resource string) (int64, error) {
 	token, err := scanToken(conn.QueryRowContext(ctx, d.selectToken, scope, resource))
 	if d == mysql {
-		err = endMySQLStatement(ctx, conn, err)
+		err = endStatement(ctx, conn, err)
 	}
 	return token, err
 }
 
-// endMySQLStatement ends the transaction that a statement has opened if the application has disabled autocommit.
-func endMySQLStatement(ctx context.Context, conn *sql.Conn, statementErr error) error {
+// endStatement ends the transaction of a single statement, even if that has failed. In MySQL, the statement itself
+// opens a transaction if the application has disabled autocommit.
+func endStatement(ctx context.Context, conn *sql.Conn, statementErr error) error {
 	_, err := conn.ExecContext(ctx, "COMMIT")
 	if err != nil {
 		discard(conn)

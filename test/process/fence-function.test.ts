@@ -25,6 +25,7 @@ const IS_POLLING =
   "GROUP BY pid HAVING bool_or(granted) AND NOT bool_and(granted))";
 const REQUIRE_READ_COMMITTED =
   "ALTER TABLE tenure_fence ADD CHECK (current_setting('transaction_isolation') = 'read committed')";
+const LEVELS = ["read committed", "repeatable read", "serializable"];
 const SUPERSEDED = { code: "TN001" };
 const UNFENCED = { code: "TN002" };
 const UNCLAIMED = { code: "TN003" };
@@ -133,6 +134,7 @@ beforeAll(async () => {
     "synchronous_standby_names=absent",
     "synchronous_commit=local",
     "max_prepared_transactions=2",
+    "shared_preload_libraries=pg_stat_statements",
   );
   return () => postgres.stop();
 });
@@ -322,6 +324,50 @@ describe("tenure_fence", () => {
 });
 
 describe("a library's claim", () => {
+  const transact = (client: Client, token: number, idleTimeoutMs = 3_600_000): Promise<unknown> =>
+    new Fence("bank", { idleTimeoutMs }).transaction(client, { token, lost: AbortSignal.abort() } as Hold, () => null);
+
+  async function openAt(level: string): Promise<Client> {
+    const client = await open();
+    await client.query(`SET default_transaction_isolation = '${level}'`);
+    onTestFinished(() => void client.connection.stream.destroy());
+    return client;
+  }
+
+  it.for(LEVELS)("adds no entry to the query statistics for a further token at %s", async (level) => {
+    await admin(INSTALL, "CREATE EXTENSION pg_stat_statements", "SELECT pg_stat_statements_reset()");
+    const client = await openAt(level);
+    const entries = "SELECT count(*)::int FROM pg_stat_statements WHERE query LIKE '%tenure' || '_fence%'";
+    await transact(client, 1);
+    const before = await admin(entries);
+    for (const token of [2, 3, 4]) await transact(client, token);
+    expect(before).toBeGreaterThan(0);
+    expect([await admin(entries), await admin("SELECT token::int FROM tenure_fence")]).toEqual([before, 4]);
+  });
+
+  it.for(LEVELS)("leaves nothing locked if its process freezes during the wait at %s", async (level) => {
+    await admin(INSTALL, fence(1, ""));
+    const [holder, frozen] = [await connect(), await openAt(level)];
+    await holder("BEGIN", fence(1, ""));
+    transact(frozen, 2).catch(String);
+    await untilWaiting(1);
+    frozen.connection.stream.pause();
+    await holder("COMMIT");
+    await expect.poll(() => admin("SELECT token::int FROM tenure_fence")).toBe(2);
+    expect(await admin(fence(3, ""))).toBe("3");
+  });
+
+  it("is ended by the server if its process freezes before the commit", async () => {
+    await admin(INSTALL, fence(1, ""));
+    const [gate, frozen] = [await connect(), await openAt("serializable")];
+    await gate("BEGIN", "SELECT FROM tenure_fence FOR SHARE");
+    transact(frozen, 2, 300).catch(String);
+    await untilWaiting(1);
+    frozen.connection.stream.pause();
+    await gate("COMMIT");
+    expect(await admin(fence(3, ""))).toBe("3");
+  });
+
   it("changes no setting of a serializable connection behind PgBouncer", async () => {
     await admin(INSTALL, REQUIRE_READ_COMMITTED, fence(1, ""));
     await admin("ALTER DATABASE postgres SET default_transaction_isolation = serializable");
@@ -425,13 +471,17 @@ describe("a successor", () => {
     expect(await resume()).toBe("closed");
   });
 
-  it.for(["lock_timeout", "statement_timeout"])("ends a busy holder despite a short %s", async (setting) => {
+  it.for([
+    { setting: "lock_timeout", timeoutMs: 90, statementMs: 20 },
+    { setting: "statement_timeout", timeoutMs: 90, statementMs: 20 },
+    { setting: "statement_timeout", timeoutMs: 400, statementMs: 150 },
+  ])("ends a busy holder despite a $setting of $timeoutMs ms", async ({ setting, timeoutMs, statementMs }) => {
     const [holder, successor] = [await connect(), await connect()];
     await holder("BEGIN", fence(1), WRITE);
     const batch = (async (): Promise<never> => {
-      for (;;) await holder("SELECT pg_sleep(0.02)");
+      for (;;) await holder(`SELECT pg_sleep(${statementMs / 1_000})`);
     })().catch(String);
-    const attempt = `SET LOCAL ${setting} = '90ms'; ${claim(2)}`;
+    const attempt = `SET LOCAL ${setting} = ${timeoutMs}; ${claim(2)}`;
     await expect.poll(() => successor(attempt).catch(codeOf)).toBe("2");
     expect(await batch).toMatch(/connection|ECONNRESET|EPIPE/iu);
     expect(await admin(BALANCE)).toBe(0);
@@ -439,7 +489,8 @@ describe("a successor", () => {
 
   it.for([
     { lockTimeout: "0", waitMs: 1000 },
-    { lockTimeout: "1600ms", waitMs: 600 },
+    { lockTimeout: "1600ms", waitMs: 800 },
+    { lockTimeout: "1s", waitMs: 500 },
   ])(
     "leaves an old transaction time to commit, with the lock timeout $lockTimeout",
     async ({ lockTimeout, waitMs }) => {

@@ -1,4 +1,4 @@
-/** Applies sql/fence.sql over a released file, while the function and the libraries of three versions take turns. */
+/** Applies sql/fence.sql over a released file, while the function and the libraries of four versions take turns. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client } from "pg";
@@ -8,7 +8,7 @@ import { unpackClients } from "../support/released.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
-const RELEASES = ["0.9.0", "0.10.0"] as const;
+const RELEASES = ["0.9.0", "0.10.0", "0.11.0"] as const;
 const HANDOVERS = 120;
 const read = (path: string): string => readFileSync(join(import.meta.dirname, path), "utf8");
 

@@ -5,30 +5,34 @@ export const SHARE_TOKEN = `pg_advisory_xact_lock_shared(
     hashtext(concat(scope, '/', resource))::bigint << 32
     # hashtext(concat(resource, '/', 'tenure_fence'::regclass::oid, '/', scope)) # CAST($3 AS bigint))`;
 
-// The start of a statement that raises the token, unless turn.is_next is false because it would have to wait.
-// It also declines above READ COMMITTED, where concurrent claims would fail each other.
+// Raises the token and returns 1, or returns 0 if AWAIT_CLAIM must wait for another session. Above READ
+// COMMITTED, concurrent claims would fail each other, so with may_decline it returns -1 and changes nothing.
+// It sets the idle timeout, so that a process that freezes before the commit does not keep the row locked.
 // Unlike an upsert, it does not lock a row that already has the token.
 export const TRY_CLAIM = `WITH turn AS (
-  SELECT CASE WHEN max(token) >= CAST($3 AS bigint) THEN true
-    WHEN current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN false
-    ELSE pg_try_advisory_xact_lock(
+  SELECT CASE WHEN max(token) >= CAST($3 AS bigint) THEN 1
+    WHEN NOT pg_try_advisory_xact_lock(
     hashtext(concat(CAST($1 AS text), '/', CAST($2 AS text)))::bigint << 32
     # hashtext(concat(CAST($2 AS text), '/', 'tenure_fence'::regclass::oid, '/', CAST($1 AS text)))
-    # CAST(coalesce(max(token), 0) AS bigint)) END AS is_next
+    # CAST(coalesce(max(token), 0) AS bigint)) THEN 0
+    WHEN {may_decline} AND current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN -1
+    ELSE 1 END AS outcome
   FROM tenure_fence WHERE scope = $1 AND resource = $2
 ), raised AS (
   UPDATE tenure_fence SET token = $3 WHERE scope = $1 AND resource = $2
-  AND token < $3 AND (SELECT is_next FROM turn)
+  AND token < $3 AND (SELECT outcome = 1 FROM turn)
 ), inserted AS (
   INSERT INTO tenure_fence (scope, resource, token) SELECT $1, $2, $3 FROM turn
-  WHERE is_next AND NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2)
+  WHERE outcome = 1 AND NOT EXISTS (SELECT 1 FROM tenure_fence WHERE scope = $1 AND resource = $2)
   ON CONFLICT DO NOTHING
 )
-SELECT CAST(is_next AS int) AS is_next`;
+SELECT outcome FROM turn, set_config('idle_in_transaction_session_timeout', '{idle_ms}', true)`;
 
 // Waits for former holders, ends those that are overdue, and raises the token. A block has no parameters, so
 // the names are inserted in hexadecimal. The level EXCEPTION makes it fail with TN004 instead of warning.
+// Its text differs for each token and fills the server's query statistics, so it is sent only to wait.
 // Outside a transaction block, may_commit lets it continue at READ COMMITTED without changing the session.
+// It then commits by itself, so that a process that freezes during the wait leaves nothing locked.
 export const AWAIT_CLAIM = `DO $$ DECLARE
   own_scope text := convert_from(decode('{scope_hex}', 'hex'), 'UTF8');
   own_resource text := convert_from(decode('{resource_hex}', 'hex'), 'UTF8');
@@ -52,7 +56,7 @@ DECLARE
   give_up timestamptz := began + nullif(own_lock_timeout::interval, '0');
   time_limit interval := least(give_up - began, nullif(current_setting('statement_timeout')::interval, '0'));
   pause interval := least('0.1 s', time_limit / 4);
-  grace interval := least(patience, time_limit - '1 s');
+  grace interval := least(patience, time_limit - least('1 s', greatest(time_limit / 2, 4 * pause)));
   wake timestamptz;
   is_last_look boolean;
   former int;

@@ -383,6 +383,11 @@ class Cases(Fixture):
             self.db.query("SET default_transaction_isolation = serializable")
             self.db.commit()
 
+    def reject_blocks(self):
+        """Makes every DO block fail. Without contention, a claim must not send one."""
+        ADMIN.query("ALTER LANGUAGE plpgsql RENAME TO hidden")
+        self.addCleanup(ADMIN.query, "ALTER LANGUAGE hidden RENAME TO plpgsql")
+
     def test_claims_at_read_committed_and_keeps_the_level_of_the_connection(self):
         if IS_MYSQL:
             return  # Its claims do not depend on the level.
@@ -390,6 +395,7 @@ class Cases(Fixture):
         ADMIN.query(f"ALTER TABLE tenure_fence ADD CONSTRAINT level CHECK ({is_read_committed})")
         self.addCleanup(ADMIN.query, "ALTER TABLE tenure_fence DROP CONSTRAINT level")
         self.use_serializable()
+        self.reject_blocks()
         for _ in "insert", "update":
             with lock() as hold, self.db.fenced(FENCE, hold):
                 self.assertEqual(self.db.query("SHOW transaction_isolation"), "serializable")
@@ -399,6 +405,7 @@ class Cases(Fixture):
         if IS_MYSQL or self.kind != "SQLAlchemy Session":
             return
         self.use_serializable()
+        self.reject_blocks()
         sqlalchemy.event.listen(self.db.connection, "after_begin", lambda *args: args[2].exec_driver_sql("SELECT 1"))
         with lock() as hold:
             self.deposit(hold)

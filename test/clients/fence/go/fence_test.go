@@ -402,6 +402,9 @@ func TestClaimsAtReadCommittedAndKeepsTheLevelOfTheConnection(t *testing.T) {
 	f := setUp(t)
 	f.db.SetMaxOpenConns(1)
 	f.exec("ALTER TABLE tenure_fence ADD CHECK (current_setting('transaction_isolation') = 'read committed')")
+	// This makes every DO block fail. Without contention, a claim must not send one.
+	f.exec("ALTER LANGUAGE plpgsql RENAME TO hidden")
+	defer f.exec("ALTER LANGUAGE hidden RENAME TO plpgsql")
 	// Behind PgBouncer, this is the server's default.
 	f.exec("SET default_transaction_isolation = serializable")
 	for _, token := range []int64{1, 2} {

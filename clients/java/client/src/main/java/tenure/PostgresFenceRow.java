@@ -15,6 +15,9 @@ final class PostgresFenceRow extends FenceRow {
     private static final String UNDEFINED_TABLE = "42P01";
     private static final String FAILED_TRANSACTION = "25P02";
     private static final String MUST_WAIT = "TN004";
+    // These outcomes of TRY_CLAIM leave the token as it was.
+    private static final long CONTENDED = 0;
+    private static final long DECLINED = -1;
     private static final Pattern PARAMETER = Pattern.compile("\\$([123])");
     /** The guard trigger tests {@code tenure.fenced}. */
     private static final String LOCK = """
@@ -51,7 +54,37 @@ final class PostgresFenceRow extends FenceRow {
 
     @Override
     void raise(long token) throws SQLException {
-        if (queryRow(FenceStatements.TRY_CLAIM + " FROM turn", token) != 0) return;
+        long outcome = tryClaim(token, true);
+        if (outcome == DECLINED) outcome = tryClaimAtReadCommitted(token);
+        if (outcome == CONTENDED) awaitClaim(token);
+    }
+
+    private long tryClaim(long token, boolean mayDecline) throws SQLException {
+        String sql = FenceStatements.TRY_CLAIM
+                .replace("{may_decline}", Boolean.toString(mayDecline))
+                .replace("{idle_ms}", Long.toString(idleTimeout.toMillis()));
+        return queryRow(sql, token);
+    }
+
+    /** Stays in auto-commit mode. Otherwise, the driver's autosave would set a savepoint, which fixes the level. */
+    private long tryClaimAtReadCommitted(long token) throws SQLException {
+        execute("BEGIN ISOLATION LEVEL READ COMMITTED");
+        long outcome;
+        try {
+            outcome = tryClaim(token, false);
+        } catch (SQLException | RuntimeException error) {
+            try {
+                execute("ROLLBACK");
+            } catch (SQLException rollbackError) {
+                error.addSuppressed(rollbackError);
+            }
+            throw error;
+        }
+        execute("COMMIT");
+        return outcome;
+    }
+
+    private void awaitClaim(long token) throws SQLException {
         String block = FenceStatements.AWAIT_CLAIM
                 .replace("{scope_hex}", hexOf(scope))
                 .replace("{resource_hex}", hexOf(resource))
