@@ -1,5 +1,6 @@
 """Calls that mypy checks, and that never run. An ignored error must occur, because strict mode reports unused ones."""
 
+from collections.abc import Awaitable, Callable
 from typing import assert_type
 
 import tenure
@@ -11,7 +12,8 @@ def work(hold: tenure.Hold) -> None: ...
 async def async_work(hold: tenure.AsyncHold) -> None: ...
 
 
-async def results() -> None:
+async def results(callback: Callable[[tenure.AsyncHold], Awaitable[None]]) -> None:
+    assert_type(await tenure.try_run("report", callback), bool)
     assert_type(tenure.try_run("report", work), bool)
     assert_type(await tenure.try_run("report", async_work), bool)
 
