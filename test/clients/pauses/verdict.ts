@@ -54,8 +54,8 @@ export function findFailures(trial: Trial): readonly string[] {
         const named = trial.histories.find((other) => line.includes(other.lock));
         return /paused or blocked for [\d.]+ s/u.test(line) && named?.lock === (call === "leader" ? undefined : lock);
       });
-      if (warnings.length !== 1 || !warnings.join("").includes(setting)) {
-        yield `expected one warning that names ${setting}, but the log has ${JSON.stringify(warnings)}`;
+      if (warnings.length !== 1 || !new RegExp(`${setting}.*TENURE_LEASE_DURATION`, "u").test(warnings.join(""))) {
+        yield `expected one warning that names ${setting} and the lease, but the log has ${JSON.stringify(warnings)}`;
       }
     } else {
       const story = events

@@ -10,6 +10,9 @@ _MIN_GRACE = 0.25
 MAX_GRACE = 1.0
 #: Fewer threads cannot delay a renewal enough by taking turns at the interpreter lock.
 _MANY_THREADS = 16
+_RAISE_TIMEOUT = (
+    "To tolerate longer pauses, raise {} in the sidecar, and TENURE_LEASE_DURATION if the sidecar was paused too"
+)
 #: A timeout of the sidecar can be the cause of a loss only if the sidecar has ended the hold.
 _LATE_RENEWAL = "No renewal arrived in time. Give this process and its sidecar more CPU, or request fewer locks at once"
 
@@ -44,7 +47,7 @@ class Grace:
         """Completes the sentence "The lock was lost", if pauses may be the cause."""
         paused_for = reactor.longest_pause_since(deadline)
         setting = "TENURE_RENEWAL_TIMEOUT" if is_continuous else "TENURE_APPLICATION_TIMEOUT"
-        advice = f"To tolerate longer pauses, raise {setting} in the sidecar" if is_revoked else _LATE_RENEWAL
+        advice = _RAISE_TIMEOUT.format(setting) if is_revoked else _LATE_RENEWAL
         pause = f"after this process was paused or blocked for {paused_for:.1f} s. {advice}"
         is_repeated = reactor.last_pause().number > self._earlier_pauses + 1
         if is_repeated and not is_revoked and (threads := threading.active_count()) >= _MANY_THREADS:

@@ -49,7 +49,9 @@ final class PauseGrace {
         // Only the default lock is polled with continuous=true.
         String setting = lease.name() == null ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
         // A timeout of the sidecar can be the cause only if the sidecar has ended the hold.
-        String advice = lease.isLost() ? "To tolerate longer pauses, raise " + setting + " in the sidecar"
+        String advice = lease.isLost()
+                ? "To tolerate longer pauses, raise " + setting + " in the sidecar, "
+                        + "and TENURE_LEASE_DURATION if the sidecar was paused too"
                 : "No renewal arrived in time. "
                         + "Give this process and its sidecar more CPU, or request fewer locks at once";
         warned = new CountDownLatch(1);
