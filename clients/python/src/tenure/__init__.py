@@ -2,8 +2,7 @@
 
 def work(hold):
     while not hold.wait(1):
-        with hold.step() as step:
-            write_report(token=step.token)
+        write_report(token=hold.token)
 
 tenure.run(work)
 """

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
  * <pre>{@code
  * Tenure.run(hold -> {
  *     for (;;) {
- *         hold.step(step -> writeReport(step.token()));
+ *         writeReport(hold.token());
  *         Thread.sleep(1_000); // a lost lock interrupts it
  *     }
  * });
