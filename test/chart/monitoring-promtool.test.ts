@@ -11,6 +11,7 @@ import { LISTED_OUTCOMES, JOB_REQUEST_OUTCOMES } from "../../src/features/jobs/a
 import { ELECTION_OUTCOMES } from "../../src/ports/observer.ts";
 import {
   alertsOf,
+  checkRules,
   fillIn,
   missingPromtool,
   promtool,
@@ -29,19 +30,6 @@ import { createAllMetrics } from "../support/all-metrics.ts";
 
 const skipReason = missingPromtool();
 const GUIDE = readFileSync(join(ROOT, "docs", "reference", "prometheus.md"), "utf8");
-
-/** @param files further files for the document's directory */
-function checkRules(document: unknown, command = "check", files: Readonly<Record<string, string>> = {}): ToolRun {
-  const directory = mkdtempSync(join(tmpdir(), "tenure-rules-"));
-  try {
-    const path = join(directory, "rules.yaml");
-    writeFileSync(path, typeof document === "string" ? document : stringify(document));
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-    return promtool([command, "rules", path]);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-}
 
 const asRules = (exprs: readonly string[]): unknown => ({
   groups: [{ name: "queries", rules: exprs.map((expr, index) => ({ record: `query:${index}`, expr })) }],

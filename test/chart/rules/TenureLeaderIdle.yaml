@@ -1,4 +1,4 @@
-# TenureLeaderIdle: the leader's application is idle while another pod waits for leadership.
+# TenureLeaderIdle: the leader's application is idle while another pod waits. alert-scenarios.test.ts has the other cases.
 rule_files: [../../../charts/tenure/files/rules.yaml]
 evaluation_interval: 15s
 tests:
@@ -23,10 +23,10 @@ tests:
           - exp_labels: { severity: critical, namespace: shop, group: app }
             exp_annotations:
               runbook: docs/runbooks/TenureLeaderIdle.md
-              summary: The leader of group app is idle while another pod waits.
+              summary: The leader of group app is idle.
               description: >-
-                For 2 minutes, the application in the leader of shop/app has not requested leadership, while that of
-                another pod has. Work that runs only on the leader has stopped.
+                For 2 minutes, the application in the leader of shop/app has not requested leadership, although another
+                pod's does, or one usually does. Work that runs only on the leader has stopped.
   - name: does not fire when the worker takes over
     interval: 15s
     input_series:

@@ -1,8 +1,9 @@
 /** Parses the chart's alert rules and dashboard, and extracts the series that their queries use. */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parse } from "yaml";
+import { parse, stringify } from "yaml";
 import { FEWER_COLLECTIONS } from "./go-runtime.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
@@ -133,4 +134,21 @@ export function promtool(args: readonly string[], input = ""): ToolRun {
   const env = { ...process.env, ...FEWER_COLLECTIONS };
   const { status, stdout, stderr, error } = spawnSync("promtool", args, { input, env, encoding: "utf8", cwd: ROOT });
   return { status, output: error === undefined ? `${stdout}${stderr}` : error.message };
+}
+
+/** @param files further files for the document's directory */
+export function checkRules(
+  document: unknown,
+  command = "check",
+  files: Readonly<Record<string, string>> = {},
+): ToolRun {
+  const directory = mkdtempSync(join(tmpdir(), "tenure-rules-"));
+  try {
+    const path = join(directory, "rules.yaml");
+    writeFileSync(path, typeof document === "string" ? document : stringify(document));
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+    return promtool([command, "rules", path]);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 }
