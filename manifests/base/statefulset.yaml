@@ -41,3 +41,4 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: { app: worker } }
+          # A Deployment also needs `matchLabelKeys: [pod-template-hash]`, to ignore the old pods during a rollout.

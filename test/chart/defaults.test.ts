@@ -77,6 +77,21 @@ describe("the pods", () => {
     ]);
   });
 
+  it.each([
+    ["Deployment", "1.26.0", { constraints: 0, terms: 0 }],
+    ["Deployment", "1.27.0-eks-1", { constraints: 2, terms: 0 }],
+    ["Deployment", "1.30.0", { constraints: 2, terms: 0 }],
+    ["Deployment", "1.31.0", { constraints: 2, terms: 1 }],
+    ["StatefulSet", "1.37.0", { constraints: 0, terms: 0 }],
+  ])("of a %s on %s are spread by revision in %j", (kind, kubernetes, expected) => {
+    const spec = podSpecOf(
+      render({ kubernetes, values: { workload: { kind }, sidecar: { native: false } } }).get(kind),
+    );
+    const count = (key: string): number =>
+      JSON.stringify(at(spec, key)).split('"matchLabelKeys":["pod-template-hash"]').length - 1;
+    expect({ constraints: count("topologySpreadConstraints"), terms: count("affinity") }).toEqual(expected);
+  });
+
   it("mount a service account token only in the sidecar, and disable service links", () => {
     const rendering = render();
     for (const object of [...rendering.all("StatefulSet"), ...rendering.all("Pod")]) {

@@ -102,7 +102,9 @@ describe("--values", () => {
     const job = podSpecOf(output.get("Job"));
     expect(job).toMatchObject({ affinity, tolerations: [other, own] });
     expect(job).not.toHaveProperty("nodeSelector");
-    const chart = podSpecOf(render({ release: "lock" }).get("StatefulSet"));
+    const chart = podSpecOf(
+      render({ release: "lock", values: { workload: { kind: "Deployment" } } }).get("Deployment"),
+    );
     for (const key of ["topologySpreadConstraints", "affinity"]) expect(at(pod, "spec", key)).toEqual(at(chart, key));
   });
 });

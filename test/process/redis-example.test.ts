@@ -22,7 +22,7 @@ describe.skipIf(reason !== "")(`the Redis example${reason}`, () => {
   it("keeps an acknowledged write when Redis is killed", async () => {
     const group = await startGroup({ size: 1, leaseDuration: "10s" });
     const rendering = render({ args: ["--values", join(ROOT, "examples", "kubernetes", "redis.yaml")] });
-    const command = at(podSpecOf(rendering.get("StatefulSet")), "containers", 0, "command") as readonly string[];
+    const command = at(podSpecOf(rendering.get("Deployment")), "containers", 0, "command") as readonly string[];
     const [port, relayPort, peerPort] = (await Promise.all([freePort(), freePort(), freePort()])).map(String);
     const args = command
       .slice(1)

@@ -43,10 +43,15 @@ async function scrapeAll() {
   }
 }
 
+/** Before the first poll, the metric counts from the start of the sidecar. */
+function formatPolling(idleSeconds) {
+  if (idleSeconds === null || idleSeconds < 1) return "";
+  return `; no poll from its application for ${Math.round(idleSeconds)} s`;
+}
+
 function formatResult({ address, holds, token, idleSeconds, failure }) {
   if (holds === null) return `  ${address}  no response (${failure})`;
-  const lastPoll = idleSeconds === null ? "" : `; its application polled ${Math.round(idleSeconds)} s ago`;
-  return `  ${address}  ${holds === 1 ? `leader, token ${token}` : "standby"}${lastPoll}`;
+  return `  ${address}  ${holds === 1 ? `leader, token ${token}` : "standby"}${formatPolling(idleSeconds)}`;
 }
 
 const deadlineMs = performance.now() + Number(DEADLINE_SECONDS) * 1_000;
