@@ -225,6 +225,19 @@ describe("a failed revision", () => {
     expectStalled(cluster);
   });
 
+  it("turns unready again when a witness joins the group that its pod has formed", async () => {
+    const cluster = await failedRollout(2);
+    const { world } = cluster;
+    await world.add(world.slots - 1, { timing: DEFAULT_TIMING, witness: true });
+    await cluster.run(10_000);
+    cluster.isPaused = true;
+    for (const pod of cluster.pods) pod.terminate();
+    await cluster.until("the release", () => world.groupLease.object?.record?.isReleased === true);
+    const pod = await cluster.addPod(cluster.workload, CRASHING);
+    await cluster.run(5_000);
+    expect([world.members().length, pod.api?.objection()]).toEqual([2, expect.stringContaining("revision v2 failed")]);
+  });
+
   it("stays unready while it is cut off from the group", async () => {
     const cluster = await failedRollout(1);
     await cluster.addPod(cluster.workload, V1);
