@@ -71,13 +71,13 @@ function readSummary(path: string): TestSummary | null {
 }
 
 async function runVitest(tests: Tests, isAlone: boolean, samples: readonly Sample[]): Promise<Verdict> {
-  const { name, args, needsCluster = false } = tests;
+  const { name, args, needsCluster = false, isRequested = false } = tests;
   const directory = mkdtempSync(join(tmpdir(), "tenure-test-"));
   const summaryFile = join(directory, "summary.json");
   // The fast tests print a dot for each test, and the others a line for each file.
   const reporters = [name === "fast" ? "dot" : "default", join(ROOT, "scripts", "test", "reporter.ts")];
   const command = [
-    ...(needsCluster ? [join(ROOT, CLUSTER), "run", "--"] : []),
+    ...(needsCluster ? [join(ROOT, CLUSTER), "try", "--"] : []),
     ...VITEST,
     ...reporters.map((reporter) => `--reporter=${reporter}`),
     ...args,
@@ -87,7 +87,7 @@ async function runVitest(tests: Tests, isAlone: boolean, samples: readonly Sampl
   const summary = readSummary(summaryFile);
   rmSync(directory, { recursive: true });
   const byName = args.some((argument) => /^(?:-t|--testNamePattern)/u.test(argument));
-  return judge(summary, { ...result, name, byName, stalls: stallsOf(samples) });
+  return judge(summary, { ...result, name, byName, isRequested, stalls: stallsOf(samples) });
 }
 
 /** In CI, each skip that is not allowed counts as a failure. */

@@ -9,6 +9,8 @@ export interface Tests {
   /** The arguments for vitest. */
   readonly args: readonly string[];
   readonly needsCluster?: boolean;
+  /** See `RunInfo.isRequested`. */
+  readonly isRequested?: true;
 }
 
 export interface Plan {
@@ -58,7 +60,7 @@ export function planOf(options: readonly string[]): Plan {
   const [first = "", ...others] = options;
   if (options.length === 0) return { hasStaticChecks: true, stages: [[testsOf(["fast"])]] };
   if (!options.some((option) => OWN_WORD.test(option))) {
-    return { hasStaticChecks: false, stages: [[{ name: "tests", args: options }]] };
+    return { hasStaticChecks: false, stages: [[{ name: "tests", args: options, isRequested: true }]] };
   }
   const invalid = new Error(`unknown arguments: ${options.join(" ")}\n${USAGE}`);
   if (others.length > 0) throw invalid;
@@ -72,5 +74,5 @@ export function planOf(options: readonly string[]): Plan {
     return { hasStaticChecks: false, stages: stagesFor(testsFor(pathsChangedSince(value, ROOT))), hasTools: true };
   }
   if (!isPart(value)) throw invalid;
-  return { hasStaticChecks: value === "fast", stages: [[testsOf([value])]], hasTools: true };
+  return { hasStaticChecks: value === "fast", stages: [[{ ...testsOf([value]), isRequested: true }]], hasTools: true };
 }

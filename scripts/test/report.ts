@@ -38,7 +38,7 @@ function summaryOf(message: string): string {
 }
 
 function nameOf({ file, title }: Failure): string {
-  return [file, ...(title ?? [])].join(" > ") || "an error outside any test";
+  return [file, ...(title ?? [])].filter(Boolean).join(" > ") || "an error outside any test";
 }
 
 export function failureLines(failures: readonly Failure[]): readonly string[] {

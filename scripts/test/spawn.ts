@@ -12,7 +12,7 @@ import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
 export const ROOT = dirname(dirname(import.meta.dirname));
-/** The script that runs a command on a new cluster, or without one if the host cannot start it. */
+/** The script that runs a command on a new cluster. */
 export const CLUSTER = "test/cluster/machine/cluster";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

@@ -36,11 +36,19 @@ export interface RunInfo {
   readonly succeeded: boolean;
   /** Whether the run was filtered by a test name pattern. */
   readonly byName: boolean;
+  /** Whether a filter or a part has named these tests, in which case it is a failure to skip all of them. */
+  readonly isRequested?: boolean;
   readonly seconds: number;
   readonly stalls: readonly Stall[];
 }
 
 const NO_SUMMARY: TestSummary = { passed: 0, failures: [], skipped: [], files: [] };
+const ALL_SKIPPED: Failure = {
+  file: "",
+  title: ["none of the requested tests could run"],
+  messages: ["All of them were skipped, for the reasons above."],
+  isViolation: false,
+};
 
 function stallBefore(failure: Failure, files: readonly FileTime[], stalls: readonly Stall[]): Stall | undefined {
   const file = files.find((each) => each.file === failure.file);
@@ -49,7 +57,8 @@ function stallBefore(failure: Failure, files: readonly FileTime[], stalls: reado
 }
 
 /** `summary` is null if vitest exited without writing one. */
-export function judge(summary: TestSummary | null, { name, succeeded, byName, seconds, stalls }: RunInfo): Verdict {
+export function judge(summary: TestSummary | null, info: RunInfo): Verdict {
+  const { name, succeeded, byName, isRequested = false, seconds, stalls } = info;
   const { passed, files, ...all } = summary ?? NO_SUMMARY;
   // Vitest reports tests that a name pattern excludes as skipped. They were not requested, so they are not counted.
   const skipped = all.skipped.filter(({ reason }) => !byName || reason !== null);
@@ -62,6 +71,7 @@ export function judge(summary: TestSummary | null, { name, succeeded, byName, se
   }
   // Vitest can fail without a failed test, for example if a file pattern matches nothing. That counts as one failure.
   const isUnexplained = all.failures.length === 0 && (!succeeded || passed + skipped.length === 0);
+  if (isRequested && !isUnexplained && passed + all.failures.length === 0) failures.push(ALL_SKIPPED);
   const failed = isUnexplained ? 1 : failures.length;
   const outcome = { name, passed, failed, skipped: skipped.length + inconclusive.length, seconds };
   return { outcome, failures, inconclusive, skipped, files };
