@@ -28,7 +28,7 @@ export function renderStatus(
   const holder = holderOf(cluster, history);
   const tickets = describeTickets(cluster);
   const lines = [
-    `group     ${cluster.group}, term ${cluster.term}`,
+    `group     ${cluster.group}${cluster.waitingOutside === true ? "" : `, term ${cluster.term}`}`,
     `${INDENT}${groupLeaseLine(cluster)}`,
     ...(tickets === null ? [] : [`${INDENT}recovery tickets: ${tickets}`]),
     `holder    ${holderLine(holder, cluster.self)}`,
@@ -89,10 +89,12 @@ function tableBelow(headers: readonly string[], rows: readonly (readonly string[
   return rows.length === 0 ? [] : ["", ...renderTable([headers, ...rows])];
 }
 
-function groupLeaseLine({ groupLease: { leftMs, trouble, bootstrap }, wait }: ClusterResponse): string {
+function groupLeaseLine({ groupLease, wait, waitingOutside }: ClusterResponse): string {
+  const { leftMs, trouble, bootstrap } = groupLease;
   // The validity that remains is shorter than the wait, which has a drift margin and starts at this pod's first read.
   if (bootstrap && wait?.leftMs !== null)
     return `new group in ${formatElapsed(bootstrap.leftMs)}, unless the old one renews its lease`;
+  if (waitingOutside === true) return "for its members and leases, run status in the holder";
   if (leftMs === null) return "no group lease yet, so no pod can hold the lock";
   if (leftMs <= 0) return "group lease expired, so no pod can hold the lock";
   return `group lease valid for ${formatElapsed(leftMs)}${trouble === null ? "" : ", but not being renewed"}`;
@@ -108,6 +110,7 @@ function holderLine(holder: Holder | null, self: string): string {
 }
 
 function podStatusLine(cluster: ClusterResponse): string {
+  if (cluster.waitingOutside === true) return "waiting outside the group, which is full";
   const { standing, leaseDurationMs, currentLeaseDurationMs, self } = cluster;
   const { reason, remainingMs, client } = standing;
   const ofLease = currentLeaseDurationMs > leaseDurationMs ? "" : ` of the ${leaseDurationMs} ms lease`;

@@ -30,6 +30,7 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
       `either ${VARIABLES.witness.name} or ${VARIABLES.locksOnly.name}`,
     ];
   }
+  yield* checkMemberBound(draft);
   const { insecurePeers, tlsDir, groupLease } = draft;
   // Running without TLS must be an explicit choice.
   const [{ name: tls, type: kind }, { name: insecure }] = [VARIABLES.tlsDir, VARIABLES.insecurePeers];
@@ -43,6 +44,20 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
     const problem = "a Lease cannot be used outside a Kubernetes pod";
     const allowed = "file:PATH, one directory for all members of the group, such as file:/run/tenure/group";
     yield ["groupLease", problem, allowed];
+  }
+}
+
+/** Each of these settings needs its pod to be a member. */
+function* checkMemberBound(draft: Draft): Generator<Finding> {
+  if (typeof draft.maxMembers !== "number") return;
+  const conflicts = [
+    ["verifyRollouts", "a pod that waits outside the group cannot learn the verdict on its revision"],
+    ["witness", "a witness that waits outside the group cannot vote"],
+    ["locksOnly", "a locks-only pod, such as that of a Job, cannot use named locks while it waits outside the group"],
+  ] as const;
+  for (const [key, problem] of conflicts) {
+    if (draft[key] !== true) continue;
+    yield ["maxMembers", problem, `either ${VARIABLES.maxMembers.name} or ${VARIABLES[key].name}`];
   }
 }
 

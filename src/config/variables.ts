@@ -272,6 +272,15 @@ export const VARIABLES = {
       "Whether this pod is a witness: it has no application and never becomes the leader, but votes, so that it can " +
       "restore the group after the loss of all other pods.",
   }),
+  maxMembers: setting<number | null>({
+    name: "TENURE_MAX_MEMBERS",
+    type: integer(limits.MIN_MEMBER_BOUND, limits.MAX_MEMBER_BOUND),
+    default: none,
+    description:
+      "How many pods with this setting join the group. The others wait outside until a place is free: they are " +
+      "ready and know the leader, but cannot use named locks or jobs. Set it to 16 in a workload that can exceed " +
+      "50 pods.",
+  }),
   maxLocks: setting({
     name: "TENURE_MAX_LOCKS",
     type: integer(1, limits.MAX_CONFIGURED_LOCKS),

@@ -14,7 +14,7 @@ interface Wait {
   /** Returns a world in which the pod has just begun to wait. */
   readonly begin: () => Promise<readonly [world: NodeWorld, pod: number]>;
   readonly reason: RegExp;
-  /** Whether `tenure recover` applies. */
+  /** Whether `tenure recover` applies, once a renewal is overdue. */
   readonly isRecoverable?: true;
 }
 
@@ -171,13 +171,15 @@ describe("a wait with a known end", () => {
     const leftMs = wait?.leftMs ?? Number.NaN;
     const report = reportsOf(world, pod).at(-1);
     expect(report?.why).toMatch(reason);
-    expect(report?.remedy ?? "").toMatch(isRecoverable ? /^if every other pod .* has stopped.*tenure recover/u : /^$/u);
+    expect(report?.remedy).toBeUndefined();
     expect((report?.leftMs ?? Number.NaN) - leftMs).toBeLessThan(10_500);
     expect(text).toMatch(reason);
     expect(text).toContain(formatElapsed(leftMs));
 
     await world.run(leftMs - 500, 500);
     expect(world.holders()).toEqual([]);
+    const remedy = reportsOf(world, pod).find((each) => each.remedy !== undefined)?.remedy ?? "";
+    expect(remedy).toMatch(isRecoverable ? /^if every other pod .* has stopped.*tenure recover/u : /^$/u);
     await world.until("a pod leads", () => world.holders().length === 1, 4_000);
     expect(statusOf(world, pod).wait).toBeNull();
   });

@@ -6,7 +6,7 @@ import type { Prng } from "./prng.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 
 const PORT = 7_400;
-const HOST = /^10\.\d+\.\d+\.(?<position>\d+)$/;
+const HOST = /^(?<high>\d+)\.\d+\.\d+\.(?<low>\d+)$/;
 
 /** Each successive pod on a machine has a different address. */
 export function addressAt(position: number, pod: number): string {
@@ -14,12 +14,12 @@ export function addressAt(position: number, pod: number): string {
 }
 
 function peerAddressOf(position: number, pod: number): PeerAddress {
-  return { host: `10.${(pod >> 8) & 255}.${pod & 255}.${position}`, port: PORT };
+  return { host: `${10 + (position >> 8)}.${(pod >> 8) & 255}.${pod & 255}.${position & 255}`, port: PORT };
 }
 
 export function positionAt({ host }: PeerAddress): number | null {
-  const position = HOST.exec(host)?.groups?.["position"];
-  return position === undefined ? null : Number(position);
+  const { high, low } = HOST.exec(host)?.groups ?? {};
+  return high === undefined ? null : 256 * (Number(high) - 10) + Number(low);
 }
 
 function unanswered(): Promise<never> {

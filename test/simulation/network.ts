@@ -26,7 +26,8 @@ export class Network {
   readonly #scheduler: Scheduler;
   readonly #prng: Prng;
   readonly #counters: Counters;
-  readonly #links: readonly Link[][];
+  /** A link is created when it is first used, because most pairs of a thousand machines never communicate. */
+  readonly #links: readonly (Link | undefined)[][];
   settings: LinkSettings;
   /** The latest scheduled arrival, excluding replays. All messages sent so far have been delivered by then. */
   lastArrivalMs = 0;
@@ -36,18 +37,7 @@ export class Network {
     this.#scheduler = scheduler;
     this.#prng = prng;
     this.#counters = counters;
-    this.#links = Array.from({ length: size }, () =>
-      Array.from({ length: size }, () => ({
-        cuts: 0,
-        clogs: 0,
-        cutAtMs: 0,
-        cloggedAtMs: 0,
-        sent: 0,
-        lastDelivered: 0,
-        lastArrivalMs: 0,
-        stuck: [],
-      })),
-    );
+    this.#links = Array.from({ length: size }, () => []);
   }
 
   /**
@@ -148,10 +138,14 @@ export class Network {
   }
 
   #link(from: number, to: number): Link {
-    const link = this.#links[from]?.[to];
-    assert(link !== undefined, "both machines must exist");
-    return link;
+    const links = this.#links[from];
+    assert(links !== undefined && to < this.#links.length, "both machines must exist");
+    return (links[to] ??= newLink());
   }
+}
+
+function newLink(): Link {
+  return { cuts: 0, clogs: 0, cutAtMs: 0, cloggedAtMs: 0, sent: 0, lastDelivered: 0, lastArrivalMs: 0, stuck: [] };
 }
 
 function isClosed({ cuts, clogs }: Link): boolean {

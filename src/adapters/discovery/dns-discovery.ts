@@ -8,6 +8,9 @@ import { MAX_DNS_QUERIES, MAX_DNS_RECORDS } from "../../base/limits.ts";
 import type { Discovery, PeerAddress } from "../../ports/discovery.ts";
 import { createDnsClient, type DnsClient } from "./dns-client.ts";
 
+/** Up to this many SRV targets are always resolved one by one. */
+const MAX_SINGLY_RESOLVED = 16;
+
 export interface DnsDiscoveryOptions {
   /** The fully qualified name of the headless service. Search domains are not applied. */
   readonly service: string;
@@ -17,17 +20,20 @@ export interface DnsDiscoveryOptions {
   readonly server: string | null;
 }
 
-export function createDnsDiscovery({ service, defaultPort, server }: DnsDiscoveryOptions): Discovery {
+export function createDnsDiscovery(
+  { service, defaultPort, server }: DnsDiscoveryOptions,
+  createClient: (server: string | null) => DnsClient = createDnsClient,
+): Discovery {
   // "localhost" is never sent to a DNS server (RFC 6761). Members on one machine find each other through the group
   // lease.
   if (service === "localhost") return { addresses: () => Promise.resolve([]), close: () => undefined };
-  const client = createDnsClient(server);
+  const client = createClient(server);
 
   async function addresses(): Promise<readonly PeerAddress[]> {
     let failure: unknown = null;
     try {
-      const records = await client.srv(`_peer._tcp.${service}`);
-      const listed = await resolveTargets(client, records.filter(isUsable));
+      const records = (await client.srv(`_peer._tcp.${service}`)).filter(isUsable);
+      const listed = (await resolveAtOnce(client, service, records)) ?? (await resolveTargets(client, records));
       if (listed.length > 0) return listed;
     } catch (error) {
       failure = error;
@@ -39,6 +45,22 @@ export function createDnsDiscovery({ service, defaultPort, server }: DnsDiscover
   }
 
   return { addresses, close: () => client.close() };
+}
+
+/**
+ * Two queries for each target, by each starting pod, would grow with the square of their number. If many targets share
+ * a port, the service's own records supply their addresses. Resolves to null if they do not.
+ */
+async function resolveAtOnce(
+  client: DnsClient,
+  service: string,
+  records: readonly SrvRecord[],
+): Promise<readonly PeerAddress[] | null> {
+  const port = records[0]?.port;
+  if (port === undefined || records.length <= MAX_SINGLY_RESOLVED || records.some((each) => each.port !== port))
+    return null;
+  const hosts = [...new Set(await client.addresses(service))].slice(0, MAX_DNS_RECORDS);
+  return hosts.length < Math.min(records.length, MAX_DNS_RECORDS) ? null : hosts.map((host) => ({ host, port }));
 }
 
 /**

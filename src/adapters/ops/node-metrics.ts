@@ -40,7 +40,14 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "application_silent_seconds",
     "Time since the application last polled for leadership, or 0 while a long poll is pending.",
   );
-  const readiness = gauge("ready", "1 once this pod has joined a group, 0 before that. Matches /readyz?wait.");
+  const readiness = gauge(
+    "ready",
+    "1 once this pod has joined a group or waits outside it, 0 before that. Matches /readyz?wait.",
+  );
+  const outside = gauge(
+    "waiting_outside",
+    "1 while this pod waits outside a group that has reached TENURE_MAX_MEMBERS.",
+  );
 
   return (sample, ready) => {
     isLeader.set(Number(sample.isLeader));
@@ -63,6 +70,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     draining.set(Number(sample.draining));
     applicationIdle.set(sample.applicationIdleMs / 1_000);
     readiness.set(Number(ready));
+    outside.set(Number(sample.isWaitingOutside));
   };
 }
 

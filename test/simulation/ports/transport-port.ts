@@ -7,7 +7,12 @@
  */
 import type { MemberId } from "../../../src/base/types.ts";
 import { hostPort, parseHostPort } from "../../../src/base/host-port.ts";
-import { PEER_BACKOFF_MAX_MS, PEER_BACKOFF_MIN_MS, PEER_PING_TIMEOUT_MS } from "../../../src/base/limits.ts";
+import {
+  MAX_PEER_CONNECTIONS,
+  PEER_BACKOFF_MAX_MS,
+  PEER_BACKOFF_MIN_MS,
+  PEER_PING_TIMEOUT_MS,
+} from "../../../src/base/limits.ts";
 import type { Member } from "../../../src/core/raft/entry.ts";
 import type { Message } from "../../../src/core/raft/message.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
@@ -15,6 +20,7 @@ import {
   type ProbeResult,
   type LocalPeer,
   type MembershipMessage,
+  MIN_PROTOCOL_REVISION_PLACES,
   type PeerMessage,
   type Transport,
   type TransportHandlers,
@@ -60,11 +66,15 @@ interface Connection {
 export class SimulatedTransport implements Transport {
   readonly sidecar: TransportOwner;
   readonly address: string;
+  /** The handshakes of connections and probes, in either direction. */
+  handshakes = 0;
   readonly #env: TransportEnvironment;
   readonly #position: number;
   readonly #host: string | null;
   readonly #connections = new Map<string, Connection>();
   readonly #dialling = new Set<string>();
+  /** The transports that have connected to this one. Some of them may have disconnected since. */
+  readonly #inbound = new Set<SimulatedTransport>();
   readonly #book = new AddressBook();
   #peers: readonly Member[] = [];
   #local: LocalPeer | null = null;
@@ -118,6 +128,7 @@ export class SimulatedTransport implements Transport {
           );
           return;
         }
+        this.#countHandshake(to);
         const member = { ...other.self, address: to.address };
         this.#onPeerFound(to);
         const prober = this.local === null ? null : { ...this.local.self, address: this.address };
@@ -265,12 +276,34 @@ export class SimulatedTransport implements Transport {
       handlers.error("peer_group", name, "belongs to another group");
       return false;
     }
+    this.#countHandshake(to);
+    if (!to.#admit(this)) {
+      handlers.error("peer_too_many", name, "has reached its limit on connections");
+      return false;
+    }
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
     const queue = new SendQueue(this.#position, to.#position, this.#env);
     this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch, queue });
     handlers.connected(peer, groupId, other.version, to.sidecar.revision);
     to.#afterLatency(() => to.#onInbound(this));
+    return true;
+  }
+
+  #countHandshake(other: SimulatedTransport): void {
+    this.handshakes += 1;
+    other.handshakes += 1;
+  }
+
+  /** The limit of src/adapters/transport/listener.ts. Older versions have one for pods with and without a group. */
+  #admit(dialler: SimulatedTransport): boolean {
+    const name = this.#local?.self.name ?? "";
+    for (const each of this.#inbound) if (each.#connections.get(name)?.to !== this) this.#inbound.delete(each);
+    const isShared = this.sidecar.revision < MIN_PROTOCOL_REVISION_PLACES;
+    const isRival = ({ local }: SimulatedTransport): boolean =>
+      isShared || (local?.groupId === null) === (dialler.local?.groupId === null);
+    if ([...this.#inbound].filter(isRival).length >= MAX_PEER_CONNECTIONS) return false;
+    this.#inbound.add(dialler);
     return true;
   }
 

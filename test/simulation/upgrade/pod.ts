@@ -36,6 +36,8 @@ export class Pod {
   apiCuts = 0;
   /** False if a test sends the requests itself. */
   hasApplication = true;
+  /** Whether messages to a sidecar of the same protocol revision are encoded too, which is slow in a large group. */
+  encodesAll = true;
   #pauses = 0;
   /** As in src/main.ts, a shutdown begins only once the startup has completed. */
   #started = Promise.resolve();

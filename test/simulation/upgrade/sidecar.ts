@@ -29,6 +29,9 @@ export class Sidecar implements TransportOwner {
   readonly #world: UpgradeWorld;
   readonly #transport: SimulatedTransport;
   ended = false;
+  /** The peer messages and the requests for the Lease that this process has sent. */
+  messages = 0;
+  apiRequests = 0;
 
   constructor(pod: Pod, release: Release, world: UpgradeWorld) {
     const { prng, swarm, directory, timing } = world;
@@ -65,6 +68,10 @@ export class Sidecar implements TransportOwner {
     return this.release.revision;
   }
 
+  get handshakes(): number {
+    return this.#transport.handshakes;
+  }
+
   end(): void {
     this.ended = true;
     this.#transport.end();
@@ -80,6 +87,8 @@ export class Sidecar implements TransportOwner {
   onSend(_to: Member, message: PeerMessage, revision: number): PeerMessage | null {
     const downgraded = this.release.downgradeMessage(revision, message);
     if (downgraded === null) return null;
+    this.messages += 1;
+    if (!this.machine.encodesAll && revision === this.revision) return { ...downgraded };
     const receiver = RELEASES.find((release) => release.revision === revision) ?? CURRENT;
     const frame = receiver.decodeDiallerFrame(this.release.encode(downgraded).subarray(HEADER_BYTES));
     return frame.kind === "unknown" || frame.kind === "ping" || frame.kind === "refusal" ? null : frame;
@@ -150,6 +159,7 @@ export class Sidecar implements TransportOwner {
   /** A request may be lost, lose its response, or take effect after it has timed out. */
   #request(handle: () => object | ErrorCode): Promise<unknown> {
     const { scheduler, prng, swarm, isFaultPhase, counters } = this.#world;
+    this.apiRequests += 1;
     const isFaulty = isFaultPhase && prng.happens(swarm.apiFault);
     const fault = isFaulty ? prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const) : null;
     if (fault !== null) counters[fault] += 1;

@@ -104,3 +104,18 @@ it("a witness cannot be locks-only", () => {
   expect(invalidNames(`${INSECURE} WITNESS=true`)).toEqual([]);
   expect(invalidNames(`${INSECURE} WITNESS=true LOCKS_ONLY=true`)).toEqual(["TENURE_WITNESS"]);
 });
+
+describe("TENURE_MAX_MEMBERS", () => {
+  it.each(["VERIFY_ROLLOUTS=true", "WITNESS=true", "LOCKS_ONLY=true", "JOB_NAME=migrate"])(
+    "is refused with %s",
+    (other) => {
+      expect(invalidNames(`${INSECURE} MAX_MEMBERS=16 ${other}`)).toContain("TENURE_MAX_MEMBERS");
+      expect(invalidNames(`${INSECURE} ${other}`)).not.toContain("TENURE_MAX_MEMBERS");
+    },
+  );
+
+  it("is accepted from 3 to 50", () => {
+    const isValid = (value: number) => invalidNames(`${INSECURE} MAX_MEMBERS=${value}`).length === 0;
+    expect([2, 3, 50, 51].map(isValid)).toEqual([false, true, true, false]);
+  });
+});

@@ -35,6 +35,18 @@ it("sends no query for localhost", async () => {
 });
 
 describe("discovery with SRV records", () => {
+  it("resolves many targets with one port through the service's own records, if those are complete", async () => {
+    const hosts = Array.from({ length: 20 }, (_, at) => `127.0.0.${at + 1}`);
+    const targets = hosts.flatMap((host, at) => [srv({ target: `p${at}.test`, port: 1 }), a(`p${at}.test`, host)]);
+    const expected = hosts.map((host) => ({ host, port: 1 }));
+    server.set([...targets, ...hosts.map((host) => a(SERVICE, host))]);
+    expect(await discovery.addresses()).toEqual(expected);
+    // A truncated response is repeated over TCP.
+    expect(server.queries()).toBeLessThanOrEqual(6);
+    server.set([...targets, a(SERVICE, "127.0.0.1")]);
+    expect(new Set(await discovery.addresses())).toEqual(new Set(expected));
+  });
+
   it("returns every address of every target with its port, without duplicates", async () => {
     server.set([
       srv({ target: "10-0-0-1.test", port: 1 }),

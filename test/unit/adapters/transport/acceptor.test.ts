@@ -64,7 +64,7 @@ describe("inbound handshake", () => {
       kind: "welcome",
       magic: "tenure",
       protocol: 4,
-      version: "0.1.0 r8",
+      version: "0.1.0 r9",
       group: "app",
       groupId: GROUP_ID,
       from: peerAt("app-0", 1, `127.0.0.1:${acceptor.port}`),
@@ -301,5 +301,13 @@ describe("connection limits", () => {
     again.socket.end();
     await again.closed;
     await welcomed({ ...HELLO, from: from(9) });
+  });
+
+  it("accepts a member while pods without a group are at their limit", async () => {
+    for (let number = 10; number < 10 + MAX_PEER_CONNECTIONS; number += 1)
+      await welcomed({ ...HELLO, groupId: null, from: peerAt(`app-${number}`, number) });
+    const newest = RawPeer.dial(acceptor.port).send({ ...HELLO, groupId: null, from: peerAt("app-8", 8) });
+    expect(await newest.next()).toMatchObject({ kind: "refusal", code: "peer_too_many" });
+    await welcomed({ ...HELLO, from: peerAt("app-9", 9) });
   });
 });

@@ -1,0 +1,168 @@
+/**
+ * A Deployment of any size in simulated time, whose sidecars have the default settings and may be of any version. Every
+ * application requests leadership, and `Holds` checks exclusion. CPU time is free.
+ */
+import { createDnsDiscovery } from "../../../src/adapters/discovery/dns-discovery.ts";
+import { assert, present } from "../../../src/base/assert.ts";
+import { parseHostPort } from "../../../src/base/host-port.ts";
+import type { PeerAddress } from "../../../src/ports/discovery.ts";
+import { outsideMicrotasks } from "../microtasks.ts";
+import { DEFAULT_LOCK } from "../upgrade/holds.ts";
+import { CURRENT } from "../upgrade/releases.ts";
+import { createWorld } from "../upgrade/simulate.ts";
+import type { UpgradeWorld } from "../upgrade/world.ts";
+import { FleetPod, type Template } from "./pod.ts";
+
+const STEP_MS = 100;
+const SERVICE = "app-peers.default.svc.cluster.local";
+const LINK = { latencyMs: 0.5, jitterMs: 0.2, loss: 0, duplicate: 0, replay: 0, longDelay: 0, ordered: true };
+
+export class Fleet {
+  readonly world: UpgradeWorld;
+  replicas = 0;
+  /** Assigning a new object starts a rollout. */
+  template: Template;
+  /** A pod's sidecar starts at a random time in this range after its creation. */
+  startMs: readonly [number, number] = [1_000, 4_000];
+  /** The pods that belong to the Deployment, including those that are terminating. */
+  readonly #own = new Set<FleetPod>();
+  readonly #bySlot: (FleetPod | undefined)[] = [];
+  #created = 0;
+  #longestGapMs = 0;
+  dnsQueries = 0;
+
+  /** @param slots the most pods that exist at once */
+  constructor(seed: number, slots: number, template: Template) {
+    const link = { ...LINK, replayMs: 0, longDelayMs: 0 };
+    const swarm = { replicas: slots - 1, rates: "exact", link, healthyLink: link, fastRecovery: true } as const;
+    this.world = createWorld(seed, CURRENT, swarm);
+    this.world.directory.size = slots;
+    for (const machine of this.world.machines) [machine.hasApplication, machine.encodesAll] = [false, false];
+    this.template = template;
+  }
+
+  get nowMs(): number {
+    return this.world.scheduler.nowMs;
+  }
+
+  /** The pods of the Deployment that are not terminating. */
+  get pods(): readonly FleetPod[] {
+    return [...this.#own].filter(({ isTerminating }) => !isTerminating);
+  }
+
+  get members(): readonly FleetPod[] {
+    return this.pods.filter(({ isMember }) => isMember);
+  }
+
+  get waiting(): readonly FleetPod[] {
+    return this.pods.filter(({ isMember }) => !isMember);
+  }
+
+  /** The pod whose application may work now. */
+  get leader(): FleetPod | undefined {
+    const hold = this.world.holds.latest.get(DEFAULT_LOCK);
+    if (hold === undefined || hold.untilMs <= this.nowMs) return undefined;
+    return this.#bySlot.find((pod) => pod?.name === hold.client && !pod.isGone);
+  }
+
+  /** Whether exactly the wanted pods exist, all of them are ready, and one leads. */
+  get isComplete(): boolean {
+    const areCurrent = [...this.#own].every((pod) => pod.template === this.template && pod.isReady);
+    return areCurrent && this.#own.size === this.replicas && this.leader !== undefined;
+  }
+
+  /** Returns the longest time without a leading application since the last call. */
+  takeLongestGapMs(): number {
+    const longestMs = Math.max(this.#longestGapMs, this.#currentGapMs());
+    this.#longestGapMs = 0;
+    return longestMs;
+  }
+
+  /** Call this before a grant is recorded. */
+  noteGap(): void {
+    this.#longestGapMs = Math.max(this.#longestGapMs, this.#currentGapMs());
+  }
+
+  /** Adds a pod of another workload, which the controller leaves alone. */
+  addPod(template: Template): FleetPod {
+    const slot = this.world.machines.findIndex((_, each) => this.#bySlot[each]?.isGone !== false);
+    this.#created += 1;
+    const name = `app-${this.#created}`;
+    const pod = new FleetPod(this, present(this.world.machines[slot], "a slot must be free"), name, template);
+    this.#bySlot[slot] = pod;
+    return pod;
+  }
+
+  /** Resolves to the time until all pods are ready. */
+  scale(replicas: number): Promise<number> {
+    this.replicas = replicas;
+    return this.until(`${replicas} ready pods`, () => this.isComplete);
+  }
+
+  /** Resolves to the duration of the rollout. */
+  rollOut(template: Template): Promise<number> {
+    this.template = { ...template };
+    return this.until("the rollout", () => this.isComplete);
+  }
+
+  /** Resolves to the time that has passed. */
+  async until(description: string, condition: () => boolean, limitMs = 120_000): Promise<number> {
+    const fromMs = this.nowMs;
+    while (!condition()) {
+      const state = `${this.members.length} members, ${this.pods.filter(({ isReady }) => isReady).length} ready pods`;
+      assert(this.nowMs - fromMs < limitMs, `timed out waiting for ${description}: ${state}`);
+      await this.run(STEP_MS);
+    }
+    return this.nowMs - fromMs;
+  }
+
+  async run(durationMs: number): Promise<void> {
+    for (let leftMs = durationMs; leftMs > 0; leftMs -= STEP_MS) {
+      this.#reconcile();
+      await outsideMicrotasks(() => this.world.scheduler.runUntil(this.nowMs + STEP_MS));
+    }
+  }
+
+  /** The sidecar's own discovery, over a server that lists all running pods and counts the queries. */
+  addresses(): Promise<readonly PeerAddress[]> {
+    const hosts = this.world.machines.flatMap(({ sidecar, address }) =>
+      sidecar === null ? [] : (parseHostPort(address)?.host ?? []),
+    );
+    const respond = <T>(queries: number, records: T): Promise<T> => {
+      this.dnsQueries += queries;
+      return Promise.resolve(records);
+    };
+    const client = {
+      srv: () =>
+        respond(
+          1,
+          hosts.map((name) => ({ name, port: 7_400, priority: 0, weight: 0 })),
+        ),
+      // One query for each address family.
+      addresses: (name: string) => respond(2, name === SERVICE ? hosts : [name]),
+      close: () => undefined,
+    };
+    return createDnsDiscovery({ service: SERVICE, defaultPort: 7_400, server: null }, () => client).addresses();
+  }
+
+  #currentGapMs(): number {
+    return this.nowMs - (this.world.holds.latest.get(DEFAULT_LOCK)?.untilMs ?? this.nowMs);
+  }
+
+  /** The Deployment controller with its default strategy. It deletes unready pods first, and then the newest. */
+  #reconcile(): void {
+    for (const pod of this.#own) if (pod.isGone) this.#own.delete(pod);
+    const { pods, replicas, template } = this;
+    const remove = (candidates: readonly FleetPod[], count: number): void => {
+      const ordered = candidates.toReversed().toSorted((a, b) => Number(a.isReady) - Number(b.isReady));
+      for (const pod of ordered.slice(0, Math.max(0, count))) pod.terminate();
+    };
+    const current = pods.filter((pod) => pod.template === template);
+    remove(current, current.length - replicas);
+    const missing = Math.min(replicas - current.length, replicas + Math.ceil(replicas / 4) - pods.length);
+    for (let count = 0; count < missing; count += 1) this.#own.add(this.addPod(template));
+    const minAvailable = replicas - Math.floor(replicas / 4);
+    const old = pods.filter((pod) => pod.template !== template);
+    remove(old, pods.length - minAvailable - current.filter(({ isReady }) => !isReady).length);
+  }
+}

@@ -1,0 +1,163 @@
+/** A pod of a `Fleet`, with a native sidecar. Its application starts once the sidecar has passed its startup probe. */
+import { present } from "../../../src/base/assert.ts";
+import type { TenureNode } from "../../../src/node/node.ts";
+import type { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeOverview } from "../../../src/node/services/overview.ts";
+import type { ClusterResponse } from "../../../src/ports/application.ts";
+import type { PeerAddress } from "../../../src/ports/discovery.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
+import type { SidecarOptions } from "../features.ts";
+import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
+import type { Pod } from "../upgrade/pod.ts";
+import { CURRENT, RELEASES } from "../upgrade/releases.ts";
+import type { Sidecar } from "../upgrade/sidecar.ts";
+import type { UpgradeWorld } from "../upgrade/world.ts";
+
+const PROBE_MS = 250;
+const RENEWAL_MS = 400;
+const KEPT_EVENTS: ReadonlySet<string> = new Set(["waitingForGroup", "waitingOutside", "groupFull", "removed"]);
+const DEFAULTS = {
+  groupLeaseDurationMs: null,
+  hasGracePeriod: true,
+  drainTimeoutMs: 10_000,
+  applicationTimeoutMs: 20_000,
+  renewalTimeoutMs: 4_000,
+};
+
+export interface Template extends Partial<SidecarOptions> {
+  /** The sidecar's version, if it is a released one. */
+  readonly version?: string;
+}
+
+interface Owner {
+  readonly world: UpgradeWorld;
+  readonly startMs: readonly [number, number];
+  addresses(): Promise<readonly PeerAddress[]>;
+  noteGap(): void;
+}
+
+export class FleetPod {
+  readonly name: string;
+  readonly template: Template;
+  readonly machine: Pod;
+  readonly events: NodeEvent[] = [];
+  isTerminating = false;
+  isGone = false;
+  readonly #owner: Owner;
+  #hasApplication = false;
+  #hold: Hold | null = null;
+
+  constructor(owner: Owner, machine: Pod, name: string, template: Template) {
+    this.#owner = owner;
+    this.machine = machine;
+    this.name = name;
+    this.template = template;
+    this.#after(owner.world.prng.between(...owner.startMs), () => this.#start());
+  }
+
+  get isReady(): boolean {
+    return this.#hasApplication && !this.isTerminating;
+  }
+
+  get isMember(): boolean {
+    return !this.isGone && (this.machine.sidecar?.services.node.groupId ?? null) !== null;
+  }
+
+  get sidecar(): Sidecar {
+    return present(this.isGone ? null : this.machine.sidecar, "the sidecar must be running");
+  }
+
+  /** The methods that are used here exist from 0.9.0 on. */
+  get api(): NodeApplication {
+    return this.sidecar.services.application as NodeApplication;
+  }
+
+  /** The response of `GET /cluster`, in a pod of the current version. */
+  cluster(): ClusterResponse {
+    return new NodeOverview(this.sidecar.services.node as TenureNode, this.api).cluster();
+  }
+
+  /** The application stops first, and releases leadership. */
+  terminate(): void {
+    const { prng } = this.#owner.world;
+    if (this.isTerminating) return;
+    this.isTerminating = true;
+    if (this.machine.sidecar === null) return this.kill();
+    this.#after(prng.between(0, 100), () => this.#resign());
+    this.#after(prng.between(150, 600), () => this.machine.terminate(() => this.kill(), 0));
+  }
+
+  /** The application dies with its pod, so the gap begins now. */
+  kill(): void {
+    if (this.isGone) return;
+    this.#stopWork();
+    [this.isGone, this.isTerminating] = [true, true];
+    this.machine.kill("deleted");
+  }
+
+  #after(delayMs: number, action: () => void): void {
+    this.#owner.world.scheduler.after(delayMs, () => this.isGone || action());
+  }
+
+  #start(): void {
+    const { machine, template, name } = this;
+    const release =
+      template.version === undefined ? CURRENT : RELEASES.find((each) => each.version === template.version);
+    const observe = (event: NodeEvent): void => void (KEPT_EVENTS.has(event.kind) && this.events.push(event));
+    machine.name = name;
+    machine.image = present(release, "the release must be recorded");
+    machine.options = { ...DEFAULTS, addresses: () => this.#owner.addresses(), observer: { observe }, ...template };
+    machine.start();
+    this.#probe();
+  }
+
+  #probe(): void {
+    if (this.isTerminating) return;
+    if (!this.api.ready() && !this.api.recovering()) return this.#after(PROBE_MS, () => this.#probe());
+    this.#after(this.#owner.world.prng.between(300, 1_500), () => this.#startApplication());
+  }
+
+  #startApplication(): void {
+    this.#hasApplication = true;
+    if (this.template.locksOnly === true || this.template.witness === true) return;
+    this.api.trackConnection(this.name);
+    this.api.trackWait(this.name);
+    this.api.onChange(() => this.#after(0.2, () => this.#poll()));
+    this.#poll();
+  }
+
+  #poll(): void {
+    if (this.isTerminating) return;
+    const { scheduler, holds } = this.#owner.world;
+    const terms = { acceptsStretch: true, isContinuous: true };
+    const { token, deadlineMonotonicNs, reason } = this.api.leader(this.name, terms);
+    if (reason === "draining") this.#resign();
+    if (token === null || deadlineMonotonicNs === null) return;
+    const untilMs = this.machine.clock.whenMonotonic(Number(deadlineMonotonicNs) / 1e6, scheduler.nowMs);
+    this.#owner.noteGap();
+    const hold = holds.onGrant({ lock: DEFAULT_LOCK, client: this.name, token, untilMs }, scheduler.nowMs);
+    if (hold !== this.#hold) this.#renew(hold);
+    this.#hold = hold;
+  }
+
+  #renew(hold: Hold): void {
+    this.#after(RENEWAL_MS, () => {
+      if (this.#hold !== hold) return;
+      this.#poll();
+      this.#renew(hold);
+    });
+  }
+
+  #stopWork(): Hold | null {
+    const hold = this.#hold;
+    this.#hold = null;
+    if (hold !== null) hold.untilMs = Math.min(hold.untilMs, this.#owner.world.scheduler.nowMs);
+    return hold;
+  }
+
+  /** The sidecar refuses if the lock has been lost. */
+  #resign(): void {
+    const hold = this.#stopWork();
+    if (hold !== null) this.api.resign(null, hold.token).catch(() => undefined);
+  }
+}
