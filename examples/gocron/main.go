@@ -16,7 +16,7 @@ import (
 func main() {
 	// [readme]
 	// Use this in place of gocron.NewScheduler. It accepts the same options.
-	scheduler, err := tenure.Locker{}.NewScheduler()
+	scheduler, err := tenure.Locker{}.NewScheduler(gocron.WithStopTimeout(time.Hour)) // by default, Shutdown waits only 10 s
 	// [/readme]
 	if err != nil {
 		log.Fatal(err)

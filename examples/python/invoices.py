@@ -4,6 +4,7 @@ DATABASE: where PostgreSQL is, such as "host=db user=app". The job needs the tab
 """
 
 import os
+import signal
 import time
 from datetime import date
 
@@ -49,4 +50,5 @@ def write_invoices(hold, month):
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # lets the run finish in a deployment
     write_invoices(f"{date.today():%Y-%m}")

@@ -1,5 +1,6 @@
 """A scheduled job with APScheduler 3. Every pod runs this program, and every two seconds one of them runs the job."""
 
+import signal
 from datetime import datetime
 
 import tenure
@@ -15,4 +16,5 @@ def report(hold: tenure.Hold) -> None:
 # The executor passes the scheduled time of each run to try_run.
 scheduler = BlockingScheduler(executors={"default": ThreadPoolExecutor()})
 scheduler.add_job(report, "cron", second="*/2", misfire_grace_time=None)
+signal.signal(signal.SIGTERM, lambda *_: scheduler.shutdown())  # waits for a run in progress
 scheduler.start()

@@ -49,8 +49,9 @@ describe("the example worker", () => {
     expect.soft(resignations(first.holder.name)).toBe(1);
     await first.holder.request("PUT", "/eligibility", { body: { eligible: true } });
 
-    // Terminate the worker, which resigns and exits.
-    expect.soft(await fixture.worker(second.holder.name).terminate()).toBe(0);
+    // Terminate the worker, which finishes its step, resigns and exits.
+    expect.soft(await fixture.terminateDuringWrite(), "the step is finished").toBe(true);
+    expect.soft(await fixture.worker(second.holder.name).exited).toBe(0);
     expect.soft(resignations(second.holder.name)).toBe(1);
     const third = await fixture.acting(second.token);
     fixture.startWorker(second.holder.name);

@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { FencedFile } from "../../../examples/store/fenced-file.ts";
 import { createStore } from "../../../examples/store/http-store.ts";
 import { WorkerJournal, type RecordedWrite } from "../../support/worker-journal.ts";
@@ -17,6 +18,8 @@ import type { Sidecar } from "../../support/sidecar.ts";
 const WRITES = 3;
 /** Much shorter than any deadline, so that a per-read socket timeout never ends the request. */
 const DRIP_MS = 50;
+/** Long enough for a worker to react to a signal, but shorter than its time for a step. */
+const SLOW_WRITE_MS = 200;
 
 export class ExampleFixture {
   readonly record = new WorkerJournal();
@@ -30,6 +33,8 @@ export class ExampleFixture {
   readonly #responses = new Map<string, ServerResponse>();
   /** Responses to this worker are sent byte by byte and never complete. */
   #stalled: string | null = null;
+  /** Runs before the next write is answered. */
+  #beforeResponse: ((worker: string) => Promise<void>) | null = null;
 
   private constructor(group: LocalGroup, command: readonly string[]) {
     this.group = group;
@@ -96,6 +101,18 @@ export class ExampleFixture {
     });
   }
 
+  /** Sends SIGTERM to a worker during its write, and returns whether the worker has waited for the response. */
+  terminateDuringWrite(): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#beforeResponse = async (worker) => {
+        this.#beforeResponse = null;
+        this.worker(worker).signal("SIGTERM");
+        await delay(SLOW_WRITE_MS);
+        resolve(this.#responses.get(worker)?.destroyed === false);
+      };
+    });
+  }
+
   unstall(): void {
     this.#stalled = null;
   }
@@ -112,9 +129,10 @@ export class ExampleFixture {
     return [...this.#workers.values()].map(({ name, output }) => `--- worker of ${name}\n${output}`).join("\n");
   }
 
-  #write(token: number, value: string): boolean | Promise<boolean> {
+  async #write(token: number, value: string): Promise<boolean> {
     const [worker = ""] = value.split(" ");
     this.record.writes.push({ worker, token, atMs: monotonicMs(), endedMs: null });
+    await this.#beforeResponse?.(worker);
     if (worker !== this.#stalled) return this.#file.write(token, value);
     drip(this.#responses.get(worker));
     // The request ends only when the worker aborts it.

@@ -20,16 +20,20 @@ if (!Number.isInteger(PERIOD_SECONDS) || PERIOD_SECONDS < 1 || 30 % PERIOD_SECON
 export const PERIOD_MS = PERIOD_SECONDS * 1_000;
 const CRON_SECONDS = `*/${PERIOD_SECONDS}`;
 
+type Edits = Readonly<Record<string, string>>;
+
 export interface SchedulerExample {
   readonly name: string;
   /** The executables that must be installed. */
   readonly needs: readonly string[];
   /** Whether the job logs its due time instead of the current time. */
   readonly logsDueTime?: true;
+  /** The edits that make the job sleep for 15 s after its log line, and then log "finished". */
+  readonly slowJob?: Edits;
   /** Installs the dependencies. Returns why that failed, or null on success. */
-  install(directory: string): Promise<string | null>;
+  install(directory: string, edits?: Edits): Promise<string | null>;
   /** Prepares the example in this directory, and returns the command that starts it. */
-  command(directory: string): readonly string[];
+  command(directory: string, edits?: Edits): readonly string[];
 }
 
 const GOCRON = "github.com/go-co-op/gocron/v2";
@@ -39,13 +43,14 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
     name: "gocron",
     needs: ["go"],
+    slowJob: { 'the report")': 'the report"); time.Sleep(15 * time.Second); fmt.Println("finished")' },
     install: () => tryInstall(GOCRON, "go", ["mod", "download", GOCRON], join(EXAMPLES, "gocron")),
-    command: (directory) => {
+    command: (directory, edits) => {
       const program = join(directory, "jobs");
       const source = join(directory, "examples", "gocron");
       cpSync(join(EXAMPLES, "gocron"), source, { recursive: true });
       symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
-      edit(join(source, "main.go"), { "*/2": CRON_SECONDS, '"report"': '"gocron"' });
+      edit(join(source, "main.go"), { "*/2": CRON_SECONDS, '"report"': '"gocron"', ...edits });
       execFileSync("go", ["build", "-trimpath", "-o", program, "."], { cwd: source });
       return [program];
     },
@@ -54,26 +59,37 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     name: "node-cron",
     needs: ["npm"],
     logsDueTime: true,
+    slowJob: {
+      'the report");': 'the report") ?? new Promise((end) => setTimeout(end, 15_000, "finished")).then(console.log);',
+    },
     install: (directory) => tryInstall(NODE_CRON, "npm", ["install", "--silent", "--prefix=.", NODE_CRON], directory),
-    command: (directory) => {
+    command: (directory, edits) => {
       // Copy the example next to its dependency, and link the client at the path that the example imports.
       mkdirSync(join(directory, "examples"));
       cpSync(join(EXAMPLES, "typescript"), join(directory, "examples", "typescript"), { recursive: true });
       symlinkSync(join(ROOT, "clients"), join(directory, "clients"));
       const program = join(directory, "examples", "typescript", "cron.mjs");
-      edit(program, { "*/2": CRON_SECONDS, '"report"': '"node-cron"' });
+      edit(program, { "*/2": CRON_SECONDS, '"report"': '"node-cron"', ...edits });
       return [process.execPath, program];
     },
   },
   {
     name: "Spring and ShedLock",
     needs: ["javac", "mvn"],
-    install: async (directory) => {
+    slowJob: {
+      "report() {": "report() throws InterruptedException {",
+      "token());": 'token()); Thread.sleep(15_000); System.out.println("finished");',
+    },
+    install: async (directory, edits) => {
       // Build the client together with the example, because it is not published to a repository.
       for (const part of ["clients", "examples"]) {
         cpSync(join(ROOT, part, "java"), join(directory, part), { recursive: true });
       }
-      edit(join(directory, "examples/src/main/java/jobs/Jobs.java"), { "*/2": CRON_SECONDS, '"report"': '"spring"' });
+      edit(join(directory, "examples/src/main/java/jobs/Jobs.java"), {
+        "*/2": CRON_SECONDS,
+        '"report"': '"spring"',
+        ...edits,
+      });
       const modules = ["clients", "examples"].map((path) => `<module>${path}</module>`);
       writeFileSync(
         join(directory, "pom.xml"),
@@ -120,18 +136,19 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
     name: "APScheduler",
     needs: ["python3"],
+    slowJob: { "flush=True)": 'flush=True); __import__("time").sleep(15); print("finished", flush=True)' },
     install: () => installPython(WORKER_PACKAGES),
-    command: (directory) => {
+    command: (directory, edits) => {
       const program = join(directory, "scheduler.py");
       cpSync(join(EXAMPLES, "python", "scheduler.py"), program);
-      edit(program, { "*/2": CRON_SECONDS, '"report"': '"apscheduler"' });
+      edit(program, { "*/2": CRON_SECONDS, '"report"': '"apscheduler"', ...edits });
       const path = `PYTHONPATH=${join(ROOT, "clients", "python", "src")}`;
       return ["env", path, pythonWith(WORKER_PACKAGES), program];
     },
   },
 ];
 
-function edit(file: string, replacements: Readonly<Record<string, string>>): void {
+function edit(file: string, replacements: Edits): void {
   let text = readFileSync(file, "utf8");
   for (const [from, to] of Object.entries(replacements)) {
     if (!text.includes(from)) throw new Error(`${file} no longer contains ${from}`);
