@@ -33,7 +33,10 @@ function checkedFiles(): readonly string[] {
 
 /** Runs a Python module. Returns its output if it fails, or null on success. */
 function failureOf(module: string, ...args: readonly string[]): string | null {
-  const env = { ...process.env, PYTHONPATH: join(ROOT, SOURCES) };
+  const env = {
+    ...process.env,
+    PYTHONPATH: [SOURCES, "test/clients/drivers"].map((path) => join(ROOT, path)).join(":"),
+  };
   const options = { cwd: ROOT, env, encoding: "utf8", timeout: HANG_TIMEOUT_MS } as const;
   const { status, stdout, stderr } = spawnSync(pythonWith(PACKAGES), ["-m", module, ...args], options);
   return status === 0 ? null : `exit status ${status}\n${stdout}${stderr}`;
@@ -59,6 +62,11 @@ describe("Python", () => {
   it("passes mypy --strict in the client library, whose types report a missing await", () => {
     const files = [...checkedFiles().filter((file) => file.startsWith(SOURCES)), "clients/python/tests/typed_calls.py"];
     expect(failureOf("mypy", "--cache-dir=.cache/mypy", "--config-file", CONFIG, ...files)).toBeNull();
+  });
+
+  it("passes the tests of the client's public API on an imitation of Windows", () => {
+    const tests = ["-m", "unittest", "clients/python/tests/test_client.py"];
+    expect(failureOf("like_windows", ...tests)).toBeNull();
   });
 
   it("passes the unit tests of the client library", () => {

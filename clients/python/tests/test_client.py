@@ -2,7 +2,6 @@
 
 import asyncio
 import inspect
-import os
 import signal
 import socket
 import sys
@@ -151,7 +150,7 @@ class ThreadTest(unittest.TestCase):
     def test_sigterm_stops_every_run_and_the_handler_is_removed(self) -> None:
         def terminate(hold: tenure.Hold) -> None:
             wait_until(lambda: len(self.sidecar.held) == 4)
-            os.kill(os.getpid(), signal.SIGTERM)
+            signal.raise_signal(signal.SIGTERM)
             hold.wait(TIMEOUT)
 
         with ThreadPoolExecutor(1) as pool:
@@ -191,6 +190,7 @@ class ThreadTest(unittest.TestCase):
                 self.assertRaises(SystemExit, asyncio.run, tenure.run_async(async_work))
                 self.assertEqual([reports_failure(hold) for hold in holds[-2:]], [is_failure, is_failure])
 
+    @unittest.skipIf(sys.platform == "win32", "Windows has no SIGALRM")
     def test_a_step_does_not_signal_a_handler_that_the_work_has_installed(self) -> None:
         handler = Mock()
 

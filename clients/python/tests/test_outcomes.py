@@ -95,7 +95,8 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
 
         numbers = count()
         for status, expected in enumerate(["succeeded", "failed"]):
-            with subprocess.Popen(["sh", "-c", f"read line; exit {status}"], stdin=subprocess.PIPE) as child:
+            program = f"import sys; sys.stdin.read(); sys.exit({status})"
+            with subprocess.Popen([sys.executable, "-S", "-c", program], stdin=subprocess.PIPE) as child:
                 check("interrupted", child)
             check(expected, child)
         process = multiprocessing.get_context("spawn").Process(target=time.sleep, args=(0,))

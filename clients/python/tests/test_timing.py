@@ -3,6 +3,7 @@
 import asyncio
 import signal
 import socket
+import sys
 import threading
 import time
 import unittest
@@ -31,7 +32,7 @@ class TimingTest(unittest.TestCase):
 
         def terminate(hold: tenure.Hold) -> None:
             time.sleep(0.1)  # The main thread must be waiting by now.
-            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+            signal.raise_signal(signal.SIGTERM)
             was_stopped.append(hold.wait(TIMEOUT))
 
         tenure.run(terminate, share="orders", of=1)
@@ -41,7 +42,7 @@ class TimingTest(unittest.TestCase):
         was_stopped: list[bool] = []
 
         def terminate() -> None:
-            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+            signal.raise_signal(signal.SIGTERM)
 
         async def work(hold: tenure.AsyncHold) -> None:
             threading.Timer(0.1, terminate).start()  # The event loop must be idle by then.
@@ -51,6 +52,7 @@ class TimingTest(unittest.TestCase):
         asyncio.run(tenure.run_async(work))
         self.assertEqual(was_stopped, [True])
 
+    @unittest.skipIf(sys.platform == "win32", "Windows has no SIGALRM")
     def test_a_step_is_signalled_often_while_it_cannot_be_interrupted(self) -> None:
         def work(hold: tenure.Hold) -> None:
             step = hold.step()
@@ -72,7 +74,7 @@ class TimingTest(unittest.TestCase):
         self.sidecar.close()
         with socket.create_server(("127.0.0.1", 0)) as server, self.assertLogs("tenure") as logs:
             url = f"127.0.0.1:{server.getsockname()[1]}"
-            with patch("selectors.PollSelector", side_effect=OSError("broken")):
+            with patch("tenure._reactor.new_selector", side_effect=OSError("broken")):
                 reactor.start()
                 reactor.call_soon(lambda: None)
                 wait_until(lambda: logs.output)

@@ -10,6 +10,7 @@ import logging
 import os
 import selectors
 import socket
+import sys
 import threading
 import time
 from collections import deque
@@ -87,7 +88,7 @@ class Reactor:
         for sock in list(self._sockets):
             with suppress(OSError):
                 if sock.fileno() >= 0:
-                    os.close(sock.detach())
+                    (socket.close if sys.platform == "win32" else os.close)(sock.detach())
         self._sockets.clear()
         self._waker: socket.socket | None = None
         while self._timers:

@@ -54,7 +54,7 @@ final class Names {
 
     private static String programName() {
         String command = System.getProperty("sun.java.command", "java").split(" ")[0];
-        String program = command.replaceAll(command.endsWith(".jar") ? "^.*/|\\.jar$" : "^.*[./]", "");
+        String program = command.replaceAll(command.endsWith(".jar") ? "^.*[/\\\\]|\\.jar$" : "^.*[./]", "");
         String name = program.replaceAll("[^A-Za-z0-9._-]+", "-");
         return name.substring(0, Math.min(name.length(), MAX_PROGRAM_LENGTH));
     }
