@@ -2,6 +2,7 @@
 # Compares tenure with client-go's leader election on a new test cluster. The arguments select rows; see main.ts.
 # Needs root, Go, `npm run tools -- helm` and `npm run build`.
 set -euo pipefail
+[[ -d /sys/fs/cgroup/memory ]] || { echo "this benchmark requires cgroup v1, whose files it reads" >&2; exit 1; }
 here=$(cd "$(dirname "$0")" && pwd)
 project=$here/../..
 machine=$project/test/cluster/machine
