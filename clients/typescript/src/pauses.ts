@@ -53,7 +53,8 @@ export function logLossAfterPause({ name, deadlineMs, isLost, owner }: Grant): v
   const setting = owner.endpoint.isContinuous ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
   // A timeout of the sidecar can be the cause only if the sidecar has ended the hold.
   const advice = isLost
-    ? `To tolerate longer pauses, raise ${setting} in the sidecar, and TENURE_LEASE_DURATION if the sidecar was paused too`
+    ? `To tolerate longer pauses, raise ${setting} in the sidecar, ` +
+      "and TENURE_LEASE_DURATION if the sidecar was paused too"
     : "No renewal arrived in time. Give this process and its sidecar more CPU, or request fewer locks at once";
   log(`${describeLock(name)} was lost after this process was paused or blocked for ${seconds} s. ${advice}`);
 }
