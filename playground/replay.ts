@@ -2,7 +2,7 @@
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { outsideMicrotasks } from "../test/simulation/microtasks.ts";
-import { play } from "../test/simulation/simulate.ts";
+import { play } from "../test/simulation/play.ts";
 import type { Swarm } from "../test/simulation/swarm.ts";
 import { Violation } from "../test/simulation/violation.ts";
 import { World } from "../test/simulation/world.ts";

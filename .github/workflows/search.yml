@@ -30,6 +30,7 @@ jobs:
           - years
           - quiet
           - upgrade
+          - compare
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }

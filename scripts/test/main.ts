@@ -46,14 +46,15 @@ const VITEST = [process.execPath, join(ROOT, "node_modules", "vitest", "vitest.m
 const COMPILE_CACHE = join(ROOT, ".cache", "node");
 /** Maven runs for only a few seconds, in which the JVM's optimizing compiler costs more than it gains. */
 const MAVEN_OPTS = `${process.env["MAVEN_OPTS"] ?? ""} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`;
-/** The number of simulation seeds that a full run adds to the fixed ones. */
-const FRESH_SEEDS = 20;
+/** The number of seeds that a full run adds to the fixed ones, for each profile of the simulation. */
+const FRESH_SEEDS = { swarm: 20, compare: 60 };
 
 /** The step's name contains the first seed, so that the end of the output suffices to repeat it. */
-function freshSeeds(): Step {
+function freshSeeds(profile: string, seeds: number): Step {
   const first = randomInt(1_000_000, 1_000_000_000);
-  const args = [join(ROOT, "test", "simulation", "main.ts"), `--first=${first}`, `--seeds=${FRESH_SEEDS}`];
-  return { name: `seeds from ${first}`, program: process.execPath, args };
+  const args = [`--profile=${profile}`, `--first=${first}`, `--seeds=${seeds}`];
+  const main = join(ROOT, "test", "simulation", "main.ts");
+  return { name: `${profile} seeds from ${first}`, program: process.execPath, args: [main, ...args] };
 }
 
 async function runStep({ name, program, args }: Step, inheritsOutput: boolean): Promise<Outcome> {
@@ -110,7 +111,8 @@ async function runPlan({ hasStaticChecks, stages, hasFreshSeeds, hasTools }: Pla
   }
   if (stages.length === 0) console.log("\nno test outside the gate concerns the changed paths");
   outcomes.push(...verdicts.map(({ outcome }) => outcome));
-  if (hasFreshSeeds) outcomes.push(await runStep(freshSeeds(), true));
+  for (const [profile, seeds] of hasFreshSeeds ? Object.entries(FRESH_SEEDS) : [])
+    outcomes.push(await runStep(freshSeeds(profile, seeds), true));
 
   const skipped = verdicts.flatMap((verdict) => verdict.skipped);
   if (skipped.length > 0) console.log(["\nskipped:", ...countByReason(skipped)].join("\n"));

@@ -47,7 +47,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   heals: "a leaderless member renews the group lease",
   recovery: "a ticket is never used",
   shutdown: "the last voter gives no notice",
-  witness: "witnesses keep a deserted group",
+  comparison: "witnesses keep a deserted group",
   takeover: "a changed priority is not reported",
   "slow faults": "heartbeats wait behind a sync",
   quiet: "the leader sends no heartbeats",

@@ -54,6 +54,8 @@ export class Machine {
   diskBusyUntilMs = 0;
   /** Whether the current replica count includes this pod. */
   present: boolean;
+  /** Whether the pod has been deleted, and its successor has not started. Its address is silent meanwhile. */
+  isGone = false;
   /** Whether this incarnation has ever received SIGTERM, after which it may request its own removal. */
   receivedSigterm = false;
   /** The number of incarnations so far. */
@@ -140,6 +142,7 @@ export class Machine {
     const { timing } = this.settings;
     this.#log(1, () => `starts with D ${timing.leaseDurationMs}`);
     this.#downSinceMs = null;
+    this.isGone = false;
     this.longestLeaseMs = Math.max(this.longestLeaseMs, timing.leaseDurationMs);
     this.requests.nodeStarted();
     this.startApplication();
@@ -208,6 +211,7 @@ export class Machine {
     const { scheduler, prng } = this.#env;
     this.crash();
     this.#log(9, () => "is deleted with its disk");
+    this.isGone = true;
     this.#pods += 1;
     this.addresses += 1;
     this.settings = this.nextSettings ?? this.settings;

@@ -1,27 +1,15 @@
 /** Runs one seed and returns its outcome. Equal seeds give equal outcomes. */
-import { withSimulatedTimers } from "./api-timers.ts";
-import { pollForRenewal } from "./renewal-poll.ts";
-import { type LivenessResult, checkLiveness, checkRecovery } from "./liveness.ts";
-import { injectResidualFaults } from "./residual-faults.ts";
-import { Prng } from "./prng.ts";
-import { checkFailedLeaders } from "./failed-leaders.ts";
-import { FaultInjector } from "./faults.ts";
-import { JobSchedule } from "./job-schedule.ts";
-import { checkKubeletStop } from "./kubelet-stop.ts";
-import { LockClients } from "./lock-clients.ts";
-import { checkLockLiveness } from "./lock-liveness.ts";
-import { assertOutsideMicrotasks } from "./microtasks.ts";
-import { awaitOperatorCommands, scheduleOperatorCommands } from "./operator-commands.ts";
-import { checkProgramReports, scheduleProgramReports } from "./programs.ts";
-import { checkQuorumLoss } from "./quorum-loss.ts";
-import { checkRoles, scheduleRoleChanges, withRoles } from "./roles.ts";
-import { withDeployment, withScenario } from "./scenario.ts";
-import { checkSlowEpisodes } from "./slow-episodes.ts";
-import type { Swarm, Counters } from "./swarm.ts";
-import { checkTakeovers, schedulePriorityChanges } from "./takeovers.ts";
-import { isChecked, Violation } from "./violation.ts";
+import { compareWitnesses, drawWitnessSchedule } from "./comparison/witnesses.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
-import { checkWitnesses } from "./witness-comparison.ts";
+import type { LivenessResult } from "./liveness.ts";
+import { assertOutsideMicrotasks } from "./microtasks.ts";
+import { play } from "./play.ts";
+import { Prng } from "./prng.ts";
+import { withRoles } from "./roles.ts";
+import { withDeployment, withScenario } from "./scenario.ts";
+import type { Swarm, Counters } from "./swarm.ts";
+import { Violation } from "./violation.ts";
+import { injectWitnessFaults } from "./witness-faults.ts";
 import { World } from "./world.ts";
 
 /** Selects a second random sequence, so that drawing the scenario does not affect the one that drives the world. */
@@ -47,69 +35,12 @@ export interface Outcome {
   readonly liveness: LivenessResult | null;
 }
 
-/** Runs the fault phase and the liveness phase with the seed's lock clients. Throws the first `Violation`. */
-export function play(world: World): LivenessResult {
-  const { env, swarm } = world;
-  const clients = new LockClients(env);
-  const jobs = swarm.maxJobs > 0 ? new JobSchedule(world) : null;
-  const faults = new FaultInjector(env);
-  world.faults = faults;
-  env.pollForRenewal = pollForRenewal;
-  try {
-    return withSimulatedTimers(env, () => {
-      clients.start();
-      scheduleRoleChanges(env);
-      world.begin();
-      jobs?.start();
-      scheduleOperatorCommands(env);
-      scheduleProgramReports(env);
-      schedulePriorityChanges(env);
-      world.runUntil(swarm.faultPhaseMs);
-      // Sessions that start from now on are well behaved.
-      clients.finishSessions();
-      const liveness = runLivenessPhase(world, faults, clients, jobs);
-      checkLockLiveness(world, clients, liveness.stableSinceMs, () => jobs?.checkLiveness());
-      return liveness;
-    });
-  } catch (error) {
-    // The mutation harness relies on these two errors to recognize a mutant that is not a valid program.
-    const isInvalidProgram = error instanceof ReferenceError || error instanceof SyntaxError;
-    if (error instanceof Violation || isInvalidProgram || !isChecked("assertion")) throw error;
-    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    throw new Violation("assertion", `uncaught ${detail}`, { cause: error });
-  }
-}
-
-/** Undoes all faults, and checks that the group recovers. */
-function runLivenessPhase(
-  world: World,
-  faults: FaultInjector,
-  clients: LockClients,
-  jobs: JobSchedule | null,
-): LivenessResult {
-  const { scheduler, env, checks, network, swarm } = world;
-  env.isFaultPhase = false;
-  network.settings = swarm.healthyLink;
-  env.directory.faulty = false;
-  scheduler.after(0, () => faults.end());
-  world.runUntil(scheduler.nowMs);
-  while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
-  checkRecovery(world, env);
-  awaitOperatorCommands(world);
-  checkProgramReports(world);
-  checkRoles(world);
-  checkFailedLeaders(world);
-  checkTakeovers(world);
-  checkSlowEpisodes(world);
-  // A client whose deadline passed during a stall may have abandoned locks that its sidecar still renews.
-  if (swarm.slowEpisodes > 0) clients.finishSessions();
-  checkQuorumLoss(world);
-  checkKubeletStop(world, jobs);
-  scheduler.after(0, () => injectResidualFaults(env));
-  world.runUntil(scheduler.nowMs);
-  const result = checkLiveness(world);
-  checks.history.verify();
-  return result;
+/** Compares the seed's schedule with and without witnesses, and then checks safety under overlapping faults. */
+function checkWitnesses(seed: number, counters: Counters): void {
+  const schedule = drawWitnessSchedule(seed);
+  compareWitnesses(schedule);
+  injectWitnessFaults(seed, Math.max(1, schedule.pods), schedule.witnesses, counters);
+  counters.witnessComparison += 1;
 }
 
 /** Must be called outside of microtasks; see microtasks.ts. */

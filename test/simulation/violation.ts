@@ -41,7 +41,7 @@ export const RULES = [
   "heals",
   "recovery",
   "shutdown",
-  "witness",
+  "comparison",
   "takeover",
   "slow faults",
   "quiet",

@@ -47,5 +47,9 @@ it("every change runs the gate, and a release waits for the full run", () => {
 
 it("the nightly workflow runs every simulation profile", () => {
   const workflow: unknown = parse(readFileSync(join(ROOT, ".github", "workflows", "search.yml"), "utf8"));
-  expect(workflow).toHaveProperty("jobs.simulation.strategy.matrix.profile", [...Object.keys(PROFILES), "upgrade"]);
+  expect(workflow).toHaveProperty("jobs.simulation.strategy.matrix.profile", [
+    ...Object.keys(PROFILES),
+    "upgrade",
+    "compare",
+  ]);
 });

@@ -37,7 +37,7 @@ export class Fleet {
     const swarm = { replicas: slots - 1, rates: "exact", link, healthyLink: link, fastRecovery: true } as const;
     this.world = createWorld(seed, CURRENT, swarm);
     this.world.directory.size = slots;
-    for (const machine of this.world.machines) [machine.hasApplication, machine.encodesAll] = [false, false];
+    for (const machine of this.world.machines) machine.hasApplication = false;
     this.template = template;
   }
 

@@ -12,6 +12,7 @@ import {
   PEER_BACKOFF_MAX_MS,
   PEER_BACKOFF_MIN_MS,
   PEER_PING_TIMEOUT_MS,
+  PROBE_TIMEOUT_MS,
 } from "../../../src/base/limits.ts";
 import type { Member } from "../../../src/core/raft/entry.ts";
 import type { Message } from "../../../src/core/raft/message.ts";
@@ -30,8 +31,6 @@ import { positionAt } from "../dns.ts";
 import type { Environment } from "../environment.ts";
 import { SendQueue } from "./send-queue.ts";
 
-const PROBE_TIMEOUT_MS = 1_000;
-
 /** The process that a transport belongs to. */
 export interface TransportOwner {
   /** The revision of the peer protocol that the process implements. */
@@ -41,19 +40,21 @@ export interface TransportOwner {
     readonly position: number;
     readonly address: string;
     readonly paused: boolean;
+    /** Whether the pod has been deleted or lost with its node, and no successor has started. */
+    readonly isGone: boolean;
     whenAwake(sidecar: TransportOwner, action: () => void): void;
     mayFailInStep(): boolean;
   };
   /** The program that the process runs, if a simulation has several. */
   readonly release?: object;
-  /** Returns the message as a peer with that revision receives it, or null if that peer does not support it. */
-  onSend(to: Member, message: PeerMessage, revision: number): PeerMessage | null;
+  /** Returns the message as the receiver decodes it, or null if the receiver does not support it. */
+  onSend(to: Member, message: PeerMessage, receiver: TransportOwner): PeerMessage | null;
 }
 
 type TransportEnvironment = Pick<
   Environment,
   "scheduler" | "prng" | "swarm" | "counters" | "network" | "listeners" | "spectator" | "isFaultPhase"
->;
+> & { readonly machines: readonly TransportOwner["machine"][] };
 
 interface Connection {
   readonly peer: Member;
@@ -115,7 +116,7 @@ export class SimulatedTransport implements Transport {
     for (const { name } of peers) this.#dialLater(name, 0);
   }
 
-  /** Probes an address. Resolves to null after a timeout if no compatible peer is reachable there. */
+  /** Without a compatible peer, the result is null if the pod refuses the connection, and "unclear" if it is silent. */
   probe(address: PeerAddress): Promise<ProbeResult | null> {
     return new Promise((resolve) => {
       this.#afterLatency(() => {
@@ -123,8 +124,9 @@ export class SimulatedTransport implements Transport {
         const other = to?.local ?? null;
         if (hostPort(address) === this.address) return resolve(null);
         if (this.#handlers === null || to === null || other === null || !this.#isCompatible(other)) {
+          const result = this.#responds(address) ? null : ({ kind: "unclear" } as const);
           this.#env.scheduler.after(PROBE_TIMEOUT_MS, () =>
-            this.sidecar.machine.whenAwake(this.sidecar, () => resolve(null)),
+            this.sidecar.machine.whenAwake(this.sidecar, () => resolve(result)),
           );
           return;
         }
@@ -202,6 +204,14 @@ export class SimulatedTransport implements Transport {
   #isCompatible({ group, groupId }: LocalPeer): boolean {
     const own = this.#local?.groupId ?? null;
     return group === this.#local?.group && (groupId === null || own === null || groupId === own);
+  }
+
+  /** Whether a pod has this address, runs, and is reachable in both directions. Its sidecar may be down. */
+  #responds(address: PeerAddress): boolean {
+    const { machines, network } = this.#env;
+    const machine = machines[positionAt(address) ?? -1];
+    if (machine?.address !== hostPort(address) || machine.isGone || machine.paused) return false;
+    return network.isOpen(this.#position, machine.position) && network.isOpen(machine.position, this.#position);
   }
 
   /** The transport that listens at this address, provided that it is reachable in both directions. */
@@ -317,7 +327,7 @@ export class SimulatedTransport implements Transport {
     const local = this.#local;
     if (local === null) return false;
     const { machine, revision } = this.sidecar;
-    const copy = this.sidecar.onSend(connection.peer, message, connection.to.sidecar.revision);
+    const copy = this.sidecar.onSend(connection.peer, message, connection.to.sidecar);
     if (copy === null || !connection.queue.offer(copy)) return false;
     const from = { ...local.self, address: this.address };
     const to = connection.to.#position;

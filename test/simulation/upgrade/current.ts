@@ -19,8 +19,9 @@ import type { ProgramReports } from "../../../src/features/programs/api.ts";
 /** The part of a sidecar that main.ts and an application use. */
 export interface Services {
   readonly node: Pick<TenureNode, "start" | "leave" | "close" | "groupId">;
-  readonly application: Pick<NodeApplication, "leader" | "resign" | "ready" | "onChange">;
-  readonly locks: Pick<NodeLocks, "resign">;
+  readonly application: Pick<NodeApplication, "leader" | "resign" | "ready" | "onChange" | "trackConnection">;
+  /** Sessions exist from 0.6.0 on. */
+  readonly locks: Pick<NodeLocks, "resign" | "openSession">;
   /** From 0.8.0 on. */
   readonly programs?: ProgramReports;
   readonly requestLock: (request: LockRequest) => LockResponse;

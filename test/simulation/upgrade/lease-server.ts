@@ -7,6 +7,7 @@ interface Lease {
     readonly resourceVersion?: string;
     readonly annotations: Readonly<Record<string, string>>;
   };
+  readonly spec: { readonly leaseDurationSeconds: number };
 }
 
 export class LeaseServer {
@@ -15,6 +16,10 @@ export class LeaseServer {
 
   get annotations(): Lease["metadata"]["annotations"] {
     return this.#lease?.metadata.annotations ?? {};
+  }
+
+  get durationMs(): number {
+    return 1_000 * (this.#lease?.spec.leaseDurationSeconds ?? 0);
   }
 
   get(): Lease | ErrorCode {

@@ -10,7 +10,7 @@ import type { MachineClock } from "../clocks.ts";
 import { addressAt } from "../dns.ts";
 import type { TransportOwner } from "../ports/transport-port.ts";
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
-import type { Release } from "./releases.ts";
+import type { Release } from "./current.ts";
 import { Sidecar } from "./sidecar.ts";
 import type { UpgradeWorld } from "./world.ts";
 
@@ -30,14 +30,14 @@ export class Pod {
   options: Partial<SidecarOptions> = {};
   /** Counts the pods in this slot. Each has its own UID, address and disk. */
   generation = 1;
+  /** Whether the pod has been deleted, and its successor has not started. Its address is silent meanwhile. */
+  isGone = false;
   disk = new CrashDisk();
   sidecar: Sidecar | null = null;
   /** The number of active faults that disconnect the pod from the API server. */
   apiCuts = 0;
   /** False if a test sends the requests itself. */
   hasApplication = true;
-  /** Whether messages to a sidecar of the same protocol revision are encoded too, which is slow in a large group. */
-  encodesAll = true;
   #pauses = 0;
   /** As in src/main.ts, a shutdown begins only once the startup has completed. */
   #started = Promise.resolve();
@@ -71,6 +71,7 @@ export class Pod {
     this.#world.log(this.position, `starts with version ${this.image.version}`);
     const sidecar = new Sidecar(this, this.image, this.#world);
     this.sidecar = sidecar;
+    this.isGone = false;
     sidecar.services.application.onChange(() => this.#request(DEFAULT_LOCK));
     this.#started = sidecar.services.node.start().catch((error: unknown) => sidecar.fatal(error));
   }
@@ -82,6 +83,7 @@ export class Pod {
     this.sidecar = null;
     this.disk = pod === "kept" ? this.disk.afterPowerLoss(EVERYTHING_SURVIVES) : new CrashDisk();
     if (pod === "kept") return;
+    this.isGone = true;
     this.generation += 1;
     this.#holds.clear();
   }

@@ -12,8 +12,8 @@ import { HEADER_BYTES } from "../../../src/adapters/transport/frame.ts";
 import { NODE_DEFAULTS } from "../../support/node-defaults.ts";
 import { SimulatedTransport, type TransportOwner } from "../ports/transport-port.ts";
 import { Violation } from "../violation.ts";
+import type { Release, Services } from "./current.ts";
 import type { Pod } from "./pod.ts";
-import { CURRENT, RELEASES, type Release, type Services } from "./releases.ts";
 import type { UpgradeWorld } from "./world.ts";
 
 /** Prevents an endless loop in which rounding wakes a node slightly too early. */
@@ -84,13 +84,13 @@ export class Sidecar implements TransportOwner {
     this.#world.fail(new Violation("assertion", detail, { cause: error }));
   }
 
-  onSend(_to: Member, message: PeerMessage, revision: number): PeerMessage | null {
-    const downgraded = this.release.downgradeMessage(revision, message);
-    if (downgraded === null) return null;
+  onSend(_to: Member, message: PeerMessage, { release }: Sidecar): PeerMessage | null {
     this.messages += 1;
-    if (!this.machine.encodesAll && revision === this.revision) return { ...downgraded };
-    const receiver = RELEASES.find((release) => release.revision === revision) ?? CURRENT;
-    const frame = receiver.decodeDiallerFrame(this.release.encode(downgraded).subarray(HEADER_BYTES));
+    // The main simulator checks that a version can decode its own messages.
+    if (release === this.release) return { ...message };
+    const downgraded = this.release.downgradeMessage(release.revision, message);
+    if (downgraded === null) return null;
+    const frame = release.decodeDiallerFrame(this.release.encode(downgraded).subarray(HEADER_BYTES));
     return frame.kind === "unknown" || frame.kind === "ping" || frame.kind === "refusal" ? null : frame;
   }
 
@@ -158,7 +158,7 @@ export class Sidecar implements TransportOwner {
 
   /** A request may be lost, lose its response, or take effect after it has timed out. */
   #request(handle: () => object | ErrorCode): Promise<unknown> {
-    const { scheduler, prng, swarm, isFaultPhase, counters } = this.#world;
+    const { scheduler, prng, swarm, isFaultPhase, counters, apiDelayMs } = this.#world;
     this.apiRequests += 1;
     const isFaulty = isFaultPhase && prng.happens(swarm.apiFault);
     const fault = isFaulty ? prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const) : null;
@@ -168,11 +168,14 @@ export class Sidecar implements TransportOwner {
       const fail = (code: ErrorCode): void => reject(new this.release.TenureError(code, "simulated API server"));
       if (isLost || fault !== null) this.after(API_TIMEOUT_MS, () => fail("kubernetes_unreachable"));
       if (isLost) return;
-      scheduler.after(fault === "apiLate" ? API_TIMEOUT_MS + prng.exponential(10_000) : prng.exponential(20), () => {
-        const result = handle();
-        if (fault !== null) return;
-        this.after(prng.exponential(20), () => (typeof result === "string" ? fail(result) : resolve(result)));
-      });
+      scheduler.after(
+        fault === "apiLate" ? API_TIMEOUT_MS + prng.exponential(10_000) : prng.exponential(apiDelayMs),
+        () => {
+          const result = handle();
+          if (fault !== null) return;
+          this.after(prng.exponential(apiDelayMs), () => (typeof result === "string" ? fail(result) : resolve(result)));
+        },
+      );
     });
   }
 }

@@ -1,0 +1,294 @@
+/**
+ * A workload as the chart deploys it, on one version and with the default settings apart from the lease duration. It
+ * measures what its applications experience. Call its methods outside of microtasks; see microtasks.ts.
+ */
+import { present } from "../../../src/base/assert.ts";
+import { parseHostPort } from "../../../src/base/host-port.ts";
+import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
+import type { PeerAddress } from "../../../src/ports/discovery.ts";
+import { faultless } from "../faultless.ts";
+import { LinkFaults } from "../link-faults.ts";
+import { CONNECTION_TIMEOUT_MS } from "../ports/transport-port.ts";
+import { Prng } from "../prng.ts";
+import { DEFAULT_TIMING, LONGEST_DEFAULT_GROUP_LEASE_MS, scaledTiming } from "../scenario.ts";
+import { drawSwarm } from "../swarm.ts";
+import type { Release } from "../upgrade/current.ts";
+import { DEFAULT_LOCK } from "../upgrade/holds.ts";
+import type { Pod } from "../upgrade/pod.ts";
+import { UpgradeWorld } from "../upgrade/world.ts";
+import { Application, SHARED_LOCK, Tally } from "./application.ts";
+
+export type Kind = "pods" | "witnesses" | "locksOnly";
+
+export interface Shape extends Readonly<Record<Kind, number>> {
+  readonly leaseMs: number;
+  readonly apiLatencyMs: number;
+  /** Whether the applications use named locks and a scheduled job. */
+  readonly hasLocks: boolean;
+  /**
+   * What the application of a deleted pod does. It exits before its native sidecar gets SIGTERM, or works until it is
+   * killed, or releases its locks when a plain sidecar drains them.
+   */
+  readonly onDeletion: "exits" | "lingers" | "drains";
+}
+
+/** What the applications have experienced during some events, and until they had recovered. */
+export interface Cost {
+  /** The time in which the workload has had a pod that could lead, but no application has led. */
+  readonly leaderlessMs: number;
+  /** The time in which an application has lacked its own named lock, or no application has had the shared one. */
+  readonly locklessMs: number;
+  readonly lostLeadership: number;
+  readonly lostLocks: number;
+  readonly repeatedJobs: number;
+}
+
+export interface Instance {
+  readonly kind: Kind;
+  readonly pod: Pod;
+  readonly address: PeerAddress;
+  application: Application | null;
+  /** When the Service stops listing the pod. */
+  listedUntilMs: number;
+  isGone: boolean;
+}
+
+const range = (first: number, length: number): readonly number[] => Array.from({ length }, (_, at) => first + at);
+const SLOTS = { pods: range(0, 24), witnesses: range(24, 8), locksOnly: range(32, 8) };
+const SLOT_COUNT = Object.values(SLOTS).flat().length;
+const STEP_MS = 100;
+const LATENCY_MS = 0.5;
+const DRAIN_TIMEOUT_MS = 10_000;
+/** The time that the kubelet takes to notice the exit of an application, and to signal its native sidecar. */
+const SIGNAL_DELAY_MS = 300;
+/** How long DNS lists a pod that has exited, and one whose node has died. */
+const LISTED_MS = { exited: 3_000, lost: 340_000 };
+/** Outlasts a pledge and the election of a witness with the default lease, so that every fault has had its effect. */
+const SETTLE_MS = 15_000;
+/** Outlasts every group lease. */
+const LONGEST_WAIT_MS = LONGEST_DEFAULT_GROUP_LEASE_MS + 60_000;
+
+export class Workload {
+  readonly world: UpgradeWorld;
+  /** The number of replicas of each kind. */
+  readonly wanted: Record<Kind, number>;
+  /** The pods that are neither deleted nor lost, the oldest first. */
+  readonly live: Record<Kind, readonly Instance[]> = { pods: [], witnesses: [], locksOnly: [] };
+  readonly #shape: Shape;
+  readonly #instances: Instance[] = [];
+  readonly #tally = new Tally();
+  readonly #links: LinkFaults;
+  /** The undo actions of the active cuts. */
+  readonly #cuts: (() => void)[] = [];
+  /** When the last action that has been scheduled with `after` is due. */
+  #busyUntilMs = 0;
+  #leaderlessMs = 0;
+  #locklessMs = 0;
+
+  /** @param seed determines the latencies, the clocks and the election timeouts */
+  constructor(shape: Shape, release: Release, seed: number) {
+    const prng = new Prng(seed);
+    const timing = scaledTiming(DEFAULT_TIMING, shape.leaseMs / DEFAULT_TIMING.leaseDurationMs);
+    const swarm = {
+      ...faultless(drawSwarm(prng), [{ timing, priority: 0 }], LATENCY_MS),
+      replicas: SLOT_COUNT,
+      drainTimeoutMs: DRAIN_TIMEOUT_MS,
+      // The transport's backoff is an eighth of this, which is then the shipped one.
+      unitMs: 8_000,
+    };
+    this.world = new UpgradeWorld(prng, swarm, timing, release);
+    this.world.apiDelayMs = shape.apiLatencyMs / 2;
+    this.wanted = { pods: shape.pods, witnesses: shape.witnesses, locksOnly: shape.locksOnly };
+    this.#shape = shape;
+    const { scheduler, network, listeners, machines, transcript } = this.world;
+    const undoLater = (undo: () => void): boolean => this.#cuts.push(undo) > 0;
+    this.#links = new LinkFaults({ scheduler, prng, network, listeners, machines, transcript, undoLater });
+    for (const pod of machines) pod.hasApplication = false;
+  }
+
+  /** Runs the action, everything that it schedules, and the recovery. */
+  measure(action: () => void): Cost {
+    const tally = this.#tally;
+    [this.#leaderlessMs, this.#locklessMs] = [0, 0];
+    [tally.lostLeadership, tally.lostLocks, tally.repeatedJobs] = [0, 0, 0];
+    const { scheduler } = this.world;
+    const settleMs = Math.max(SETTLE_MS, 2 * namedLockTtlMs(this.#shape.leaseMs));
+    const settle = (): void => this.#runWhile(() => scheduler.nowMs < this.#busyUntilMs + settleMs);
+    this.after(0, action);
+    settle();
+    const limitMs = scheduler.nowMs + LONGEST_WAIT_MS;
+    if (this.#isLeaderless || this.#isLockless) {
+      this.#runWhile(() => (this.#isLeaderless || this.#isLockless) && scheduler.nowMs < limitMs);
+      this.#busyUntilMs = scheduler.nowMs;
+      settle();
+    }
+    const { lostLeadership, lostLocks, repeatedJobs } = tally;
+    return { leaderlessMs: this.#leaderlessMs, locklessMs: this.#locklessMs, lostLeadership, lostLocks, repeatedJobs };
+  }
+
+  after(delayMs: number, action: () => void): void {
+    const { scheduler } = this.world;
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, scheduler.nowMs + delayMs);
+    scheduler.after(delayMs, action);
+  }
+
+  add(kind: Kind): void {
+    const { machines, timing } = this.world;
+    const isFree = (pod: Pod): boolean =>
+      !pod.paused && this.#instances.every((each) => each.pod !== pod || each.isGone);
+    const pod = present(
+      machines.find((each) => SLOTS[kind].includes(each.position) && isFree(each)),
+      "a slot must be free",
+    );
+    pod.name = `${kind.toLowerCase()}-${this.#instances.length}`;
+    pod.options = {
+      witness: kind === "witnesses",
+      locksOnly: kind === "locksOnly",
+      groupLeaseDurationMs: null,
+      applicationTimeoutMs: 10 * timing.leaseDurationMs,
+      renewalTimeoutMs: 2 * timing.leaseDurationMs,
+      hasGracePeriod: true,
+      addresses: () => Promise.resolve(this.#listed()),
+    };
+    const address = present(parseHostPort(pod.address), "the address must be valid");
+    const listedUntilMs = kind === "witnesses" ? 0 : Infinity;
+    const instance: Instance = { kind, pod, address, application: null, listedUntilMs, isGone: false };
+    this.#instances.push(instance);
+    this.live[kind] = [...this.live[kind], instance];
+    pod.start();
+    this.#startApplication(instance);
+  }
+
+  /** Starts the missing pods. */
+  fill(...kinds: readonly Kind[]): void {
+    for (const kind of kinds) while (this.live[kind].length < this.wanted[kind]) this.add(kind);
+  }
+
+  /** Sends SIGTERM, and kills the pods that are still running after the grace period. */
+  delete(instances: readonly Instance[], graceMs: number): void {
+    const { scheduler } = this.world;
+    const { onDeletion } = this.#shape;
+    for (const instance of this.#forget(instances)) {
+      const { pod, application } = instance;
+      const remove = (): void => this.#remove(instance, LISTED_MS.exited);
+      if (application !== null) application.isCooperative = false;
+      if (onDeletion === "exits") application?.exit();
+      if (onDeletion === "drains") scheduler.after(2 * SIGNAL_DELAY_MS, () => application?.exit());
+      scheduler.after(onDeletion === "exits" ? SIGNAL_DELAY_MS : 0, () => {
+        if (!instance.isGone) pod.terminate(remove, onDeletion === "drains" ? DRAIN_TIMEOUT_MS : 0);
+      });
+      scheduler.after(graceMs, remove);
+    }
+  }
+
+  /** The nodes of these pods die. No connection is closed, so the peers notice only by a timeout. */
+  lose(instances: readonly Instance[]): void {
+    for (const instance of this.#forget(instances)) {
+      instance.pod.pause();
+      instance.application?.kill();
+      this.after(CONNECTION_TIMEOUT_MS, () => {
+        this.#remove(instance, LISTED_MS.lost);
+        instance.pod.resume();
+      });
+    }
+  }
+
+  /** Kills the sidecar, which the kubelet restarts after the given time. */
+  crash(instance: Instance, durationMs: number): void {
+    instance.pod.kill("kept");
+    this.#laterIfLive(instance, durationMs, () => instance.pod.start());
+  }
+
+  crashApplication(instance: Instance, durationMs: number): void {
+    instance.application?.kill();
+    instance.application = null;
+    this.#laterIfLive(instance, durationMs, () => this.#startApplication(instance));
+  }
+
+  stall({ pod }: Instance, durationMs: number): void {
+    const { listeners } = this.world;
+    pod.pause();
+    if (durationMs > CONNECTION_TIMEOUT_MS) {
+      this.after(CONNECTION_TIMEOUT_MS, () => {
+        for (const other of listeners)
+          other?.sidecar.machine.whenAwake(other.sidecar, () => other.timeOut(pod.position));
+      });
+    }
+    this.after(durationMs, () => pod.resume());
+  }
+
+  /** Disconnects the pod from its peers until the network heals. */
+  isolate({ pod }: Instance): void {
+    this.#links.cut(this.#links.isolation(pod), 0);
+  }
+
+  /** Drops the messages from one kind of pod to another until the network heals, also for future pods. */
+  cut(from: Kind, to: Kind): void {
+    const links = SLOTS[from].flatMap((sender) => SLOTS[to].map((receiver) => [sender, receiver] as const));
+    this.#links.cut(links, 0);
+  }
+
+  heal(): void {
+    for (const undo of this.#cuts.splice(0)) undo();
+  }
+
+  cutFromApi(durationMs: number, pods = this.world.machines): void {
+    for (const pod of pods) pod.apiCuts += 1;
+    this.after(durationMs, () => {
+      for (const pod of pods) pod.apiCuts -= 1;
+    });
+  }
+
+  get #isLeaderless(): boolean {
+    return this.live.pods.length > 0 && !this.#isHeld(DEFAULT_LOCK);
+  }
+
+  get #isLockless(): boolean {
+    const users = this.#shape.hasLocks ? [...this.live.pods, ...this.live.locksOnly] : [];
+    const lacksOwn = ({ pod, application }: Instance): boolean => application?.holds(pod.name) !== true;
+    return users.length > 0 && (users.some(lacksOwn) || !this.#isHeld(SHARED_LOCK));
+  }
+
+  #isHeld(lock: string): boolean {
+    return this.#instances.some(({ application }) => application?.holds(lock) === true);
+  }
+
+  #listed(): readonly PeerAddress[] {
+    const { nowMs } = this.world.scheduler;
+    return this.#instances.filter(({ listedUntilMs }) => nowMs < listedUntilMs).map(({ address }) => address);
+  }
+
+  #startApplication(instance: Instance): void {
+    const usage = { leads: instance.kind === "pods", hasLocks: this.#shape.hasLocks };
+    if (instance.kind === "witnesses") return;
+    instance.application ??= new Application(this.world, instance.pod, usage, this.#tally);
+  }
+
+  #laterIfLive(instance: Instance, delayMs: number, action: () => void): void {
+    this.after(delayMs, () => this.live[instance.kind].includes(instance) && action());
+  }
+
+  /** Returns the pods that were still live. */
+  #forget(instances: readonly Instance[]): readonly Instance[] {
+    const wereLive = instances.filter((instance) => this.live[instance.kind].includes(instance));
+    for (const { kind } of wereLive) this.live[kind] = this.live[kind].filter((each) => !wereLive.includes(each));
+    return wereLive;
+  }
+
+  #remove(instance: Instance, listedMs: number): void {
+    if (instance.isGone) return;
+    instance.isGone = true;
+    instance.listedUntilMs = Math.min(instance.listedUntilMs, this.world.scheduler.nowMs + listedMs);
+    instance.pod.kill("deleted");
+    instance.application?.kill();
+  }
+
+  #runWhile(condition: () => boolean): void {
+    const { scheduler } = this.world;
+    while (condition()) {
+      scheduler.runUntil(scheduler.nowMs + STEP_MS);
+      if (this.#isLeaderless) this.#leaderlessMs += STEP_MS;
+      if (this.#isLockless) this.#locklessMs += STEP_MS;
+    }
+  }
+}
