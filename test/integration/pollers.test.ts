@@ -218,7 +218,7 @@ describe("a job of two minutes between the polls of an application without a cli
 
   it("runs twice, with a warning that names the remedy", async () => {
     const warning: unknown = expect.stringMatching(
-      /can run twice.*TENURE_APPLICATION_TIMEOUT.*applicationTimeout\) to 0/u,
+      /can run twice.*TENURE_APPLICATION_TIMEOUT.*applicationTimeout\) to more than/u,
     );
     expect(await start(20_000)).toEqual({ runs: 2, warnings: [warning] });
   });
