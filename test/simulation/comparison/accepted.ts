@@ -1,4 +1,5 @@
-/** The ways in which the source may be worse than a release. An entry has no effect once a later release is recorded. */
+/** The ways in which the source may be worse than a release. An entry applies only if that release is the baseline. */
+import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
 import type { Schedule } from "./versions.ts";
 import type { Cost } from "./workload.ts";
 
@@ -10,4 +11,10 @@ interface Difference {
   readonly allows: (schedule: Schedule) => Partial<Cost>;
 }
 
-export const ACCEPTED: readonly Difference[] = [];
+export const ACCEPTED: readonly Difference[] = [
+  {
+    since: "0.10.0",
+    reason: "Witnesses release a deserted group, and the next group grants named locks only after its grace period.",
+    allows: ({ shape }) => (shape.witnesses > 0 ? { locklessMs: namedLockTtlMs(shape.leaseMs) } : {}),
+  },
+];
