@@ -1,5 +1,7 @@
 /** The ways in which the source may be worse than a release. An entry applies only if that release is the baseline. */
 import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
+import { LONGEST_DEFAULT_GROUP_LEASE_MS } from "../scenario.ts";
+import type { Step } from "./steps.ts";
 import type { Schedule } from "./versions.ts";
 import type { Cost } from "./workload.ts";
 
@@ -11,10 +13,29 @@ interface Difference {
   readonly allows: (schedule: Schedule) => Partial<Cost>;
 }
 
+const LOST_GROUP = {
+  leaderlessMs: LONGEST_DEFAULT_GROUP_LEASE_MS,
+  locklessMs: LONGEST_DEFAULT_GROUP_LEASE_MS,
+  repeatedJobs: 1,
+};
+
+function removesPods({ fault, kind }: Step): boolean {
+  return fault === "scale" || (kind === "pods" && (fault === "recreate" || fault === "replaceNode"));
+}
+
 export const ACCEPTED: readonly Difference[] = [
   {
     since: "0.10.0",
     reason: "Witnesses release a deserted group, and the next group grants named locks only after its grace period.",
     allows: ({ shape }) => (shape.witnesses > 0 ? { locklessMs: namedLockTtlMs(shape.leaseMs) } : {}),
+  },
+  {
+    since: "0.11.0",
+    reason: "Witnesses wait 2.5 leases instead of 3 s before a release. If their node dies meanwhile, there is none.",
+    allows: ({ steps }) => {
+      const removal = steps.findIndex(removesPods);
+      const losesWitness = ({ fault, kind }: Step): boolean => fault === "replaceNode" && kind === "witnesses";
+      return removal >= 0 && steps.slice(removal).some(losesWitness) ? LOST_GROUP : {};
+    },
   },
 ];
