@@ -1,4 +1,4 @@
-# Runs what a developer needs on macOS and Windows. Neither job has passed yet, so a release does not wait for them; see
+# Runs what a developer needs on macOS and Windows. No job has passed yet, so a release does not wait for them; see
 # docs/internals/release.md.
 name: platforms
 on:
@@ -36,8 +36,48 @@ jobs:
       - name: Check that the clone has no CRLF
         run: test -z "$(git ls-files --eol | grep 'i/lf *w/crlf')"
       - run: npm pack
-      - run: npm install --global ./tenure-*.tgz
+      - run: npm install --global ./tenure-*.tgz # zizmor: ignore[adhoc-packages] this is the package under test
       - name: Run tenure inject
         run: |
           kubectl create deployment web --namespace shop --image web --dry-run=client --output yaml >web.yaml
           tenure inject --group web --image example.com/tenure:1 <web.yaml | grep example.com/tenure:1
+
+  # Tests the libraries and their fakes, with the Python and Java of the runner.
+  libraries:
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-15, windows-2025]
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with: { node-version: 24, package-manager-cache: false }
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with: { go-version: "1.26", cache: false }
+      # The other packages belong to tenure-run, and compile only for Linux.
+      - name: Go
+        run: go -C clients/go test . ./tenuretest
+      - name: Python
+        if: ${{ !cancelled() }}
+        working-directory: clients/python
+        run: |
+          python -m pip install --target build/packages . \
+            freezegun==1.5.5 time-machine==3.6.0 apscheduler==3.11.4 celery==5.7.0
+          PYTHONPATH=build/packages python -m unittest discover --start-directory tests
+      - name: TypeScript
+        if: ${{ !cancelled() }}
+        run: |
+          npm ci
+          npx vitest run clients/typescript-testing
+      - name: Java
+        if: ${{ !cancelled() }}
+        run: |
+          mvn -B -q dependency:copy -DoutputDirectory=.cache/junit \
+            -Dartifact=org.junit.platform:junit-platform-console-standalone:1.12.2
+          find clients/java/client/src/main/java -name '*.java' >.cache/sources
+          javac -encoding UTF-8 -cp .cache/junit/*.jar -d .cache/classes @.cache/sources \
+            test/clients/drivers/{FakeSidecarTest,CapturedLog}.java
+          java -jar .cache/junit/*.jar execute --class-path .cache/classes --select-class FakeSidecarTest --fail-if-no-tests
