@@ -6,6 +6,8 @@
  * cover the failovers that must preserve it. Exactly once, retries and outcomes are checked when the faults have ended.
  */
 import { TenureError } from "../../src/base/errors.ts";
+import { JOB_ATTEMPT_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { historyOf } from "../../src/core/job-records/history.ts";
 import { forgetJob } from "../../src/features/jobs/forget.ts";
 import { unixMs } from "../../src/ports/wall-clock.ts";
 import { REPORTED_OUTCOMES } from "../../src/features/jobs/api.ts";
@@ -16,8 +18,12 @@ import { check } from "./violation.ts";
 import type { World } from "./world.ts";
 import { featuresOf } from "./features.ts";
 
-/** "due" names its occurrences, "overlap" does too but has a lock for each, and "keep" relies on its keep time. */
-const JOBS = ["due", "overlap", "keep"] as const;
+/**
+ * "due" names its occurrences, "overlap" does too but has a lock for each, "keep" relies on its keep time, and
+ * "counted" has up to ATTEMPTS attempts of each occurrence.
+ */
+const JOBS = ["due", "overlap", "keep", "counted"] as const;
+const ATTEMPTS = 3;
 type JobName = (typeof JOBS)[number];
 
 type Outcome = (typeof REPORTED_OUTCOMES)[number];
@@ -26,6 +32,8 @@ interface Attempt {
   readonly lateMs: number;
   readonly timeoutMs: number;
   readonly retryFailed: boolean;
+  /** Replaces `retryFailed` for the job "counted". */
+  readonly attemptsLeft: number;
   /** How the run ends if it starts. */
   readonly outcome: Outcome;
 }
@@ -45,6 +53,8 @@ export class JobSchedule {
   readonly #periodMs: number;
   /** The last run of each occurrence, by group, job and occurrence. */
   readonly #starts = new Map<string, { readonly pod: string; readonly outcome: Outcome; readonly forgets: number }>();
+  /** The count with which each occurrence of "counted" has last started, by group and occurrence. */
+  readonly #counts = new Map<string, number>();
   readonly #lastOutcomes = new Map<string, Outcome>();
   #occurrence = 0;
   #forgets = 0;
@@ -70,7 +80,9 @@ export class JobSchedule {
       scheduler.after(lateMs, () => {
         if (!env.isFaultPhase || !client.machine.present) return;
         const outcome = prng.pick(REPORTED_OUTCOMES);
-        this.#call(client, job, occurrence, { lateMs, timeoutMs, retryFailed: prng.happens(0.5), outcome });
+        const attempt = { lateMs, timeoutMs, retryFailed: prng.happens(0.5), attemptsLeft: ATTEMPTS - 1, outcome };
+        this.#call(client, job, occurrence, attempt);
+        if (job === "counted") this.#standBy(client, occurrence, attempt);
         if (!prng.happens(0.1)) return;
         scheduler.after(prng.logUniform(0.1, 50), () => client.machine.paused || client.disconnect());
       });
@@ -89,12 +101,15 @@ export class JobSchedule {
     const clients = this.#clients.filter(({ machine }) => isServed(world, machine));
     // The pods get the lock one after another, and each has a claim decided.
     const boundMs = 2 * (clients.length + 1) * responseMs(world) + longestLeaseMs(world);
+    // The group gives up a run whose next attempt takes too long.
+    const jobs = JOBS.filter((job) => job !== "counted" || 3 * (boundMs + this.#periodMs) < JOB_ATTEMPT_TIMEOUT_MS);
     for (const [outcome, retryFailed] of clients.length > 0 ? ROUNDS : []) {
       const occurrence = (this.#occurrence += retryFailed ? 0 : 1);
-      const attempt = { lateMs: 0, timeoutMs: boundMs, retryFailed, outcome };
+      const attemptsLeft = ATTEMPTS - (retryFailed ? 2 : 1);
+      const attempt = { lateMs: 0, timeoutMs: boundMs, retryFailed, attemptsLeft, outcome };
       const calls = new Map<JobName, readonly JobCall[]>();
       scheduler.after(0, () => {
-        for (const job of JOBS)
+        for (const job of jobs)
           calls.set(
             job,
             clients.map((client) => this.#call(client, job, occurrence, attempt)),
@@ -127,6 +142,41 @@ export class JobSchedule {
     }
   }
 
+  /** Requests every place in the count in turn, and one twice, whatever has become of the earlier requests. */
+  #standBy(client: JobClient, occurrence: number, first: Attempt): void {
+    const { env } = this.#world;
+    let delayMs = 0;
+    for (const attemptsLeft of [1, 1, 0]) {
+      delayMs += this.#periodMs * env.prng.logUniform(0.01, 0.5);
+      const attempt = {
+        ...first,
+        lateMs: first.lateMs + delayMs,
+        attemptsLeft,
+        outcome: env.prng.pick(REPORTED_OUTCOMES),
+      };
+      env.scheduler.after(delayMs, () => {
+        if (env.isFaultPhase && client.machine.present) this.#call(client, "counted", occurrence, attempt);
+      });
+    }
+  }
+
+  /** Returns the check for the start of an attempt: it lowers the count, and follows no recorded success (J15). */
+  #attemptCheck({ machine }: JobClient, dueAt: number, attemptsLeft: number): (groupId: string | null) => void {
+    const node = machine.sidecar?.node;
+    const record = node?.replica?.core.jobs.get("counted");
+    const listed = record && historyOf(record).runs.find((each) => each.dueAt === dueAt);
+    const succeededIn = listed?.state === "succeeded" ? node?.groupId : undefined;
+    return (groupId) => {
+      const key = `${groupId} ${dueAt}`;
+      const before = this.#counts.get(key) ?? ATTEMPTS;
+      const start = `the occurrence ${dueAt} of "counted" starts in ${machine.name}`;
+      check(attemptsLeft < before, "job once", () => `${start} with ${attemptsLeft} attempts left, after ${before}`);
+      check(groupId !== succeededIn, "job once", () => `${start} after its success was recorded`);
+      this.#counts.set(key, attemptsLeft);
+      this.#world.env.counters.jobStarted += 1;
+    };
+  }
+
   #forget(): void {
     const { env, machines } = this.#world;
     const { sidecar, paused } = env.prng.pick(machines);
@@ -138,7 +188,7 @@ export class JobSchedule {
   }
 
   #call(client: JobClient, job: JobName, occurrence: number, attempt: Attempt): JobCall {
-    const { lateMs, timeoutMs, retryFailed, outcome } = attempt;
+    const { lateMs, timeoutMs, retryFailed, attemptsLeft, outcome } = attempt;
     const { prng, counters } = this.#world.env;
     // The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong.
     const dueAt = unixMs({ wallSeconds: () => 0 }) + occurrence * this.#periodMs;
@@ -166,9 +216,10 @@ export class JobSchedule {
       ...(job !== "keep" && { dueAt }),
       workMs: this.#periodMs * prng.logUniform(0.000_5, 0.2),
       timeoutMs,
-      retryFailed,
       outcome,
-      onStart,
+      ...(job === "counted"
+        ? { attemptsLeft, onStart: this.#attemptCheck(client, dueAt, attemptsLeft) }
+        : { retryFailed, onStart }),
     });
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { ErrorCode } from "../../../base/errors.ts";
 import type { FencingToken } from "../../../base/types.ts";
-import type { JobRun, JobSkip, ReportedOutcome } from "../../jobs/api.ts";
+import type { JobGrant, JobRun, JobSkip, ReportedOutcome } from "../../jobs/api.ts";
 import type { LockReason, ShareReason } from "../api.ts";
 
 /** The optional parts of the protocol that this version supports. An earlier one would ignore their fields. */
@@ -78,7 +78,7 @@ export interface Obstacle {
 
 export type SessionEvent =
   | { readonly event: "hello"; readonly leaseMs: number; readonly features: readonly string[] }
-  | ({ readonly event: "granted"; readonly recordsOutcome?: true } & GrantFields & EchoedDeadline)
+  | ({ readonly event: "granted" } & GrantFields & EchoedDeadline & JobGrant)
   | ({ readonly event: "renewed" } & EchoedDeadline)
   | ({ readonly event: "waiting" | "denied"; readonly id: number } & Obstacle & Partial<JobSkip>)
   | { readonly event: "wanted"; readonly id: number; readonly name: string; readonly wanted: boolean }

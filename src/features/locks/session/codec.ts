@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { token } from "../../../adapters/schemas/state.ts";
 import { TenureError } from "../../../base/errors.ts";
 import { isRecord, parseJson } from "../../../base/json.ts";
-import { MAX_JOB_KEEP_MS, MAX_PERMITS, MAX_SHARED_LOCKS } from "../../../base/limits.ts";
+import { MAX_JOB_ATTEMPTS, MAX_JOB_KEEP_MS, MAX_PERMITS, MAX_SHARED_LOCKS } from "../../../base/limits.ts";
 import { REPORTED_OUTCOMES } from "../../jobs/api.ts";
 import type { ClientMessage } from "./api.ts";
 
@@ -30,6 +30,7 @@ const job = v.object({
   name: v.exactOptional(name),
   periodMs: v.exactOptional(periodMs),
   retryFailed: flag,
+  attemptsLeft: v.exactOptional(integerIn(0, MAX_JOB_ATTEMPTS - 1)),
 });
 
 const OPERATIONS = [

@@ -2,6 +2,7 @@
 import type { TenureError } from "../../../base/errors.ts";
 import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import type { JobGrant } from "../../jobs/api.ts";
 import type { LocalLocks } from "../pod/local-locks.ts";
 import type { LocalHold } from "../protocol/effect.ts";
 import { RenewalGroup } from "../protocol/member/renewal-group.ts";
@@ -67,10 +68,10 @@ export class SessionContext {
   }
 
   /** Sends `granted`. Returns false, and sends nothing, if no deadline can be issued. */
-  grant(grant: Grant, now: Now, recordsOutcome = false): boolean {
+  grant(grant: Grant, now: Now, job: JobGrant = {}): boolean {
     const deadline = this.locks.joinRenewal(this.#renewed, grant, this.client, now);
     if (deadline === null) return false;
-    this.send({ event: "granted", ...grant, ...this.#echoed(deadline), ...(recordsOutcome && { recordsOutcome }) });
+    this.send({ event: "granted", ...grant, ...this.#echoed(deadline), ...job });
     return true;
   }
 
