@@ -134,7 +134,7 @@ const CONSUMER: Route = {
   violations: (pods) => gapsOf(pods.journal(), 1).map((task) => `message ${task} was lost`),
 };
 
-/** The crontab with a short period in place of a night. schedule.test.ts checks the calendar. */
+/** The crontab with a short period in place of a night. schedule.test.ts checks the calendar and the attempts. */
 const SCHEDULE: Route = {
   file: "crontab",
   row: "Scheduled job",
@@ -143,12 +143,12 @@ const SCHEDULE: Route = {
   failoverMs: 38_000,
   start(pods, steps = 4) {
     const crontab = customized("work/crontab", {
-      "*/5 * * * *": `*/2 * * * * * * export DUE=$(($(date +%s) / ${PERIOD_SECONDS} * ${PERIOD_SECONDS}));`,
-      "02 | 03)": "*)",
-      "$(date +%F)": "@$DUE",
+      "0 2 * * *": `*/2 * * * * * * export DUE=$(($(date +%s) / ${PERIOD_SECONDS} * ${PERIOD_SECONDS}));`,
+      "--attempts 3 ": "--due @$DUE --retry-failed ",
       "/app/report.sh": `${TASK} ${steps}`,
     });
-    const command = cronCommand(pods.write("crontab", crontab));
+    // The line is called every 2 s, so overlapping calls would pile up behind a run.
+    const command = cronCommand(pods.write("crontab", crontab)).filter((word) => word !== "-overlapping");
     pods.run(
       () => command,
       () => ({ PATH }),
