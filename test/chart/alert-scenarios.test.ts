@@ -110,3 +110,33 @@ describe("TenureLeaderIdle", () => {
     expect(status, output).toBe(0);
   });
 });
+
+describe("pods that wait outside the group", () => {
+  const WAITING = {
+    tenure_waiting_outside: 1,
+    'tenure_raft_role{role="none"}': 1,
+    tenure_group_lease_remaining_seconds: null,
+    tenure_group_lease_renewed_seconds: 0,
+    tenure_group_lease_failing_seconds: 0,
+    tenure_lease_duration_seconds: 2,
+  };
+  const STALLED = { tenure_event_loop_delay_max_seconds: 1 };
+
+  it.for<readonly [string, State, State["other"], readonly string[]]>([
+    ["fire no alert, even if they stall", {}, STALLED, []],
+    ["fire an alert if only they poll", { silentS: 600 }, {}, ["TenureLeaderIdle"]],
+    ["fire an alert if they cannot take a free place", {}, { tenure_waiting_outside: 0 }, ["TenureMemberMissing"]],
+    [
+      "do not hide that the members have lost the API server",
+      { other: { tenure_group_lease_failing_seconds: 30 } },
+      {},
+      ["TenureApiServerUnavailable"],
+    ],
+  ])("%s", ([, member, other, expected], context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const waiting = { leads: false, voters: 0, other: { ...WAITING, ...other } };
+    const pods = [...group("member", 3, 0, Infinity, () => member), ...group("web", 2, 0, Infinity, () => waiting)];
+    const { status, output } = checkAlerts(pods, 960, expected);
+    expect(status, output).toBe(0);
+  });
+});

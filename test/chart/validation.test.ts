@@ -6,7 +6,7 @@ describe("chart validation", () => {
   needs("helm");
 
   it.each<readonly [string, object, RegExp]>([
-    ["too many replicas", { replicas: 51 }, /\/replicas'?: maximum: got 51, want 50/u],
+    ["too many replicas", { replicas: 51 }, /replicas is 51, but a group supports 50 pods: set maxMembers/u],
     ["a negative replica count", { replicas: -1 }, /\/replicas'?: minimum: got -1, want 0/u],
     [
       "a non-numeric replica count",

@@ -8,6 +8,8 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { makePeerCertificate } from "../../src/adapters/kubernetes/x509.ts";
 import { CHART, environmentOf, type KubeObject, needs, render, type Rendering } from "../chart/support/helm.ts";
+import { missingPromtool } from "../chart/support/monitoring.ts";
+import { checkAlerts, stateOf } from "../chart/support/scrapes.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 import { type LocalGroup, SERVICE } from "../support/local-group.ts";
 import { createGroup, expectHigherToken, runSidecar } from "../support/process-test.ts";
@@ -103,6 +105,35 @@ function tokensOf(worker: Script): readonly number[] {
 
 describe("the rendered chart", () => {
   needs("helm");
+
+  it("treats a pod that waits outside as healthy, and alerts if only that pod polls", async (context) => {
+    context.skip(missingPromtool() !== null, missingPromtool() ?? undefined);
+    const opsPort = await freePort();
+    const group = await groupOf(render({ values: { ...NAMES, maxMembers: 3 } }), opsPort);
+    const waiting = await group.startMember("app-3");
+    const addresses = [1, 2, 3, 4].map((host) => `127.0.0.${host}`);
+    const scrape = async (address: string): Promise<string> =>
+      (await fetch(`http://${address}:${opsPort}/metrics`)).text();
+    const expectAlerts = async (polls: boolean, expected: readonly string[]): Promise<void> => {
+      const lines = ["is_leader 1", "recovery_tickets 3", "waiting_outside 1", `wants_leadership ${Number(polls)}`];
+      const scrapes = await group.until(`the metrics ${lines.join(", ")}`, async () => {
+        if (polls) await (await fetch(`http://127.0.0.1:${waiting.ports.api}/leader?client=a`)).text();
+        const all = await Promise.all(addresses.map((address) => scrape(address)));
+        return lines.every((line) => all.join("").includes(`\ntenure_${line}\n`)) ? all : null;
+      });
+      const states = scrapes.map((metrics) => stateOf(metrics));
+      const pods = states.map((state, n) => ({ name: `app-${n}`, fromS: 0, untilS: Infinity, at: () => state }));
+      const { status, output } = checkAlerts(pods, 960, expected);
+      expect(status, output).toBe(0);
+    };
+    await expectAlerts(false, []);
+    await expectAlerts(true, ["TenureLeaderIdle"]);
+
+    const env = { SERVICE, PORT: String(opsPort), HOSTS: JSON.stringify({ [SERVICE]: addresses }) };
+    const test = runScript("holder.mjs", env, ["--import", HOSTS]);
+    expect(await test.exited, test.output()).toBe(0);
+    expect(test.output()).toContain("127.0.0.4  waiting outside the group");
+  });
 
   it("forms a group with one leader whose worker acts, and passes `helm test`", async () => {
     const opsPort = await freePort();

@@ -4,11 +4,14 @@
  */
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
+import { Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 const { SERVICE = "", PORT = "9464", DEADLINE_SECONDS = "60" } = process.env;
 const SCRAPE_TIMEOUT_MS = 2_000;
 const RETRY_DELAY_MS = 1_000;
+/** Scraping 1,000 pods at once would exceed the timeout and the pod's memory. */
+const CONCURRENCY = 16;
 
 function valueOf(metrics, name) {
   const value = new RegExp(String.raw`^${name}(?:\{[^}]*\})? (\S+)$`, "m").exec(metrics)?.[1];
@@ -25,6 +28,7 @@ async function scrape(address) {
       address,
       holds,
       token: valueOf(metrics, "tenure_fencing_token"),
+      isOutside: valueOf(metrics, "tenure_waiting_outside") === 1,
       idleSeconds: valueOf(metrics, "tenure_application_silent_seconds"),
       failure: holds === null ? "no metric" : "",
     };
@@ -36,7 +40,8 @@ async function scrape(address) {
 async function scrapeAll() {
   try {
     const found = await lookup(SERVICE, { all: true });
-    return await Promise.all([...new Set(found.map(({ address }) => address))].map((address) => scrape(address)));
+    const addresses = Readable.from(new Set(found.map(({ address }) => address)));
+    return await addresses.map((address) => scrape(address), { concurrency: CONCURRENCY }).toArray();
   } catch (error) {
     console.log(`${SERVICE}: ${error.code ?? error.message}`);
     return [];
@@ -49,9 +54,10 @@ function formatPolling(idleSeconds) {
   return `; no poll from its application for ${Math.round(idleSeconds)} s`;
 }
 
-function formatResult({ address, holds, token, idleSeconds, failure }) {
+function formatResult({ address, holds, token, isOutside, idleSeconds, failure }) {
   if (holds === null) return `  ${address}  no response (${failure})`;
-  return `  ${address}  ${holds === 1 ? `leader, token ${token}` : "standby"}${formatPolling(idleSeconds)}`;
+  const standby = isOutside ? "waiting outside the group" : "standby";
+  return `  ${address}  ${holds === 1 ? `leader, token ${token}` : standby}${formatPolling(idleSeconds)}`;
 }
 
 const deadlineMs = performance.now() + Number(DEADLINE_SECONDS) * 1_000;

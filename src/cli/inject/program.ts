@@ -3,8 +3,8 @@ import { basename } from "node:path/posix";
 import { inspectImage } from "./image.ts";
 import type { Context } from "./options.ts";
 import type { Report } from "./report.ts";
-import { Autoscaler, type Container } from "./schemas.ts";
-import { neighborsOfKind, runningContainers, titleOf, type Workload } from "./workload.ts";
+import type { Container } from "./schemas.ts";
+import { autoscalersOf, runningContainers, titleOf, type Workload } from "./workload.ts";
 
 /** s6-overlay, systemd and other init systems, which exit unless they are PID 1. */
 const INIT_SYSTEMS = /^(?:\/init|(?:\/usr)?\/sbin\/init|(?:.*\/)?(?:systemd|s6-overlay-suexec|openrc-init))$/u;
@@ -89,7 +89,7 @@ export function checkProgram(
   command: readonly string[],
   report: Report,
 ): void {
-  const { pod, title, manifest } = workload;
+  const { pod, title } = workload;
   const words = [...command, ...(container.args ?? [])];
   const executable = words.find((word) => !["env", "exec"].includes(basename(word))) ?? "";
   if (INIT_SYSTEMS.test(executable)) {
@@ -108,9 +108,7 @@ export function checkProgram(
     const problem = `Only ${container.name} is a singleton. These run in every pod: ${others.join(", ")}.`;
     report.found("other-containers", title, `${problem} Check that they, and their probes, work without the program.`);
   }
-  for (const autoscaler of neighborsOfKind(workload, "autoscaling/HorizontalPodAutoscaler")) {
-    const { kind, name } = autoscaler.as(Autoscaler).spec.scaleTargetRef;
-    if (kind !== manifest.kind || name !== manifest.name) continue;
+  for (const autoscaler of autoscalersOf(workload)) {
     const problem = `${titleOf(autoscaler)} would remove the idle standby pods, and cannot add capacity.`;
     report.found("autoscaler", title, `${problem} Disable it.`);
   }

@@ -1,6 +1,7 @@
 /** The workloads in a stream of manifests, and the objects that apply to their pods. */
 import type { Manifest } from "./manifests.ts";
 import {
+  Autoscaler,
   type Container,
   Controller,
   type ControllerSpec,
@@ -55,6 +56,14 @@ export function isWitness(workload: Workload): boolean {
 /** @param kind the API group and the kind, as in `policy/PodDisruptionBudget` or `/Service` */
 export function neighborsOfKind({ neighbors }: Workload, kind: string): Manifest[] {
   return neighbors.filter((other) => `${other.group}/${other.kind}` === kind);
+}
+
+/** @param kind as for `neighborsOfKind` */
+export function autoscalersOf(workload: Workload, kind = "autoscaling/HorizontalPodAutoscaler"): Manifest[] {
+  return neighborsOfKind(workload, kind).filter((autoscaler) => {
+    const target = autoscaler.as(Autoscaler).spec.scaleTargetRef;
+    return (target.kind ?? "Deployment") === workload.manifest.kind && target.name === workload.manifest.name;
+  });
 }
 
 /** The Services that select the workload's pods. */
