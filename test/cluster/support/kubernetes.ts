@@ -26,6 +26,7 @@ const PROGRAMS = [
   "application.mjs",
   "client.mjs",
   "journal.mjs",
+  "poller.mjs",
   "recorder.mjs",
   "release.mjs",
   "store.mjs",
