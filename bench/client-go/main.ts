@@ -1,7 +1,7 @@
 /**
  * Applies the same faults to tenure and to client-go's leader election at the same time, and prints one Markdown table
- * row per fault. The arguments select rows by name; the default is all rows. `--runs N` repeats the row `api-outage`
- * and those of LANES. run.sh prepares the cluster.
+ * row per fault. The arguments select rows by name; the default is all rows. `--runs N` repeats the rows of LANES,
+ * `kill-application` and `api-outage`. run.sh prepares the cluster.
  */
 import { appendFile } from "node:fs/promises";
 import { loadavg } from "node:os";
@@ -23,7 +23,7 @@ import {
   waitUntil,
   workingSetMiB,
 } from "./cluster.ts";
-import { Election, type InstallOptions, NAMESPACE, SYSTEMS } from "./election.ts";
+import { Election, type InstallOptions, NAMESPACE, type System, SYSTEMS } from "./election.ts";
 import { withSlowApiServer, withSlowSyncs, withStarvedNodes } from "./slow-faults.ts";
 
 type Cells = readonly string[];
@@ -49,6 +49,8 @@ const SLOW_API_MS = 3_000;
 /** How long a slow fault lasts before the leader is killed, and how long it lasts if the leader is not. */
 const SLOW_LEAD_MS = 15_000;
 const STARVATION_MS = 60_000;
+/** The longest interval that the README allows. */
+const README_POLL_MS = 500;
 const FAILING_NODE = "node-3";
 const FORCE_DELETE_RUNS = 20;
 /** How long the API server caches a verified service account token. */
@@ -106,6 +108,7 @@ const ROWS = [
   "idle",
   ...[...LANES, HARD_STOPS, SLOW_FAULTS, PLACEMENTS, REBOOTS].flatMap(Object.keys),
   "force-delete-rate",
+  "kill-application",
   "api-outage",
   "api-replaced",
   "vanished-node",
@@ -150,8 +153,12 @@ function untilStopped(fault: PodFault): PodFault {
   };
 }
 
-async function install(suffix: string, options?: InstallOptions): Promise<readonly Election[]> {
-  const elections = SYSTEMS.map((system) => new Election(system, suffix));
+async function install(
+  suffix: string,
+  options?: InstallOptions,
+  systems: readonly System[] = SYSTEMS,
+): Promise<readonly Election[]> {
+  const elections = systems.map((system) => new Election(system, suffix));
   await Promise.all(elections.map((election) => election.install(options)));
   return elections;
 }
@@ -287,15 +294,32 @@ async function runSlowFaults(): Promise<void> {
   await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
 }
 
+/** tenure's workers poll as the README shows, and their sidecars survive. */
+async function runApplicationCrash(): Promise<void> {
+  if (!selected.includes("kill-application")) return;
+  const crash: PodFault = (_election, _pods, leader) => signal(processesOf(leader, ["app"]), "SIGKILL");
+  const elections = await install("crash", { args: [`-poll=${README_POLL_MS}ms`] });
+  for (const _ of runs) {
+    printRow("kill-application", await Promise.all(elections.map((each) => applyPodFault(each, crash, SETTLE_MS))));
+  }
+  await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+}
+
+/** The same outage also gives the row `api-outage-recovery`, in which client-go uses its recovery mode. */
 async function runApiOutage(): Promise<void> {
   if (!selected.includes("api-outage")) return;
   for (const each of runs) {
     // Each run has new pods, because the kubelet delays the restart of a container that has exited before.
-    const elections = await install(`outage${each}`);
+    const [elections, recovering] = await Promise.all([
+      install(`outage${each}`),
+      install(`recovery${each}`, { args: ["-recovery"] }, ["default", "tuned"]),
+    ]);
     await delay(SETTLE_MS);
     const startMs = nowMs();
     await interruptApiServer(OUTAGE_MS);
-    printRow("api-outage", await Promise.all(elections.map((election) => measure(election, startMs))));
+    const cells = await Promise.all([...elections, ...recovering].map((election) => measure(election, startMs)));
+    printRow("api-outage", cells.slice(0, elections.length));
+    printRow("api-outage-recovery", ["-", "-", ...cells.slice(elections.length)]);
     await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
   }
 }
@@ -388,6 +412,7 @@ await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPAC
 await runReboots();
 await Promise.all([runApiReplacement(), runHardStops()]);
 await run("kubectl", ["delete", "statefulsets", "--all", "--namespace", NAMESPACE]);
+await runApplicationCrash();
 await runApiOutage();
 await runVanishedNode();
 await run("kubectl", ["delete", "namespace", NAMESPACE, "--wait=false"]);

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -32,7 +33,12 @@ func main() {
 	flag.DurationVar(&config.RenewDeadline, "renew", 10*time.Second, "RenewDeadline")
 	flag.DurationVar(&config.RetryPeriod, "retry", 2*time.Second, "RetryPeriod")
 	ignoresSigterm := flag.Bool("ignore-sigterm", false, "work until SIGKILL; with tenure, poll without the library")
+	pollInterval := flag.Duration("poll", 0, "with tenure, poll at this interval without the library")
+	recovers := flag.Bool("recovery", false, "with client-go, pause during an API server outage instead of exiting")
 	flag.Parse()
+	if *recovers {
+		config.Recovery = &leaderelection.RecoveryConfig{}
+	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -41,8 +47,8 @@ func main() {
 	}
 	if *name != "" {
 		runWithClientGo(ctx, config, *namespace, *name)
-	} else if *ignoresSigterm {
-		runWithPolling(ctx)
+	} else if *ignoresSigterm || *pollInterval > 0 {
+		runWithPolling(ctx, *pollInterval)
 	} else {
 		runWithTenure(ctx)
 	}
@@ -58,12 +64,17 @@ func runWithTenure(ctx context.Context) {
 }
 
 // Unlike the library, a plain poller never confirms that it has stopped, so its sidecar must wait for its deadline.
-func runWithPolling(ctx context.Context) {
+func runWithPolling(ctx context.Context, interval time.Duration) {
 	url := "http://127.0.0.1:4040/leader?client=" + rand.Text()
-	for ; ; time.Sleep(beatInterval) {
+	var sent, deadline time.Time
+	for ; ctx.Err() == nil; time.Sleep(beatInterval) {
 		term, end := context.WithCancel(ctx)
 		beat(term, func() bool {
-			if !poll(url) {
+			if time.Since(sent) >= interval {
+				sent = time.Now()
+				deadline = sent.Add(poll(url))
+			}
+			if !time.Now().Before(deadline) {
 				end()
 			}
 			return term.Err() == nil
@@ -72,15 +83,28 @@ func runWithPolling(ctx context.Context) {
 	}
 }
 
-func poll(url string) bool {
+// poll returns how long the worker may act as the leader.
+func poll(url string) time.Duration {
 	response, err := http.Get(url)
 	if err != nil {
-		return false
+		return 0
 	}
 	defer response.Body.Close()
-	var status struct{ IsLeader bool }
-	return json.NewDecoder(response.Body).Decode(&status) == nil && status.IsLeader
+	var status struct {
+		IsLeader    bool
+		RemainingMs float64
+	}
+	if json.NewDecoder(response.Body).Decode(&status) != nil || !status.IsLeader {
+		return 0
+	}
+	return time.Duration(status.RemainingMs) * time.Millisecond
 }
+
+// pause stops the beats while an elector with Recovery does not lead.
+type pause struct{ atomic.Bool }
+
+func (p *pause) Pause()  { p.Store(true) }
+func (p *pause) Resume() { p.Store(false) }
 
 // Like a typical controller, the worker has a unique identity per process and exits when it loses the Lease.
 func runWithClientGo(ctx context.Context, config leaderelection.LeaderElectionConfig, namespace, name string) {
@@ -90,11 +114,17 @@ func runWithClientGo(ctx context.Context, config leaderelection.LeaderElectionCo
 	identity := resourcelock.ResourceLockConfig{Identity: rand.Text()}
 	config.Lock, err = resourcelock.NewFromKubeconfig("leases", namespace, name, identity, cluster, config.RenewDeadline)
 	check(err)
+	var paused pause
 	config.Callbacks.OnStartedLeading = func(ctx context.Context) {
-		beat(ctx, func() bool { return ctx.Err() == nil })
+		beat(ctx, func() bool { return ctx.Err() == nil && !paused.Load() })
 	}
-	config.Callbacks.OnStoppedLeading = func() { log.Print("leadership lost; exiting") }
-	leaderelection.RunOrDie(ctx, config)
+	config.Callbacks.OnStoppedLeading = func() { log.Print("leadership lost") }
+	elector, err := leaderelection.NewLeaderElector(config)
+	check(err)
+	if config.Recovery != nil {
+		elector.RegisterPausable(&paused)
+	}
+	elector.Run(ctx)
 }
 
 // beat appends "<now> <start of this term> <pod>" to $BEATS until ctx ends. The clock is read before leadership is
