@@ -89,12 +89,13 @@ function tableBelow(headers: readonly string[], rows: readonly (readonly string[
   return rows.length === 0 ? [] : ["", ...renderTable([headers, ...rows])];
 }
 
-function groupLeaseLine({ groupLease, wait, waitingOutside }: ClusterResponse): string {
+function groupLeaseLine({ groupLease, standing, wait, waitingOutside }: ClusterResponse): string {
   const { leftMs, trouble, bootstrap } = groupLease;
   // The validity that remains is shorter than the wait, which has a drift margin and starts at this pod's first read.
   if (bootstrap && wait?.leftMs !== null)
     return `new group in ${formatElapsed(bootstrap.leftMs)}, unless the old one renews its lease`;
   if (waitingOutside === true) return "for its members and leases, run status in the holder";
+  if (leftMs === null && standing.reason === "joining") return "the group lease belongs to a group without this pod";
   if (leftMs === null) return "no group lease yet, so no pod can hold the lock";
   if (leftMs <= 0) return "group lease expired, so no pod can hold the lock";
   return `group lease valid for ${formatElapsed(leftMs)}${trouble === null ? "" : ", but not being renewed"}`;
