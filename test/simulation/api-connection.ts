@@ -16,12 +16,14 @@ import type { LockResponse, ShareResponse } from "../../src/features/locks/api.t
 import { runAs } from "./api-timers.ts";
 import type { NodeProcess } from "./node-process.ts";
 
+const REFUSALS: ReadonlySet<string> = new Set(["too_many_locks", "group_full"]);
+
 const NS_PER_MS = 1e6;
 
 export type Response<Body> =
   /** `deadline` is on the holder clock of the client's machine; null unless the client holds something. */
   | { readonly kind: "ok"; readonly body: Body; readonly deadline: HolderMs | null }
-  /** The error `too_many_locks`. Any other error fails the seed. */
+  /** The error `too_many_locks` or `group_full`. Any other error fails the seed. */
   | { readonly kind: "refused" }
   /** The sidecar has exited. */
   | { readonly kind: "reset" };
@@ -148,7 +150,7 @@ export class ApiConnection {
     try {
       runAs(sidecar, () => handle(res as unknown as ServerResponse, waiters));
     } catch (error) {
-      if (!(error instanceof TenureError) || error.code !== "too_many_locks") throw error;
+      if (!(error instanceof TenureError) || !REFUSALS.has(error.code)) throw error;
       respond({ kind: "refused" });
     }
   }
@@ -156,7 +158,7 @@ export class ApiConnection {
   #parse<Body extends LockResponse | ShareResponse>(body: string): Response<Body> {
     const parsed = JSON.parse(body) as Body | { readonly error: { readonly code: string } };
     if ("error" in parsed) {
-      if (parsed.error.code === "too_many_locks") return { kind: "refused" };
+      if (REFUSALS.has(parsed.error.code)) return { kind: "refused" };
       throw new Error(`the lock API responded with an unexpected error: ${body}`);
     }
     const { clock } = this.sidecar;

@@ -41,6 +41,8 @@ export class Machine {
   readonly requests: Requests;
   disk = new Disk();
   role: PodRole = "worker";
+  /** TENURE_MAX_MEMBERS of the next sidecar process. */
+  maxMembers: number | null = null;
   settings: NodeSettings;
   /** The settings of its next pod, if a rollout has changed them. */
   nextSettings: NodeSettings | null = null;

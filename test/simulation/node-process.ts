@@ -97,6 +97,7 @@ export class NodeProcess {
       priorityTakeoverDelayMs: swarm.takeoverDelayMs > 0 ? swarm.takeoverDelayMs : null,
       handoverOnApiLoss: swarm.handoverOnApiLoss,
       locksOnly: machine.role === "job",
+      maxMembers: machine.maxMembers,
       drainTimeoutMs: swarm.drainTimeoutMs,
       hasGracePeriod: true,
       applicationTimeoutMs: swarm.applicationTimeoutMs,

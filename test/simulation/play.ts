@@ -9,6 +9,7 @@ import { JobSchedule } from "./job-schedule.ts";
 import { checkKubeletStop } from "./kubelet-stop.ts";
 import { LockClients } from "./lock-clients.ts";
 import { checkLockLiveness } from "./lock-liveness.ts";
+import { applyMemberBound, checkMemberBound } from "./member-bound.ts";
 import { awaitOperatorCommands, scheduleOperatorCommands } from "./operator-commands.ts";
 import { checkProgramReports, scheduleProgramReports } from "./programs.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
@@ -30,6 +31,7 @@ export function play(world: World): LivenessResult {
     return withSimulatedTimers(env, () => {
       clients.start();
       scheduleRoleChanges(env);
+      applyMemberBound(env);
       world.begin();
       jobs?.start();
       scheduleOperatorCommands(env);
@@ -65,6 +67,7 @@ function runLivenessPhase(
   scheduler.after(0, () => faults.end());
   world.runUntil(scheduler.nowMs);
   while (faults.isReinstalling) world.runUntil(scheduler.nowMs + swarm.unitMs);
+  checkMemberBound(world);
   checkRecovery(world, env);
   awaitOperatorCommands(world);
   checkProgramReports(world);

@@ -214,7 +214,7 @@ export class SessionProcess {
         for (const [hold, isConfirmed] of renewed) if (isConfirmed) namedLocks.onGrant({ ...hold, deadline });
       }
     }
-    if (event.event === "error" && event.code !== "too_many_locks" && event.code !== "too_many_waiters") {
+    if (event.event === "error" && !["too_many_locks", "too_many_waiters", "group_full"].includes(event.code)) {
       throw new Error(`the session responded with an unexpected error: ${event.message}`);
     }
     const request = "id" in event ? this.#requests.get(event.id ?? 0) : undefined;

@@ -2,6 +2,7 @@
 import { compareWitnesses, drawWitnessSchedule } from "./comparison/witnesses.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import type { LivenessResult } from "./liveness.ts";
+import { withMemberBound } from "./member-bound.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { play } from "./play.ts";
 import { Prng } from "./prng.ts";
@@ -47,7 +48,8 @@ function checkWitnesses(seed: number, counters: Counters): void {
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
   assertOutsideMicrotasks();
   const prng = new Prng(seed + SCENARIO_STREAM);
-  const configure = (drawn: Swarm): Swarm => alter(withDeployment(withRoles(withScenario(drawn, prng), prng), prng));
+  const configure = (drawn: Swarm): Swarm =>
+    alter(withMemberBound(withDeployment(withRoles(withScenario(drawn, prng), prng), prng), prng));
   const world = new World(seed, configure, WIRE_CHECKS);
   let violation: Violation | null = null;
   let liveness: LivenessResult | null = null;

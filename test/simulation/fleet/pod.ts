@@ -1,11 +1,13 @@
 /** A pod of a `Fleet`, with a native sidecar. Its application starts once the sidecar has passed its startup probe. */
 import { present } from "../../../src/base/assert.ts";
+import { term } from "../../../src/base/types.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeOverview } from "../../../src/node/services/overview.ts";
 import type { ClusterResponse } from "../../../src/ports/application.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
+import type { Storage } from "../../../src/ports/storage.ts";
 import type { SidecarOptions } from "../features.ts";
 import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
 import type { Pod } from "../upgrade/pod.ts";
@@ -14,6 +16,7 @@ import type { Sidecar } from "../upgrade/sidecar.ts";
 import type { UpgradeWorld } from "../upgrade/world.ts";
 
 const PROBE_MS = 250;
+const SYNC_MS = 2;
 const RENEWAL_MS = 400;
 const KEPT_EVENTS: ReadonlySet<string> = new Set(["waitingForGroup", "waitingOutside", "groupFull", "removed"]);
 const DEFAULTS = {
@@ -106,9 +109,23 @@ export class FleetPod {
     const observe = (event: NodeEvent): void => void (KEPT_EVENTS.has(event.kind) && this.events.push(event));
     machine.name = name;
     machine.image = present(release, "the release must be recorded");
-    machine.options = { ...DEFAULTS, addresses: () => this.#owner.addresses(), observer: { observe }, ...template };
+    machine.options = {
+      ...DEFAULTS,
+      addresses: () => this.#owner.addresses(),
+      observer: { observe },
+      storage: this.#createStorage(),
+      ...template,
+    };
     machine.start();
     this.#probe();
+  }
+
+  /** No sidecar restarts here, and encoding the configurations of a large group would take most of the time. */
+  #createStorage(): Storage {
+    const sync = (): Promise<void> => new Promise((resolve) => this.#after(SYNC_MS, resolve));
+    const hardState = { term: term(0), votedFor: null, largestPromiseMs: 0 };
+    const load = () => Promise.resolve({ identity: null, snapshot: null, hardState, entries: [] });
+    return { load, saveIdentity: sync, saveSnapshot: sync, append: sync, wipe: sync, close: sync };
   }
 
   #probe(): void {
