@@ -185,6 +185,7 @@ export class Workload {
   lose(instances: readonly Instance[]): void {
     for (const instance of this.#forget(instances)) {
       instance.pod.pause();
+      instance.pod.isGone = true;
       instance.application?.kill();
       this.after(CONNECTION_TIMEOUT_MS, () => {
         this.#remove(instance, LISTED_MS.lost);

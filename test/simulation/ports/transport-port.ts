@@ -116,7 +116,10 @@ export class SimulatedTransport implements Transport {
     for (const { name } of peers) this.#dialLater(name, 0);
   }
 
-  /** Without a compatible peer, the result is null if the pod refuses the connection, and "unclear" if it is silent. */
+  /**
+   * Without a compatible peer, the result is "unclear" if the pod is gone or unreachable, and null otherwise. That
+   * includes a paused sidecar, because the late response that a real probe would still receive is not simulated.
+   */
   probe(address: PeerAddress): Promise<ProbeResult | null> {
     return new Promise((resolve) => {
       this.#afterLatency(() => {
@@ -206,11 +209,11 @@ export class SimulatedTransport implements Transport {
     return group === this.#local?.group && (groupId === null || own === null || groupId === own);
   }
 
-  /** Whether a pod has this address, runs, and is reachable in both directions. Its sidecar may be down. */
+  /** Whether a pod has this address, and is reachable in both directions. Its sidecar may be down or paused. */
   #responds(address: PeerAddress): boolean {
     const { machines, network } = this.#env;
     const machine = machines[positionAt(address) ?? -1];
-    if (machine?.address !== hostPort(address) || machine.isGone || machine.paused) return false;
+    if (machine?.address !== hostPort(address) || machine.isGone) return false;
     return network.isOpen(this.#position, machine.position) && network.isOpen(machine.position, this.#position);
   }
 
