@@ -14,6 +14,8 @@ const TEMPLATE = { maxMembers: MAX_MEMBERS };
 /** Long enough for the leader to close its connections to the pods that it has refused. */
 const SETTLE_MS = 15_000;
 const IDLE_MS = 30_000;
+/** A web server may leave the election on SIGTERM, and then serve its open requests for this long. */
+const SLOW_EXIT_MS = 30_000;
 
 const { values } = parseArgs({
   options: { pods: { type: "string", default: "1000" }, runs: { type: "string", default: "3" } },
@@ -108,6 +110,9 @@ async function measureLargeFleet(seed: number): Promise<void> {
     for (const member of fleet.members) member.terminate();
     return fleet.until("a new leader", () => fleet.leader?.isTerminating === false);
   });
+  fleet.exitMs = SLOW_EXIT_MS;
+  await measureChange(fleet, "rollout of applications that exit slowly", () => fleet.rollOut(TEMPLATE));
+  fleet.exitMs = 0;
   await measureChange(fleet, `scaling from ${pods} to 3`, () => fleet.scale(3));
 }
 

@@ -24,6 +24,8 @@ export class Fleet {
   template: Template;
   /** A pod's sidecar starts at a random time in this range after its creation. */
   startMs: readonly [number, number] = [1_000, 4_000];
+  /** How long an application keeps running after it has left the election on SIGTERM. Its sidecar stops after it. */
+  exitMs = 0;
   /** The pods that belong to the Deployment, including those that are terminating. */
   readonly #own = new Set<FleetPod>();
   readonly #bySlot: (FleetPod | undefined)[] = [];

@@ -35,6 +35,7 @@ export interface Template extends Partial<SidecarOptions> {
 interface Owner {
   readonly world: UpgradeWorld;
   readonly startMs: readonly [number, number];
+  readonly exitMs: number;
   addresses(): Promise<readonly PeerAddress[]>;
   noteGap(): void;
 }
@@ -49,6 +50,7 @@ export class FleetPod {
   readonly #owner: Owner;
   #hasApplication = false;
   #hold: Hold | null = null;
+  #disconnects: readonly (() => void)[] = [];
 
   constructor(owner: Owner, machine: Pod, name: string, template: Template) {
     this.#owner = owner;
@@ -86,8 +88,11 @@ export class FleetPod {
     if (this.isTerminating) return;
     this.isTerminating = true;
     if (this.machine.sidecar === null) return this.kill();
-    this.#after(prng.between(0, 100), () => this.#resign());
-    this.#after(prng.between(150, 600), () => this.machine.terminate(() => this.kill(), 0));
+    this.#after(prng.between(0, 100), () => {
+      this.#resign();
+      for (const disconnect of this.#disconnects) disconnect();
+    });
+    this.#after(this.#owner.exitMs + prng.between(150, 600), () => this.machine.terminate(() => this.kill(), 0));
   }
 
   /** The application dies with its pod, so the gap begins now. */
@@ -137,8 +142,7 @@ export class FleetPod {
   #startApplication(): void {
     this.#hasApplication = true;
     if (this.template.locksOnly === true || this.template.witness === true) return;
-    this.api.trackConnection(this.name);
-    this.api.trackWait(this.name);
+    this.#disconnects = [this.api.trackWait(this.name), this.api.trackConnection(this.name)];
     this.api.onChange(() => this.#after(0.2, () => this.#poll()));
     this.#poll();
   }
