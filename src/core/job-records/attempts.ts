@@ -25,12 +25,13 @@ export function isNextAttempt(record: JobRecord, { dueAt, attemptsLeft }: JobCla
 }
 
 /**
- * Of two records whose last runs are different attempts of one occurrence, returns the later one, and otherwise null.
- * The count decides, because the start times come from different clocks.
+ * Of two records whose last runs are different attempts of one occurrence, returns the one that has succeeded, or else
+ * the later one. The count decides that, because the start times come from different clocks. Otherwise returns null.
  */
-export function laterAttempt(one: JobRecord, other: JobRecord): JobRecord | null {
+export function prevailingAttempt(one: JobRecord, other: JobRecord): JobRecord | null {
   if (one.dueAt !== other.dueAt || one.run === other.run) return null;
   if (one.attemptsLeft === undefined && other.attemptsLeft === undefined) return null;
+  if ((one.state === "succeeded") !== (other.state === "succeeded")) return one.state === "succeeded" ? one : other;
   const lead = (one.attemptsLeft ?? 0) - (other.attemptsLeft ?? 0) || other.startedAt - one.startedAt;
   return lead > 0 ? other : one;
 }
