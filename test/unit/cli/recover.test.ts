@@ -83,6 +83,11 @@ function refusal(text: string): object {
 }
 
 describe("recover", () => {
+  it("explains that a pod that waits outside needs an overdue renewal", async () => {
+    const groupLease = { leftMs: null, trouble: null, bootstrap: null };
+    expect(await run([{ ...replacement([]), groupLease, waitingOutside: true }])).toEqual(refusal("is overdue"));
+  });
+
   it.each([
     ["no pod has survived", replacement([])],
     ["another pod, which did not lead, is the only survivor", replacement([2])],
