@@ -159,7 +159,7 @@ describe("recover", () => {
     const { kind, message } = await runRecover(world, 3, given);
     expect(kind).toBe("unconfirmed");
     expect(message).toContain("two pods can hold the same lock");
-    expect(message).toContain("It has found none running, but probes at most 256 addresses");
+    expect(message).toContain("It has found none running,\nbut probes at most 256 addresses");
     expect(message).toContain(`--confirm ${confirmationOf(world)}\nIt will first watch the Lease for renewals`);
     expect(world.groupLease.object).toBe(before);
   });
