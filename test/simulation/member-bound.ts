@@ -1,6 +1,7 @@
 /**
  * A group with a small TENURE_MAX_MEMBERS. Pods wait outside and take free places throughout the fault phase. Afterward
- * the group must fill up, and the other pods must be ready and name its holder. The setting is then removed.
+ * the group must fill up, and the other pods must be ready and name its holder.
+ * If all members then become ineligible, a waiting pod must take over. The setting is then removed.
  */
 import { MAX_VOTERS, MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import type { Environment } from "./environment.ts";
@@ -60,6 +61,7 @@ export function checkMemberBound(world: World): void {
   const missing = "a full group, whose holder every other pod names";
   waitUntil(world, isSettled, { untilMs, stepMs: swarm.paceMs / 2, rule: "joins", missing });
   env.counters.waitedOutside += machines.filter(({ sidecar }) => sidecar?.node.waitingRoom.isWaitingOutside).length;
+  checkTakeover(world, recoveryMs + REFILL_MS);
   scheduler.after(0, () => {
     for (const machine of bounded) {
       machine.maxMembers = null;
@@ -67,4 +69,26 @@ export function checkMemberBound(world: World): void {
     }
   });
   world.runUntil(scheduler.nowMs);
+}
+
+function checkTakeover(world: World, withinMs: number): void {
+  const { machines, scheduler, swarm } = world;
+  const waiting = machines.filter(({ sidecar }) => sidecar?.node.waitingRoom.isWaitingOutside === true);
+  const members = machines.filter((machine) => !waiting.includes(machine));
+  if (waiting.length === 0 || members.length >= 2 * swarm.maxMembers) return;
+  const setEligible = (isEligible: boolean): void => {
+    scheduler.after(0, () => {
+      for (const { requests } of members) requests.setEligible(isEligible);
+    });
+    world.runUntil(scheduler.nowMs);
+  };
+  const hasTakenOver = (): boolean => {
+    for (const machine of machines) machine.poll();
+    return waiting.some(({ sidecar }) => sidecar?.application.status().isLeader === true);
+  };
+  setEligible(false);
+  const untilMs = scheduler.nowMs + withinMs / (1 - swarm.driftBound);
+  const missing = "a holder among the pods that waited outside";
+  waitUntil(world, hasTakenOver, { untilMs, stepMs: swarm.paceMs / 2, rule: "joins", missing });
+  setEligible(true);
 }

@@ -141,7 +141,8 @@ export class SimulatedTransport implements Transport {
           if (prober !== null) to.#handlers?.discovered?.(prober);
           to.#onPeerFound(this);
         });
-        this.#afterLatency(() => resolve({ kind: "peer", member, groupId: other.groupId }));
+        const wasTurnedAway = to.#handlers?.wasTurnedAway?.();
+        this.#afterLatency(() => resolve({ kind: "peer", member, groupId: other.groupId, wasTurnedAway }));
       });
     });
   }
