@@ -75,7 +75,9 @@ function checkTakeover(world: World, withinMs: number): void {
   const { machines, scheduler, swarm } = world;
   const waiting = machines.filter(({ sidecar }) => sidecar?.node.waitingRoom.isWaitingOutside === true);
   const members = machines.filter((machine) => !waiting.includes(machine));
-  if (waiting.length === 0 || members.length >= 2 * swarm.maxMembers) return;
+  // Without a client ID or a timeout, a sidecar cannot tell that its application is polling.
+  const isDemandKnown = swarm.processes > 0 || swarm.applicationTimeoutMs > 0;
+  if (!isDemandKnown || waiting.length === 0 || members.length >= 2 * swarm.maxMembers) return;
   const setEligible = (isEligible: boolean): void => {
     scheduler.after(0, () => {
       for (const { requests } of members) requests.setEligible(isEligible);
