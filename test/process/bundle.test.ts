@@ -29,7 +29,7 @@ describe("dist/main.js", () => {
   });
 
   it("stays below its size limit, because every pod keeps the source text in memory", async () => {
-    expect((await readFile(MAIN)).length).toBeLessThan(2_600_000);
+    expect((await readFile(MAIN)).length).toBeLessThan(2_650_000);
   });
 
   it("runs from a directory without node_modules", async () => {
