@@ -9,7 +9,7 @@ import java.util.function.Consumer;
  *
  * <pre>{@code
  * Tenure.run(hold -> {
- *     for (;;) {
+ *     while (!hold.isLost()) {
  *         writeReport(hold.token());
  *         Thread.sleep(1_000); // a lost lock interrupts it
  *     }
