@@ -53,3 +53,18 @@ func TestOnlyACountedRequestOutwaitsAHolder(t *testing.T) {
 		})
 	}
 }
+
+func TestADismissalSparesARequestThatMayBeClaiming(t *testing.T) {
+	dismissed := make(chan struct{})
+	close(dismissed)
+	// A call time in the future keeps the request recent, however slow the machine is.
+	calledAt := time.Now().Add(time.Hour)
+	attempt := &backend.Attempt{Deadline: calledAt.Add(time.Hour), Dismissed: dismissed}
+	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), backend.AttemptKey{}, attempt), 2*jobCheckInterval)
+	defer cancel()
+	lock := &Lock{Name: "report"}
+	r := lock.submit(blockedBackend{holder: "app-0"}, backend.Request{Name: lock.Name}, nil)
+	if _, err := lock.awaitJob(ctx, r, calledAt, unreachableTimeout); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v, want the request to keep waiting", err)
+	}
+}
