@@ -19,8 +19,16 @@ const LOST_GROUP = {
   repeatedJobs: 1,
 };
 
-function removesPods({ fault, kind }: Step): boolean {
-  return fault === "scale" || (kind === "pods" && (fault === "recreate" || fault === "replaceNode"));
+/** The steps after the first one that can leave the group without a pod that may lead. */
+function stepsAfterDesertion({ shape, steps }: Schedule): readonly Step[] {
+  let left = shape.pods;
+  for (const [index, { fault, kind, target, pods }] of steps.entries()) {
+    const removesPods = kind === "pods" && (fault === "recreate" || fault === "replaceNode");
+    if (fault === "scale") left = pods;
+    else if (removesPods) left = target === "all" ? 0 : left - 1;
+    if (left === 0) return steps.slice(index + 1);
+  }
+  return [];
 }
 
 export const ACCEPTED: readonly Difference[] = [
@@ -32,10 +40,9 @@ export const ACCEPTED: readonly Difference[] = [
   {
     since: "0.11.0",
     reason: "Witnesses wait 2.5 leases instead of 3 s before a release. If their node dies meanwhile, there is none.",
-    allows: ({ steps }) => {
-      const removal = steps.findIndex(removesPods);
+    allows: (schedule) => {
       const losesWitness = ({ fault, kind }: Step): boolean => fault === "replaceNode" && kind === "witnesses";
-      return removal >= 0 && steps.slice(removal).some(losesWitness) ? LOST_GROUP : {};
+      return stepsAfterDesertion(schedule).some(losesWitness) ? LOST_GROUP : {};
     },
   },
 ];
