@@ -97,6 +97,12 @@ describe("TenureLeaderIdle", () => {
 
   it.for<readonly [string, readonly Pod[]]>([
     ["only uses jobs or locks", [...polling((second) => second), ...jobs]],
+    ["polls every five minutes, first just as the rules begin", polling((second) => (second + 270) % 300)],
+    [
+      "never polls, while its sidecars restart at first",
+      polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
+    ],
+    ["polls only in its first minute", polling((second) => Math.max(0, second - 60))],
     ["polls every five minutes", polling((second) => second % 300)],
     [
       "polls for a small part of the time",

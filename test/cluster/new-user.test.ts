@@ -75,6 +75,7 @@ describe.skipIf(reason !== null)(`a new user${reason === null ? "" : ` (${reason
   });
 
   it("is paged when a release never polls", async () => {
+    await shop.waitForPollingHistory();
     await shop.deploy("pollUrl=");
     await shop.expectPage("TenureLeaderIdle");
   });

@@ -1,4 +1,4 @@
-# TenureLeaderIdle: the leader's application is idle while another pod waits. alert-scenarios.test.ts has the other cases.
+# TenureLeaderIdle: when the alert begins and ends. alert-scenarios.test.ts has the stories of whole groups.
 rule_files: [../../../charts/tenure/files/rules.yaml]
 evaluation_interval: 15s
 tests:
@@ -58,5 +58,25 @@ tests:
         values: 0x28
     alert_rule_test:
       - eval_time: 6m
+        alertname: TenureLeaderIdle
+        exp_alerts: []
+  - name: fires for a new group until its polling resumes, despite a single poll or a restart of the sidecar
+    interval: 30s
+    input_series:
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-0"}'
+        values: 1x50
+      - series: 'tenure_wants_leadership{namespace="shop",group="app",pod="app-0"}'
+        values: 1x6 0x39 1x3
+      - series: 'tenure_application_silent_seconds{namespace="shop",group="app",pod="app-0"}'
+        values: 0x6 30+30x19 5+30x19 0x3
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count(ALERTS{alertname="TenureLeaderIdle",alertstate="firing"})
+        exp_samples: [{ labels: "{}", value: 1 }]
+      - eval_time: 23m
+        expr: count(ALERTS{alertname="TenureLeaderIdle",alertstate="firing"})
+        exp_samples: [{ labels: "{}", value: 1 }]
+    alert_rule_test:
+      - eval_time: 24m
         alertname: TenureLeaderIdle
         exp_alerts: []

@@ -13,6 +13,7 @@ export const LABEL = "app.kubernetes.io/name=shop";
 export const FAILOVER_MS = 3_500;
 /** Covers the application timeout, a scrape, and the two minutes of a rule. */
 const ALERT_TIMEOUT_MS = 210_000;
+const POLLING_HISTORY = "group:tenure_application_polling:avg1d";
 const POLL_MS = 1_000;
 const STATUSES = { application: "containerStatuses", sidecar: "initContainerStatuses" };
 
@@ -130,6 +131,14 @@ export class PollerRelease {
     };
     await waitFor(hasSettled, ALERT_TIMEOUT_MS, POLL_MS);
     expect(await this.#prometheus.labels("alertname", `max_over_time(${this.#critical("firing")}[1d])`)).toEqual([]);
+  }
+
+  /** Waits for the few minutes that the rules need to distinguish a new group from one that polls rarely. */
+  async waitForPollingHistory(): Promise<void> {
+    const { name } = this.group.namespace;
+    const isRecorded = async (): Promise<void> =>
+      expect(await this.#prometheus.labels("namespace", POLLING_HISTORY)).toContain(name);
+    await waitFor(isRecorded, ALERT_TIMEOUT_MS, POLL_MS);
   }
 
   /** Waits until this alert, and no other critical one, fires. */
