@@ -121,7 +121,7 @@ describe("queries", () => {
   });
 
   it("use every recorded series", () => {
-    const used = new Set(alerts.flatMap(({ expr }) => seriesIn(expr)));
+    const used = new Set(rules.flatMap(({ expr }) => seriesIn(expr)));
     expect([...recorded].filter((name) => !used.has(name))).toEqual([]);
   });
 
