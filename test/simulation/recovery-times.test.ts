@@ -47,18 +47,25 @@ async function killAll(world: NodeWorld, ordinals: readonly number[]): Promise<v
   for (const ordinal of ordinals) await world.kill(ordinal, "lost");
 }
 
+async function stopLeader(world: NodeWorld, size: number): Promise<number> {
+  const holder = world.leader();
+  let isGone = false;
+  const fromMs = world.clock.nowMs;
+  void world.leave(holder).then(() => (isGone = true));
+  if (size > 1) return untilHeld(world, fromMs + (await endOfHold(world, holder)));
+  await world.until("the holder has shut down", () => isGone);
+  await world.kill(holder, "lost");
+  await replace(world, 1);
+  return untilHeld(world);
+}
+
 /** Keyed by the beginning of the table row. */
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
-  "The leader's pod shuts down gracefully": async (world, size) => {
-    const holder = world.leader();
-    let isGone = false;
-    const fromMs = world.clock.nowMs;
-    void world.leave(holder).then(() => (isGone = true));
-    if (size > 1) return untilHeld(world, fromMs + (await endOfHold(world, holder)));
-    await world.until("the holder has shut down", () => isGone);
-    await world.kill(holder, "lost");
-    await replace(world, 1);
-    return untilHeld(world);
+  "The leader's pod shuts down gracefully": stopLeader,
+  "The same, but a poller does not resign": (world, size) => {
+    // The worst case is a last poll just before SIGTERM.
+    expect(world.machine(world.leader()).sidecar?.application.leader("poller").isLeader).toBe(true);
+    return stopLeader(world, size);
   },
   "The leader's pod or node dies": async (world, size) => {
     await world.kill(world.leader(), "lost");
@@ -168,7 +175,7 @@ describe("the documented recovery times", () => {
     const measured: number[] = [];
     // Inject the failure at several points in the renewal cycle.
     for (const agedMs of [0, 13_700, 31_300, 54_900])
-      measured.push((await scenario?.(await settled(size, agedMs, row === EVICTED), size)) ?? Infinity);
+      measured.push((await scenario?.(await settled(size, agedMs, row.startsWith(EVICTED)), size)) ?? Infinity);
     const stated = timeIn(text);
     const [least, most] = [Math.min(...measured), Math.max(...measured)];
     if (text.startsWith("No interruption for"))
