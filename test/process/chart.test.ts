@@ -127,12 +127,14 @@ describe("the rendered chart", () => {
       expect(status, output).toBe(0);
     };
     await expectAlerts(false, []);
-    await expectAlerts(true, ["TenureLeaderIdle"]);
 
     const env = { SERVICE, PORT: String(opsPort), HOSTS: JSON.stringify({ [SERVICE]: addresses }) };
     const test = runScript("holder.mjs", env, ["--import", HOSTS]);
     expect(await test.exited, test.output()).toBe(0);
     expect(test.output()).toContain("127.0.0.4  waiting outside the group");
+
+    // This comes last, because the group soon admits the only pod that polls.
+    await expectAlerts(true, ["TenureLeaderIdle"]);
   });
 
   it("forms a group with one leader whose worker acts, and passes `helm test`", async () => {
