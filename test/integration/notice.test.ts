@@ -200,6 +200,20 @@ describe("a closed group", () => {
     await world.until("the new pod leads", () => world.holders().includes(1), 1_600);
   });
 
+  it("is released without waiting for its notice if a pod was still joining when it closed", async () => {
+    const { world, application } = await working();
+    world.directory.size = 2;
+    await world.add(1, withDefaults());
+    await world.until("the pod has been added", () => world.core(0)?.members.length === 2);
+    world.isolate(1);
+    application.leader();
+    void world.leave(0);
+    await world.until("the group has given notice", () => hasNotice(world), 1_200);
+    world.heal();
+    await world.until("the group is released", () => recordOf(world)?.isReleased === true, 1_000);
+    await world.until("the new pod leads", () => world.holders().includes(1), 1_600);
+  });
+
   it("lasts for the longest drain of its members", async () => {
     const jobs = await JobPods.start(2, withDefaults());
     const { world } = jobs;
