@@ -143,8 +143,10 @@ describe.skipIf(missing !== null)(`the lock for controller-runtime${missing === 
     manager.kill(signal);
     expect(await manager.exited).toBe(status);
     const { sidecar } = await worker(1);
-    const { tenures } = JSON.parse((await sidecar.request("GET", "/history")).text) as HistoryResponse;
-    expect(tenures[0]?.cause).toBe(cause);
+    // The successor leads before its claim is committed, and only then appears in the history.
+    const latestTenure = async () =>
+      (JSON.parse((await sidecar.request("GET", "/history")).text) as HistoryResponse).tenures[0];
+    await expect.poll(latestTenure).toMatchObject({ name: sidecar.name, cause });
   });
 
   it("does not treat the crash of a sidecar as a handover", async () => {

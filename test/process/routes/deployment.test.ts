@@ -61,5 +61,7 @@ it.concurrent.for([...ROUTES, CHART_WORKER])("$file finishes its work, and then 
   const next = await pods.next("a successor", (entry) => entry.token > token && entry.event === "began", atMs);
   expect(next.task, "the successor's task").not.toBe(task);
   // A scheduled job has no leadership to resign.
-  if (!route.isScheduled) expect(await causeAfter(pods.group.member(next.name), token)).toBe("resign");
+  if (route.isScheduled) return;
+  // The successor leads before its claim is committed, and only then appears in the history.
+  await context.expect.poll(() => causeAfter(pods.group.member(next.name), token)).toBe("resign");
 });
