@@ -10,6 +10,8 @@
  * - No deadline exceeds LONGEST, which stands for the longest lease or named lock. The Lease lasts T until the notice.
  * - A write may be applied at any time or never, even after its sender has died. The replacement reads at once.
  * - Pod 1 has read the long version, and may pass its expiry on for as long as that lasts (G2). It does not read again.
+ * - The release does not wait for pod 1, so it covers a removal of that pod at any time. The named locks of a removed
+ *   member are left to rules N5 and N10.
  * - A restarted pod 0 may run any version. Only this one completes the release.
  *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.

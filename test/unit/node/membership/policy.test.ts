@@ -441,3 +441,22 @@ describe("nextChange in random scenarios", () => {
     );
   });
 });
+
+describe("nextChange: a closed group", () => {
+  const closing = { voters: "a", eligible: false, leaving: true, leaderForMs: 2 * H };
+
+  it.each([
+    ["removes a pod that is still joining", null, H, { kind: "remove", id: pod("b").id }],
+    ["keeps a learner that has replied", 0, H, null],
+    ["keeps a silent learner from an earlier leadership", null, MINUTE, null],
+  ])("%s", (_, sinceContactMs, addedAgoMs, change) => {
+    const input = inputOf({ ...closing, learners: "b", peers: { b: { sinceContactMs } } });
+    const addedAt = new Map([[pod("b").id, ago(addedAgoMs)]]);
+    expect(nextChange({ ...input, addedAt, isClosed: true })).toEqual(change);
+  });
+
+  it("removes a leaving learner instead of trying to promote another", () => {
+    const input = inputOf({ ...closing, learners: "b c", peers: { b: leaving } });
+    expect(nextChange({ ...input, isClosed: true })).toEqual({ kind: "remove", id: pod("b").id });
+  });
+});
