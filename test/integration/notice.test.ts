@@ -264,6 +264,24 @@ describe("a closed group", () => {
   });
 });
 
+describe("a last voter that has resigned", () => {
+  it.each([true, false])(
+    "records the job of a learner that stops with it (in Kubernetes: %s)",
+    async (hasGracePeriod) => {
+      const options = { ...withDefaults(), hasGracePeriod };
+      const world = await FeatureWorld.formed(1, options);
+      await world.add(1, { ...options, locksOnly: true });
+      await world.run(15_000, 1_000);
+      const jobs = new JobPods(world);
+      await jobs.run(1, { dueAt: jobs.now(), workMs: 600, outcome: "succeeded" });
+      evict(world, 0, 0, 30_000);
+      evict(world, 1, DRAIN_MS, 30_000);
+      await replaceAll(world, 2);
+      expect(jobs.records(world.leader()).map(({ state }) => state)).toEqual(["succeeded"]);
+    },
+  );
+});
+
 describe("a pod that restarts after its notice", () => {
   it.each([
     { notice: "was written", timing: IMMEDIATE },
