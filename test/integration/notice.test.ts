@@ -280,6 +280,23 @@ describe("a last voter that has resigned", () => {
       expect(jobs.records(world.leader()).map(({ state }) => state)).toEqual(["succeeded"]);
     },
   );
+
+  it("starts no run, because the notice would not include it", async () => {
+    const world = await FeatureWorld.formed(1, withDefaults());
+    await world.add(1, { ...withDefaults(), locksOnly: true });
+    await world.run(15_000, 1_000);
+    const jobs = new JobPods(world);
+    world.isolate(1);
+    world.env.listeners[0]?.timeOut(1);
+    await world.run(50);
+    evict(world, 0, 0, 30_000);
+    await world.until("the group has given notice", () => hasNotice(world), 1_200);
+    world.heal();
+    await world.run(500);
+    jobs.call(1, { dueAt: jobs.now() });
+    await world.run(500);
+    expect(world.core(0)?.latestJobRecords()).toEqual([]);
+  });
 });
 
 describe("a pod that restarts after its notice", () => {
