@@ -14,6 +14,8 @@ import type { World } from "./world.ts";
 const STEP_MS = 50;
 /** Stalls reach their full length after this time. A sudden one can end a lease that is not yet stretched. */
 const ONSET_MS = 10_000;
+/** Stalls that fall between heartbeats go unobserved, so the lease can also lapse briefly while they build up. */
+const ONSET_LAPSE_MS = 2_000;
 /** A handover takes a few milliseconds, which the measurement can round up to a step. */
 const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
@@ -167,7 +169,7 @@ export function runSickFollower(world: World, syncMs: number): void {
   recover(world, undos);
 }
 
-/** Injects the failure while the condition lasts, and returns the total time without a leader. */
+/** Injects the failure while the condition lasts, and returns the total time without a leader after it. */
 export function runSlowEpisode(world: World, condition: Condition, failure: Failure, boundMs: number): number {
   const { env, scheduler, machines } = world;
   const undos = [slowDownApi(env, {})];
@@ -182,7 +184,9 @@ export function runSlowEpisode(world: World, condition: Condition, failure: Fail
     if (leader !== undefined && follower !== undefined) FAILURES[failure]({ leader, follower }, env);
   });
   const cause = `${condition}; failure: ${failure}`;
-  const withoutLeaderMs = observe(world, failsInMs + boundMs + OBSERVED_MS, boundMs, cause);
+  const lapseMs = condition === "All nodes stall for up to 1 s" ? ONSET_LAPSE_MS : 0;
+  observe(world, failsInMs - STEP_MS, lapseMs, `${condition}; before the failure`);
+  const withoutLeaderMs = observe(world, boundMs + OBSERVED_MS, boundMs, cause);
   const hasMajority = machines.length > 2 && failure !== "A majority dies";
   check(!hasMajority || groupOf() === groupId, "slow faults", () => `a live majority replaced its group (${cause})`);
   recover(world, undos);
