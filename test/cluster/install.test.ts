@@ -47,7 +47,7 @@ describe.skipIf(reason !== null).each(["StatefulSet", "Deployment"] as const)(
       await waitFor(async () => {
         expect(await field("lease/app-peers", ".spec.holderIdentity")).toBe(holder.name);
       });
-      expect(await group.namespace.helm("test", "app", "--logs")).toContain("leaders: 1 of 3 responding pods");
+      await group.expectHelmTest(3);
     });
 
     it("announces the leader in an Event and routes the leader Service to it", SEQUENTIAL, async () => {

@@ -36,7 +36,7 @@ describe.skipIf(reason !== null)(`a restricted cluster${reason === null ? "" : `
   });
 
   it("runs all five pods and reports one leader", async () => {
-    expect(await group.namespace.helm("test", "app", "--logs")).toContain("leaders: 1 of 5 responding pods");
+    await group.expectHelmTest(5);
   });
 
   it("hands over promptly when the leader's node is drained", async () => {

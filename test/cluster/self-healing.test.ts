@@ -58,7 +58,7 @@ describe.skipIf(reason !== null)(`a self-healing group${reason === null ? "" : `
   it("scales down to one pod and then up to five", async () => {
     await scale(1);
     await scale(5);
-    expect(await group.namespace.helm("test", "app", "--logs")).toContain("leaders: 1 of 5 responding pods");
+    await group.expectHelmTest(5);
   });
 
   it("never has two holders", async () => {

@@ -1,4 +1,5 @@
 /** A group installed by the chart, with an application in each pod that reports its claims to a journal. */
+import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
 import { CHART } from "../../chart/support/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
@@ -7,6 +8,9 @@ import type { Report } from "../../chaos/witness-protocol.ts";
 import { CODE, IMAGE, MACHINE, machine, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { expectWithin, WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
+
+/** The TTL in machine/addons.yaml. */
+const DNS_TTL_MS = 30_000;
 
 export class Group {
   readonly namespace: Namespace;
@@ -129,6 +133,12 @@ export class Group {
       timeoutMs,
       1_000,
     );
+  }
+
+  /** `helm test` finds the pods through DNS, and each DNS server may have cached an answer that lacks the newest. */
+  async expectHelmTest(pods: number): Promise<void> {
+    await delay(DNS_TTL_MS);
+    expect(await this.namespace.helm("test", "app", "--logs")).toContain(`leaders: 1 of ${pods} responding pods`);
   }
 
   /** Checks the whole history, then deletes the namespace. Call it in afterAll, which also runs after a timeout. */
