@@ -2,6 +2,6 @@
 - { lock: nightly-report, transport: polling }
 - { sidecar: withholds grants }
 - { sidecar: holds, token: 7 }
-- { program: tries, keepMs: 4000 }
+- { program: tries, keepMs: 12000 }
 - { seen: release, token: 7, kept: false }
 - { seen: unknown }

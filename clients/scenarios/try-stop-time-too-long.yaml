@@ -1,7 +1,7 @@
 # The lease is shorter than twice the stop time, so `tryRun` fails. The job has not run, so its lock is not kept.
 - { lock: nightly-report }
 - { sidecar: holds, token: 7 }
-- { program: tries, stopMs: 3000, keepMs: 6000 }
+- { program: tries, stopMs: 3000, keepMs: 12000 }
 - { seen: release, token: 7, kept: false, transport: polling }
 # In a session, `hello` states the lease, so the client may fail before it requests the lock.
 - { seen: release, token: 7, kept: false, optional: true, transport: session }
