@@ -166,7 +166,7 @@ describe("the sidecar", () => {
     expect(at(spec, "initContainers")).toHaveLength(1);
     expect(at(spec, "initContainers", 0)).toMatchObject({
       name: "tenure",
-      image: "tenure:0.12.0",
+      image: "tenure:0.13.0",
       restartPolicy: "Always",
       startupProbe: {
         httpGet: { path: "/readyz?wait&recovering", port: "ops" },
