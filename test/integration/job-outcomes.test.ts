@@ -1,9 +1,9 @@
 /** The outcomes of jobs and the reasons for skips, in simulated groups: J6 and J10 to J13 of docs/internals/jobs.md. */
 import { describe, expect, it, vi } from "vitest";
+import { PROTOCOL_REVISION } from "../../src/ports/capabilities.ts";
 import { forgetJob } from "../../src/features/jobs/forget.ts";
 import { countJobs, listJobs } from "../../src/features/jobs/listing.ts";
 import type { SessionEvent } from "../../src/features/locks/session/api.ts";
-import { PROTOCOL_REVISION } from "../../src/ports/transport.ts";
 import { D } from "../support/timing.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
 import { downgradeMessage } from "../support/codec.ts";

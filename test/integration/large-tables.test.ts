@@ -1,7 +1,7 @@
 /** Tables whose reports to a new leader take longer than a TTL (N12), and the limit of a mixed group. */
 import { expect, it } from "vitest";
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../src/base/limits.ts";
-import { MIN_PROTOCOL_REVISION_LARGE_TABLES } from "../../src/features/locks/protocol/message.ts";
+import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -61,10 +61,8 @@ it("a group keeps the limit of 0.6.0 for as long as a member runs that version",
   const { peers } = world.node(leader);
   const supports = peers.supports.bind(peers);
   let isUpgraded = false;
-  peers.supports = (revision, member) =>
-    !isUpgraded && member.name === `app-${follower}`
-      ? revision < MIN_PROTOCOL_REVISION_LARGE_TABLES
-      : supports(revision, member);
+  peers.supports = (capability, member) =>
+    !isUpgraded && member.name === `app-${follower}` ? capabilitiesOf(4).has(capability) : supports(capability, member);
   await world.run(D);
   const client = new SessionClient(pods, leader, "shop");
   acquireAll(client, MAX_LOCKS_IN_MIXED_GROUP + 1);

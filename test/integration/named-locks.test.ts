@@ -3,10 +3,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { fencingToken } from "../../src/base/types.ts";
+import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { NodeLocks } from "../../src/features/locks/service.ts";
 import type { LockResponse } from "../../src/features/locks/api.ts";
-import { MIN_PROTOCOL_REVISION_LOCKS } from "../../src/features/locks/protocol/message.ts";
 import { Prng } from "../simulation/prng.ts";
 import { D } from "../support/timing.ts";
 import { featuresOf } from "../simulation/features.ts";
@@ -296,7 +296,7 @@ describe("in a group with pods that do not support named locks", () => {
     const leader = world.leader();
     const [a = 0, b = 0] = world.ordinals().filter((at) => at !== leader);
     const connect = (at: number, other: number, supportsLocks: boolean): void => {
-      const program = { version: null, protocolRevision: supportsLocks ? MIN_PROTOCOL_REVISION_LOCKS : 1 };
+      const program = { version: null, capabilities: capabilitiesOf(supportsLocks ? 2 : 1) };
       world.node(at).peers.recordHandshake(world.self(other), program, world.clock.now().monotonicMs);
     };
     const requestOnce = (at: number) => pod(at).requestLock({ name: NAME, client: "a", wants: "lock" });

@@ -3,8 +3,8 @@
  * campaign, use `npm run verify -- simulate --profile upgrade --minutes 5`.
  */
 import { beforeAll, describe, expect, it } from "vitest";
+import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import { TenureNode } from "../../src/node/node.ts";
-import { MIN_PROTOCOL_REVISION_TICKETS } from "../../src/ports/transport.ts";
 import { addOutcome, newTotals } from "../simulation/campaign.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
 import { UPGRADE_COUNTERS } from "../simulation/swarm.ts";
@@ -30,7 +30,7 @@ describe.each(RELEASES)("a group that rolls from $version", (release) => {
   const sizes = new Set<number>();
   const failures: string[] = [];
   // Only versions without tickets record a pair.
-  const impossible = release.revision < MIN_PROTOCOL_REVISION_TICKETS ? [] : ["upgradeWithPair"];
+  const impossible = !capabilitiesOf(release.revision).has("tickets") ? [] : ["upgradeWithPair"];
   const missing = (): string[] =>
     [...UPGRADE_FAULTS, ...UPGRADE_COUNTERS].filter((name) => totals.counters[name] === 0);
 
@@ -97,6 +97,6 @@ it.each(RELEASES)(
       world.directory.size += 1;
       return [hadTickets, startPods()];
     });
-    expect({ before, after }).toEqual({ before: true, after: release.revision >= MIN_PROTOCOL_REVISION_TICKETS });
+    expect({ before, after }).toEqual({ before: true, after: capabilitiesOf(release.revision).has("tickets") });
   },
 );

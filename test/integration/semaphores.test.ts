@@ -1,8 +1,8 @@
 /** Requests for one permit of a semaphore, through sessions of a simulated group. */
 import { describe, expect, it } from "vitest";
 import { MAX_PERMITS } from "../../src/base/limits.ts";
+import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import { lockRows } from "../../src/cli/locks.ts";
-import { MIN_PROTOCOL_REVISION_PERMITS } from "../../src/features/locks/protocol/message.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -155,7 +155,7 @@ describe("a request for a permit", () => {
   it("is denied with old-version while the leader is older than 0.7.0", async () => {
     const { pods, world, b } = await startFull();
     const [leader = 0, follower = 0] = pods.byRole;
-    const program = { version: "0.6.0", protocolRevision: MIN_PROTOCOL_REVISION_PERMITS - 1 };
+    const program = { version: "0.6.0", capabilities: capabilitiesOf(4) };
     world.node(follower).peers.recordHandshake(world.self(leader), program, world.clock.now().monotonicMs);
     b.send(permit(1));
     expect(b.all("denied")).toMatchObject([{ id: 1, reason: "old-version" }]);

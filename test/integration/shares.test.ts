@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { REBALANCE_DELAY_MS } from "../../src/base/limits.ts";
+import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import type { NodeLocks } from "../../src/features/locks/service.ts";
 import type { ShareResponse } from "../../src/features/locks/api.ts";
-import { MIN_PROTOCOL_REVISION_LOCKS } from "../../src/features/locks/protocol/message.ts";
 import { D } from "../support/timing.ts";
 import { shareRequestFor } from "./support/lock-pods.ts";
 import { featuresOf } from "../simulation/features.ts";
@@ -142,7 +142,7 @@ describe("a share", () => {
     const { world, pod } = await start(3);
     const leader = world.leader();
     const other = world.ordinals().find((at) => at !== leader) ?? 0;
-    const program = { version: null, protocolRevision: MIN_PROTOCOL_REVISION_LOCKS };
+    const program = { version: null, capabilities: capabilitiesOf(2) };
     world.node(other).peers.recordHandshake(world.self(leader), program, world.clock.now().monotonicMs);
     const request = shareRequestFor(64, "a");
     expect(pod(other).requestShare(request)).toMatchObject({

@@ -1,16 +1,12 @@
 /** The transport under Maelstrom. Its network has no connections, so each message carries the sender's identity. */
 import type { MemberId } from "../../src/base/types.ts";
-import {
-  MIN_PROTOCOL_REVISION_TWO_VOTERS,
-  type ProbeResult,
-  type LocalPeer,
-  type PeerMessage,
-  type Transport,
-  type TransportHandlers,
-} from "../../src/ports/transport.ts";
-import { MIN_PROTOCOL_REVISION_SHARES } from "../../src/features/locks/protocol/message.ts";
+import type { ProbeResult, LocalPeer, PeerMessage, Transport, TransportHandlers } from "../../src/ports/transport.ts";
 import type { Member } from "../../src/core/raft/entry.ts";
 import type { Body, Network } from "./network.ts";
+
+/** The first protocol revisions with shares and with groups of two voters, respectively. */
+const HANDSHAKE_REVISION = 3;
+const MESSAGE_REVISION = 2;
 
 const GREET_EVERY_MS = 500;
 
@@ -83,10 +79,10 @@ export class MaelstromTransport implements Transport {
     const isNew = before?.self.id !== sender.self.id || before.groupId !== sender.groupId;
     if (isNew && this.#wanted.includes(from)) {
       this.#connected.set(from, sender);
-      this.#handlers?.connected(sender.self, this.#agreed(sender), sender.version, MIN_PROTOCOL_REVISION_SHARES);
+      this.#handlers?.connected(sender.self, this.#agreed(sender), sender.version, HANDSHAKE_REVISION);
     }
     if (message === undefined || to !== this.#local?.self.id) return;
-    this.#handlers?.message(sender.self, message, this.#agreed(sender), MIN_PROTOCOL_REVISION_TWO_VOTERS);
+    this.#handlers?.message(sender.self, message, this.#agreed(sender), MESSAGE_REVISION);
   }
 
   #greet(): void {

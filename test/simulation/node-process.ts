@@ -5,13 +5,14 @@
 import { AssertionError } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { type Member, memberId } from "../../src/base/types.ts";
+import { PROTOCOL_REVISION } from "../../src/ports/capabilities.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { NodeLocks } from "../../src/features/locks/service.ts";
 import type { NodeOperator } from "../../src/features/operator/service.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import { capacityLimits } from "../../src/node/options.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
-import { type PeerMessage, PROTOCOL_REVISION } from "../../src/ports/transport.ts";
+import type { PeerMessage } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/core/raft/core.ts";
 import type { Effects, Input } from "../../src/core/raft/effect.ts";
 import type { CoreView } from "../../src/core/raft/view.ts";

@@ -7,12 +7,8 @@
 import { isUtf8 } from "node:buffer";
 import * as v from "valibot";
 import { TenureError } from "../../base/errors.ts";
-import {
-  type ElectionMessage,
-  type FeatureMessage,
-  type PeerMessage,
-  PROTOCOL_REVISION,
-} from "../../ports/transport.ts";
+import { type Capabilities, capabilitiesOf, PROTOCOL_REVISION } from "../../ports/capabilities.ts";
+import type { ElectionMessage, FeatureMessage, PeerMessage } from "../../ports/transport.ts";
 import type { Schema } from "../schemas/state.ts";
 import { downgradeMessage } from "./downgrade.ts";
 import { frameOf } from "./frame.ts";
@@ -39,8 +35,8 @@ import {
 export interface MessageFormat {
   readonly schemas: Readonly<Record<string, Schema<FeatureMessage>>>;
   readonly wireNames?: MessageNames;
-  /** Removes what a peer of this protocol revision does not support. Null if it does not support the kind. */
-  downgrade(protocolRevision: number, message: FeatureMessage): FeatureMessage | null;
+  /** Removes what the peer does not support. Null if it does not support the kind. */
+  downgrade(peer: Capabilities, message: FeatureMessage): FeatureMessage | null;
   /** Whether a congested connection may drop the message. */
   yieldsToBackpressure?(message: FeatureMessage): boolean;
 }
@@ -81,7 +77,7 @@ export class MessageCodec {
   downgrade(protocolRevision: number, message: PeerMessage): PeerMessage | null {
     if (protocolRevision >= PROTOCOL_REVISION) return message;
     if (this.#isOfElection(message)) return downgradeMessage(protocolRevision, message);
-    return this.#formats.get(message.kind)?.downgrade(protocolRevision, message) ?? null;
+    return this.#formats.get(message.kind)?.downgrade(capabilitiesOf(protocolRevision), message) ?? null;
   }
 
   yieldsToBackpressure(message: PeerMessage): boolean {

@@ -41,7 +41,7 @@ export class NodeJobs implements Hooks {
       maxJobs: this.#maxJobs,
       operations: this.operations,
       leaseDurationMs: options.timing.leaseDurationMs,
-      supports: (protocolRevision, peer) => peers.supports(protocolRevision, peer),
+      supports: (capability, peer) => peers.supports(capability, peer),
       send: (to, message) => void options.transport.send(to, message),
     });
     this.operations.attach(this.#driver);

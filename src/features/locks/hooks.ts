@@ -5,11 +5,11 @@ import type { TenureNode } from "../../node/node.ts";
 import type { Group, Hooks } from "../../ports/hooks.ts";
 import type { JobOperations } from "../jobs/operations.ts";
 import type { LocalLocks } from "./pod/local-locks.ts";
-import { isLockMessage, MIN_PROTOCOL_REVISION_LARGE_TABLES } from "./protocol/message.ts";
+import { isLockMessage } from "./protocol/message.ts";
 
 export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: JobOperations): Hooks {
   const { requests } = locks;
-  const isOlder = (member: Member): boolean => !peers.supports(MIN_PROTOCOL_REVISION_LARGE_TABLES, member);
+  const isOlder = (member: Member): boolean => !peers.supports("largeTables", member);
   let core: Group["core"] | null = null;
   /** When this member reported the release of its locks, during its shutdown. */
   let releaseReportedAt: MonotonicMs | null = null;

@@ -33,9 +33,6 @@ import {
   type PermitUpdateRow,
   type ShareReportRow,
   type ShareUpdateRow,
-  MIN_PROTOCOL_REVISION_FAIRNESS,
-  MIN_PROTOCOL_REVISION_LOCKS,
-  MIN_PROTOCOL_REVISION_SHARES,
   withoutProtocolRevision5,
   withoutShares,
   yieldsToBackpressure,
@@ -219,10 +216,10 @@ export const LOCK_MESSAGES: MessageFormat = {
     lockTable: lockTableChunkSchema,
   } satisfies SchemasOf<LockMessage>,
   wireNames: WIRE_NAMES,
-  downgrade(protocolRevision, message: LockMessage) {
-    if (protocolRevision < MIN_PROTOCOL_REVISION_LOCKS) return null;
-    const supported = protocolRevision < MIN_PROTOCOL_REVISION_FAIRNESS ? withoutProtocolRevision5(message) : message;
-    return protocolRevision < MIN_PROTOCOL_REVISION_SHARES ? withoutShares(supported) : supported;
+  downgrade(peer, message: LockMessage) {
+    if (!peer.has("locks")) return null;
+    const supported = peer.has("fairness") ? message : withoutProtocolRevision5(message);
+    return peer.has("shares") ? supported : withoutShares(supported);
   },
   yieldsToBackpressure,
 };

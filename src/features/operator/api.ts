@@ -97,9 +97,6 @@ export interface OperatorResponse {
 
 export type OperatorMessage = OperatorRequest | OperatorResponse;
 
-/** The first protocol revision that supports these messages. */
-export const MIN_PROTOCOL_REVISION_OPERATOR = 4;
-
 export function isOperatorMessage(message: { readonly kind: string }): message is OperatorMessage {
   return message.kind === "operatorRequest" || message.kind === "operatorResponse";
 }

@@ -4,13 +4,7 @@ import { count, list, nameSchema, type Schema, token } from "../../adapters/sche
 import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { MAX_CLIENT_LENGTH, MAX_LOCK_NAME_BYTES, MAX_NAME_LENGTH } from "../../base/limits.ts";
 import { isLockName } from "../../base/lock-name.ts";
-import {
-  type LockDetails,
-  LOCKS_PER_PAGE,
-  MIN_PROTOCOL_REVISION_OPERATOR,
-  type OperatorRequest,
-  type OperatorResponse,
-} from "./api.ts";
+import { type LockDetails, LOCKS_PER_PAGE, type OperatorRequest, type OperatorResponse } from "./api.ts";
 
 /** A rejection quotes a pod name. */
 const MAX_MESSAGE_LENGTH = 2 * MAX_NAME_LENGTH;
@@ -58,5 +52,5 @@ const operatorResponse: Schema<OperatorResponse> = v.object({
 
 export const OPERATOR_MESSAGES: MessageFormat = {
   schemas: { operatorRequest, operatorResponse },
-  downgrade: (protocolRevision, message) => (protocolRevision < MIN_PROTOCOL_REVISION_OPERATOR ? null : message),
+  downgrade: (peer, message) => (peer.has("operator") ? message : null),
 };

@@ -6,12 +6,7 @@ import { TenureError } from "../../base/errors.ts";
 import type { Member, MemberId } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
 import { Sleeper } from "../../node/timers.ts";
-import {
-  MIN_PROTOCOL_REVISION_OPERATOR,
-  type OperatorCommand,
-  type OperatorMessage,
-  type OperatorResult,
-} from "./api.ts";
+import type { OperatorCommand, OperatorMessage, OperatorResult } from "./api.ts";
 
 const RETRANSMIT_MS = 300;
 /** Below the CLI's timeout, so that a list is returned even if a pod is down. */
@@ -51,7 +46,7 @@ export class PeerCalls {
     this.#calls.set(id, call);
     try {
       while (call.result === null) {
-        if (!peers.supports(MIN_PROTOCOL_REVISION_OPERATOR, to)) throw tooOld(to, peers.versionOf(to));
+        if (!peers.supports("operator", to)) throw tooOld(to, peers.versionOf(to));
         if (clock.monotonic() >= deadline) throw new TenureError("pod_unavailable", `${to.name} did not respond`);
         // Two learners are not connected unless one of them needs to be.
         peers.addTransient(to, clock.monotonic());

@@ -5,8 +5,6 @@ import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { MAX_HISTORY, MAX_NAME_LENGTH } from "../../base/limits.ts";
 import { EXIT_CAUSES, PROGRAM_STATES } from "./api.ts";
 
-/** The first protocol revision that supports this message. */
-export const MIN_PROTOCOL_REVISION_PROGRAMS = 6;
 const MAX_EXIT_STATUS = 255;
 
 export const programState = v.picklist(PROGRAM_STATES);
@@ -34,5 +32,5 @@ export const PROGRAM_MESSAGES: MessageFormat = {
       workload: v.exactOptional(workloadName),
     }),
   },
-  downgrade: (protocolRevision, message) => (protocolRevision < MIN_PROTOCOL_REVISION_PROGRAMS ? null : message),
+  downgrade: (peer, message) => (peer.has("programs") ? message : null),
 };

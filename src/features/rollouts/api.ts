@@ -44,11 +44,6 @@ export interface VerdictsMessage {
   readonly view?: RolloutView;
 }
 
-/** The first protocol revision that supports this message. */
-export const MIN_PROTOCOL_REVISION_VERDICTS = 6;
-/** From this protocol revision on, a leader starts a trial even if no proven revision has pods. */
-export const MIN_PROTOCOL_REVISION_EVERY_TRIAL = 7;
-
 /** Outlives the pod's membership in a group, unlike `Storage`. Errors are reported, but are not fatal. */
 export interface VerdictStore {
   /** Resolves to null if nothing has been saved. */

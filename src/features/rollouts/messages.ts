@@ -5,7 +5,6 @@ import type { MessageFormat } from "../../adapters/transport/codec.ts";
 import { podRevision } from "../../adapters/transport/schemas.ts";
 import { MAX_REVISION_PODS, MAX_REVISIONS, MAX_VERDICT_REASON_LENGTH } from "../../base/limits.ts";
 import { workloadName } from "../programs/messages.ts";
-import { MIN_PROTOCOL_REVISION_VERDICTS } from "./api.ts";
 import { type RevisionRecord, VERDICTS } from "./rules/verdicts.ts";
 
 const record: Schema<RevisionRecord> = v.object({
@@ -31,5 +30,5 @@ export const ROLLOUT_MESSAGES: MessageFormat = {
   schemas: {
     verdicts: v.object({ kind: v.literal("verdicts"), records: verdictList, view: v.exactOptional(rolloutView) }),
   },
-  downgrade: (protocolRevision, message) => (protocolRevision < MIN_PROTOCOL_REVISION_VERDICTS ? null : message),
+  downgrade: (peer, message) => (peer.has("verdicts") ? message : null),
 };

@@ -5,8 +5,9 @@ import type { TenureNode } from "../../node/node.ts";
 import type { ClusterResponse } from "../../ports/application.ts";
 import type { Group, Hooks } from "../../ports/hooks.ts";
 import type { FeatureMessage } from "../../ports/transport.ts";
+import type { Capability } from "../../ports/capabilities.ts";
 import type { ProgramRuns } from "../programs/runs.ts";
-import { MIN_PROTOCOL_REVISION_EVERY_TRIAL, MIN_PROTOCOL_REVISION_VERDICTS, type RolloutSettings } from "./api.ts";
+import type { RolloutSettings } from "./api.ts";
 import { VerdictExchange } from "./exchange.ts";
 import { Revisions } from "./revisions.ts";
 import { Trials } from "./trials.ts";
@@ -51,12 +52,11 @@ export class NodeRollouts implements Hooks {
     const now = options.clock.now();
     const leaderId = replica?.core.lockView(now).leader;
     const leader = replica?.core.members.find(({ id }) => id === leaderId);
-    const isOlder = (protocolRevision: number): boolean =>
-      leader !== undefined && !peers.supports(protocolRevision, leader);
+    const isOlder = (capability: Capability): boolean => leader !== undefined && !peers.supports(capability, leader);
     const hasLeader = replica !== null && (leaderId === self?.id || !replica.lock.isLeaderless(now));
     const isLost = this.#node.awaitsLostGroup || this.#node.awaitsIncompatiblePeers;
-    const awaitsOlderLeader = isOlder(MIN_PROTOCOL_REVISION_EVERY_TRIAL) && pod.activity.wantsLock(now.monotonicMs);
-    return this.revisions.objection(hasLeader ? !isOlder(MIN_PROTOCOL_REVISION_VERDICTS) : !isLost, awaitsOlderLeader);
+    const awaitsOlderLeader = isOlder("everyTrial") && pod.activity.wantsLock(now.monotonicMs);
+    return this.revisions.objection(hasLeader ? !isOlder("verdicts") : !isLost, awaitsOlderLeader);
   }
 
   extendCluster(cluster: ClusterResponse): ClusterResponse {

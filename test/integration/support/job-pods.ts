@@ -4,6 +4,7 @@ import { present } from "../../../src/base/assert.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { JobRecord } from "../../../src/core/job-records/table.ts";
+import { capabilitiesOf } from "../../../src/ports/capabilities.ts";
 import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
 import { type NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/node-world.ts";
 import { D } from "../../support/timing.ts";
@@ -76,7 +77,7 @@ export class JobPods {
   pretendRevision(old: number, oldRevision: number): void {
     for (const pod of this.world.ordinals()) {
       vi.spyOn(this.world.node(pod).peers, "supports").mockImplementation(
-        (revision, { name }) => revision <= oldRevision || name !== `app-${old}`,
+        (capability, { name }) => capabilitiesOf(oldRevision).has(capability) || name !== `app-${old}`,
       );
     }
   }

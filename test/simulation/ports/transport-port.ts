@@ -16,15 +16,15 @@ import {
 } from "../../../src/base/limits.ts";
 import type { Member } from "../../../src/core/raft/entry.ts";
 import type { Message } from "../../../src/core/raft/message.ts";
+import { capabilitiesOf } from "../../../src/ports/capabilities.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
-import {
-  type ProbeResult,
-  type LocalPeer,
-  type MembershipMessage,
-  MIN_PROTOCOL_REVISION_PLACES,
-  type PeerMessage,
-  type Transport,
-  type TransportHandlers,
+import type {
+  ProbeResult,
+  LocalPeer,
+  MembershipMessage,
+  PeerMessage,
+  Transport,
+  TransportHandlers,
 } from "../../../src/ports/transport.ts";
 import { AddressBook } from "../../../src/adapters/transport/address-book.ts";
 import { positionAt } from "../dns.ts";
@@ -313,7 +313,7 @@ export class SimulatedTransport implements Transport {
   #admit(dialler: SimulatedTransport): boolean {
     const name = this.#local?.self.name ?? "";
     for (const each of this.#inbound) if (each.#connections.get(name)?.to !== this) this.#inbound.delete(each);
-    const isShared = this.sidecar.revision < MIN_PROTOCOL_REVISION_PLACES;
+    const isShared = !capabilitiesOf(this.sidecar.revision).has("places");
     const isRival = ({ local }: SimulatedTransport): boolean =>
       isShared || (local?.groupId === null) === (dialler.local?.groupId === null);
     if ([...this.#inbound].filter(isRival).length >= MAX_PEER_CONNECTIONS) return false;

@@ -3,6 +3,7 @@
  * Recording a release bundles this file, so that later versions need not know the names inside the released program.
  */
 import { TenureError } from "../../../src/base/errors.ts";
+import { PROTOCOL_REVISION } from "../../../src/ports/capabilities.ts";
 import { KubernetesGroupLease } from "../../../src/adapters/group-lease-store/kubernetes.ts";
 import type { KubernetesApi } from "../../../src/adapters/kubernetes/api.ts";
 import { TenureNode } from "../../../src/node/node.ts";
@@ -11,7 +12,6 @@ import { NodeApplication } from "../../../src/node/services/application.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
 import type { LockRequest, LockResponse } from "../../../src/features/locks/api.ts";
-import { PROTOCOL_REVISION } from "../../../src/ports/transport.ts";
 import { DiskStorage } from "../../../src/adapters/storage/disk-storage.ts";
 import { decodeDiallerFrame, encode, downgradeMessage } from "../../support/codec.ts";
 import type { ProgramReports } from "../../../src/features/programs/api.ts";

@@ -296,13 +296,3 @@ export function yieldsToBackpressure({ kind }: { readonly kind: string }): boole
 export function isLockMessage(message: { readonly kind: string }): message is LockMessage {
   return message.kind === "lockReport" || message.kind === "lockUpdate" || message.kind === "lockTable";
 }
-
-/** The first protocol revisions that support named locks and shares, respectively. */
-export const MIN_PROTOCOL_REVISION_LOCKS = 2;
-export const MIN_PROTOCOL_REVISION_SHARES = 3;
-/** The first protocol revision that supports FIFO waiters, and transfers lease expiries with the lock table. */
-export const MIN_PROTOCOL_REVISION_FAIRNESS = 5;
-/** The first protocol revision that supports requests for a permit of a semaphore. */
-export const MIN_PROTOCOL_REVISION_PERMITS = 5;
-/** The first protocol revision whose leaders renew holds before they know them by name (N12). */
-export const MIN_PROTOCOL_REVISION_LARGE_TABLES = 5;
