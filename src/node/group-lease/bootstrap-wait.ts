@@ -16,7 +16,7 @@ export function bootstrapWaitOf(
   plan: BootstrapPlan | null,
   now: Now,
 ): BootstrapWait | null {
-  const record = observed?.object?.record ?? null;
+  const record = observed?.record ?? null;
   if (observed === null || plan === null || record === null || record.isReleased) return null;
   const overdueAt = observed.unchangedSince + record.durationMs * MAX_RENEWAL_GAP;
   return {

@@ -97,11 +97,6 @@ export function noticeOf(terms: FinalTerms, longestMs: number): Notice {
   return { ...terms, kind: "notice", inheritance, overhangMs };
 }
 
-/** For how long a restarted pod's application may still act on a deadline from the process that stored the ending. */
-export function restartWaitMs({ kind, inheritance }: Ending): number {
-  return kind === "notice" ? (inheritance.longestLeaseMs ?? 0) : 0;
-}
-
 function wholeSecondsMs(durationMs: number): number {
   return Math.ceil(durationMs / 1_000) * 1_000;
 }

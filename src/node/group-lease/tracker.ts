@@ -16,6 +16,8 @@ const TOKEN_CACHE_MS = 10_000;
 export interface ObservedLease {
   /** Null if the Lease does not exist. */
   readonly object: VersionedGroupRecord | null;
+  /** The record of `object`, or null if the Lease is missing or empty. */
+  readonly record: GroupRecord | null;
   /** The last record of the newest group ever observed, even if the Lease has since been deleted or emptied. */
   readonly newest: GroupRecord | null;
   /** When a response first showed this version. */
@@ -103,6 +105,7 @@ export class GroupLeaseTracker {
     );
     return {
       object,
+      record,
       newest,
       firstSeenAt: now.holderMs,
       unchangedSince,

@@ -36,9 +36,9 @@ export function groupFacts(replica: Replica, node: NodeOptions, drainTimeoutMs: 
 
 export function leaseFacts(replica: Replica, groupLease: GroupLeaseManager, now: Now): LeaseFacts {
   const nowMs = now.monotonicMs;
-  const { observed, isTicketInUse } = groupLease;
+  const { observed, record, isTicketInUse } = groupLease;
   const { id: ticket, pledgeEnd, recoveryAt } = replica.core.ticket;
-  const isPublished = hasPublishedTicket({ groupId: replica.groupId, ticket }, observed?.object?.record ?? null);
+  const isPublished = hasPublishedTicket({ groupId: replica.groupId, ticket }, record);
   const isUsable = !isTicketInUse && nowMs >= Math.max(pledgeEnd, recoveryAt);
   return {
     hasGroupEnded: groupLease.hasGroupEnded(now),
