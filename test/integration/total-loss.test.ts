@@ -69,7 +69,7 @@ describe("a pod that waits for a lost group", () => {
     await world.run(110_000, 500);
     world.setApiTiming(3, UNREACHABLE);
     await world.run(2_000);
-    expect([world.node(3).awaitsLostGroup, world.node(4).awaitsLostGroup]).toEqual([false, true]);
+    expect([world.node(3).joining.awaitsLostGroup, world.node(4).joining.awaitsLostGroup]).toEqual([false, true]);
   });
 
   it("does not mistake a live group that it cannot reach for a lost one", async () => {
@@ -77,7 +77,7 @@ describe("a pod that waits for a lost group", () => {
     await addUnreachablePod(world);
     for (let second = 0; second < 400; second += 1) {
       await world.run(1_000, 500);
-      expect(world.node(3).awaitsLostGroup).toBe(false);
+      expect(world.node(3).joining.awaitsLostGroup).toBe(false);
     }
   });
 

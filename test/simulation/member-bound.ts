@@ -46,7 +46,7 @@ export function checkMemberBound(world: World): void {
     const isMember = ({ sidecar }: Machine): boolean => sidecar?.groupId === holder?.sidecar?.groupId;
     const follows = (machine: Machine): boolean => {
       const { node, application } = machine.sidecar ?? {};
-      const hasPlace = isMember(machine) || node?.waitingRoom.isWaitingOutside === true;
+      const hasPlace = isMember(machine) || node?.joining.refusal === "waitingOutside";
       return hasPlace && application?.ready() === true && application.status().name === holder?.name;
     };
     const count = bounded.filter(isMember).length;
@@ -60,7 +60,9 @@ export function checkMemberBound(world: World): void {
     Math.max(scheduler.nowMs, world.network.lastArrivalMs) + (recoveryMs + REFILL_MS) / (1 - swarm.driftBound);
   const missing = "a full group, whose holder every other pod names";
   waitUntil(world, isSettled, { untilMs, stepMs: swarm.paceMs / 2, rule: "joins", missing });
-  env.counters.waitedOutside += machines.filter(({ sidecar }) => sidecar?.node.waitingRoom.isWaitingOutside).length;
+  env.counters.waitedOutside += machines.filter(
+    ({ sidecar }) => sidecar?.node.joining.refusal === "waitingOutside",
+  ).length;
   checkTakeover(world, recoveryMs + REFILL_MS);
   scheduler.after(0, () => {
     for (const machine of bounded) {
@@ -73,7 +75,7 @@ export function checkMemberBound(world: World): void {
 
 function checkTakeover(world: World, withinMs: number): void {
   const { machines, scheduler, swarm } = world;
-  const waiting = machines.filter(({ sidecar }) => sidecar?.node.waitingRoom.isWaitingOutside === true);
+  const waiting = machines.filter(({ sidecar }) => sidecar?.node.joining.refusal === "waitingOutside");
   const members = machines.filter((machine) => !waiting.includes(machine));
   // Without a client ID or a timeout, a sidecar cannot tell that its application is polling.
   const isDemandKnown = swarm.processes > 0 || swarm.applicationTimeoutMs > 0;

@@ -35,6 +35,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["write-queue.ts", "held-messages.ts", "connection-pacer.ts", "unsent-messages.ts"],
   [
     "options.ts",
+    "phase.ts",
     "pod-name.ts",
     "event.ts",
     "timers.ts",
@@ -49,9 +50,11 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["pod-state.ts"],
   ["default-lock"],
   ["replica.ts"],
-  ["replica-manager.ts", "leader-wait.ts"],
+  ["replica-manager.ts"],
   ["shutdown"],
   ["witness.ts"],
+  ["joining"],
+  ["leader-wait.ts", "peer-router.ts"],
   ["node.ts"],
   ["services"],
 ];

@@ -54,7 +54,7 @@ export class NodeRollouts implements Hooks {
     const leader = replica?.core.members.find(({ id }) => id === leaderId);
     const isOlder = (capability: Capability): boolean => leader !== undefined && !peers.supports(capability, leader);
     const hasLeader = replica !== null && (leaderId === self?.id || !replica.lock.isLeaderless(now));
-    const isLost = this.#node.awaitsLostGroup || this.#node.awaitsIncompatiblePeers;
+    const isLost = this.#node.joining.awaitsLostGroup || this.#node.joining.awaitsIncompatiblePeers;
     const awaitsOlderLeader = isOlder("everyTrial") && pod.activity.wantsLock(now.monotonicMs);
     return this.revisions.objection(hasLeader ? !isOlder("verdicts") : !isLost, awaitsOlderLeader);
   }

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { TenureError } from "../../../../src/base/errors.ts";
 import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
-import { PeerSearch } from "../../../../src/node/membership/peer-search.ts";
+import { PeerSearch } from "../../../../src/node/joining/peer-search.ts";
 import type { PeerAddress } from "../../../../src/ports/discovery.ts";
 import type { ProbeResult, Transport } from "../../../../src/ports/transport.ts";
 

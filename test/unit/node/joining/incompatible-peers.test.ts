@@ -1,7 +1,7 @@
 /** Pods with an incompatible peer protocol block a bootstrap (docs/internals/group-lease.md#g6). */
 import { beforeEach, describe, expect, it } from "vitest";
 import { memberId, monotonicMs } from "../../../../src/base/types.ts";
-import { IncompatiblePeers } from "../../../../src/node/membership/incompatible-peers.ts";
+import { IncompatiblePeers } from "../../../../src/node/joining/incompatible-peers.ts";
 import type { ProbeResult } from "../../../../src/ports/transport.ts";
 
 const LEASE_MS = 2_000;

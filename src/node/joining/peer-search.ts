@@ -12,7 +12,7 @@ import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../base
 import type { BootstrapWait } from "../../ports/application.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerAddress } from "../../ports/discovery.ts";
-import type { ProbeResult, Transport, TransportHandlers } from "../../ports/transport.ts";
+import type { ProbeResult, Transport } from "../../ports/transport.ts";
 import type { LocalState } from "../group-lease/policy.ts";
 import { Sleeper } from "../timers.ts";
 import { IncompatiblePeers } from "./incompatible-peers.ts";
@@ -109,16 +109,6 @@ export class PeerSearch {
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
     this.incompatiblePeers = new IncompatiblePeers(options.leaseDurationMs);
-  }
-
-  /** The transport handlers that exchange information about incompatible peers. */
-  get handlers(): Pick<TransportHandlers, "discovered" | "incompatiblePeer" | "waitMs"> {
-    const { clock } = this.#options;
-    return {
-      discovered: ({ name }) => this.incompatiblePeers.onCompatiblePeer(name),
-      incompatiblePeer: (name) => this.incompatiblePeers.onNonMember(name, clock.monotonic()),
-      waitMs: () => this.incompatiblePeers.waitMs(clock.monotonic()),
-    };
   }
 
   findings({

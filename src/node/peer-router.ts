@@ -1,0 +1,118 @@
+/** Passes what the transport receives to the part of the node that it concerns. */
+import type { Member } from "../base/types.ts";
+import { isRaftMessage, type Message } from "../core/raft/message.ts";
+import { type Capabilities, capabilitiesOf } from "../ports/capabilities.ts";
+import type { Hooks } from "../ports/hooks.ts";
+import type { FeatureMessage, PeerMessage, TransportHandlers } from "../ports/transport.ts";
+import type { Joining, JoiningOptions } from "./joining/joining.ts";
+import { revisionInName } from "./pod-name.ts";
+import type { Replica } from "./replica.ts";
+import type { SnapshotTransfer } from "./snapshot-transfer.ts";
+
+interface Receivers extends Pick<JoiningOptions, "groupLease" | "node" | "peers" | "replicas"> {
+  readonly joining: Joining;
+  readonly snapshots: SnapshotTransfer;
+  readonly features: readonly Hooks[];
+}
+
+interface Sender {
+  readonly from: Member;
+  readonly groupId: string | null;
+  readonly capabilities: Capabilities;
+}
+
+export function routePeers(receivers: Receivers): TransportHandlers {
+  const { node, peers, replicas, joining, features } = receivers;
+  const { clock, observer } = node;
+  const { incompatiblePeers } = joining.search;
+  return {
+    message: (from, message, groupId, revision) =>
+      route(receivers, message, { from, groupId, capabilities: capabilitiesOf(revision) }),
+    connected: (peer, _groupId, version, revision) => {
+      peers.recordHandshake(peer, { version, capabilities: capabilitiesOf(revision) }, clock.monotonic());
+      observer.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
+      joining.onConnected(peer);
+      replicas.current?.onConnected(peer);
+      for (const feature of features) feature.onConnected?.(peer);
+    },
+    disconnected: (peer) => observer.observe({ kind: "peerDisconnected", peer }),
+    error: (code, where, message) => {
+      observer.observe({ kind: "fault", code, where, message });
+      if (code === "peer_too_many" && peers.has(where)) joining.onPortFull();
+    },
+    roundTrip: (peer, durationMs) => {
+      peers.recordPong(peer, clock.monotonic());
+      observer.observe({ kind: "peerRoundTrip", peer, durationMs });
+    },
+    discovered: (peer) => {
+      incompatiblePeers.onCompatiblePeer(peer.name);
+      // A removed member that knows none of the current members addresses no message to them. Only its probes arrive.
+      if (replicas.current?.core.isRemoved(peer.id) !== true) return;
+      peers.addTransient(peer, clock.monotonic());
+      replicas.current.joinRequests.rejectRemoved(peer);
+    },
+    incompatiblePeer: (name) => incompatiblePeers.onNonMember(name, clock.monotonic()),
+    waitMs: () => incompatiblePeers.waitMs(clock.monotonic()),
+    wasTurnedAway: () => joining.refusal !== null,
+  };
+}
+
+function route(receivers: Receivers, message: PeerMessage, sender: Sender): void {
+  const { node, peers, replicas, groupLease, joining, snapshots } = receivers;
+  const [{ clock }, { from, groupId, capabilities }, replica] = [node, sender, replicas.current];
+  peers.recordMessage(from, clock.monotonic());
+  switch (message.kind) {
+    case "joinRequest": {
+      const supportsTickets = capabilities.has("tickets") && message.withoutTickets !== true;
+      peers.addTransient(from, clock.monotonic());
+      replica?.joinRequests.onRequest(from, clock.now(), supportsTickets, message);
+      return replica?.reconcileMembership(clock.now());
+    }
+    case "joinRefused":
+      return joining.notify("refused");
+    case "memberBound":
+      replica?.places.record(from.id, message.maxMembers);
+      return groupLease.wakeDebounced();
+    case "joinElsewhere":
+      return joining.onRedirect(from, message.leader);
+    case "joinAccepted":
+      return joining.onAccepted(message.snapshot);
+    case "snapshotPart": {
+      const whole = snapshots.onPart(from, message);
+      return whole === null ? undefined : route(receivers, whole, sender);
+    }
+    case "snapshotPartAck":
+      return snapshots.onAck(from, message);
+    case "removed":
+      if (message.member === replicas.self?.id && (replica === null || replica.groupId === message.groupId))
+        replicas.onRemoved();
+      return;
+    default:
+      if (replica !== null && groupId === replica.groupId) routeInGroup(receivers, replica, message, sender);
+  }
+}
+
+/** These messages are valid only within the group of their sender. */
+function routeInGroup(
+  { node, peers, features }: Receivers,
+  replica: Replica,
+  message: Message | FeatureMessage,
+  { from, capabilities }: Sender,
+): void {
+  // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
+  // brings newer ones.
+  peers.addTransient(from, node.clock.monotonic());
+  if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
+  if (!isRaftMessage(message)) {
+    for (const feature of features) feature.onMessage?.(from, message);
+    return;
+  }
+  const sender = {
+    isLegacy: !capabilities.has("twoVoters"),
+    supportsStretch: capabilities.has("stretch"),
+    supportsEarlyHandover: capabilities.has("earlyHandover"),
+    assumedPodRevision: revisionInName(from.name),
+  };
+  if (replica.offer({ kind: "message", from, message, ...sender })) return;
+  node.observer.observe({ kind: "fault", code: "peer_overflow", where: from.name, message: "the input queue is full" });
+}
