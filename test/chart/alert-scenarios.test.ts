@@ -1,22 +1,12 @@
-/** Replays whole stories of a group through the alerts. The files in rules/ test one alert at a time. */
+/** Replays whole histories of a group through every alert. The files in rules/ test one alert at a time. */
 import { describe, expect, it } from "vitest";
-import { alertsOf, missingPromtool, readRules, rulesNeededBy, seriesIn } from "./support/monitoring.ts";
-import { checkAlerts, type Pod, seriesOf, type State } from "./support/scrapes.ts";
+import { missingPromtool, readRules, seriesIn } from "./support/monitoring.ts";
+import { checkAlerts, group, type Pod, seriesOf, type State } from "./support/scrapes.ts";
 
 const skipReason = missingPromtool();
-const CRITICAL = /critical/u;
-/** Each story begins with a healthy period, and leaves the slowest critical alert time to fire. */
+/** Most histories begin with a steady period, and leave the slowest critical alert time to fire. */
 const [CHANGE_S, END_S] = [600, 1_680];
-
-/** Pods of which the first is the leader. */
-function group(name: string, size: number, fromS: number, untilS: number, at: Pod["at"] = () => ({})): Pod[] {
-  return Array.from({ length: size }, (_, ordinal) => ({
-    name: `${name}-${ordinal}`,
-    fromS,
-    untilS,
-    at: (second) => ({ leads: ordinal === 0, voters: size, ...at(second) }),
-  }));
-}
+const HOUR_S = 3_600;
 
 /** A group that stops, and is scraped in its last second, when real sidecars report this shortened group lease. */
 function stopping(size: number, drainS: number, more: State = {}): Pod[] {
@@ -35,84 +25,121 @@ function starting(name: string, size: number, fromS: number): Pod[] {
   return group(name, size, fromS, Infinity, (second) => (second === fromS ? joining : {}));
 }
 
-describe("the critical alerts", () => {
-  it("find every metric that they use in these stories", () => {
-    const rules = readRules();
-    const critical = alertsOf(rules).filter(({ labels }) => CRITICAL.test(labels["severity"] ?? ""));
-    const needed = rulesNeededBy(critical.map(({ alert }) => alert).join(" "), rules);
-    const scraped = seriesIn(Object.keys(seriesOf({}, { fromS: 0 }, 0)).join(" "));
-    const used = needed.flatMap(({ expr }) => seriesIn(expr)).filter((name) => !name.includes(":"));
-    expect(used.filter((name) => !scraped.includes(name))).toEqual([]);
-  });
+const released = (at: Pod["at"]): Pod[] => [
+  ...group("old", 3, 0, CHANGE_S),
+  ...group("new", 3, CHANGE_S, Infinity, at),
+];
 
+const polling = (silentS: (second: number) => number, size = 3, more: State = {}): Pod[] =>
+  group("app", size, 0, Infinity, (second) => ({ ...more, silentS: silentS(second) }));
+
+const JOB_PODS = Array.from({ length: END_S / 60 }, (_, run) => ({
+  name: `job-${run}`,
+  fromS: run * 60,
+  untilS: run * 60 + 30,
+  at: () => ({ wants: false }),
+}));
+
+/** Polls from 09:00 to 17:00. The rules are loaded at `firstHour`. */
+const officeHours = (firstHour: number): Pod[] =>
+  polling((second) => Math.max(0, ((second + (firstHour + 15) * HOUR_S) % (24 * HOUR_S)) - 8 * HOUR_S));
+
+/** Polls for 15 minutes, and then works for 10. */
+const duringLongJobs = (second: number): number => Math.max(0, (second % 1_500) - 900);
+
+/** Replaces ten of 50 pods every two minutes. Each old pod remains a member for a grace period of 31 minutes. */
+function slowRollout(): Pod[] {
+  const lives = Array.from({ length: 50 }, (_, n) => CHANGE_S + 120 * Math.floor(n / 10)).flatMap((replacedS, n) => [
+    { name: `old-${n}`, fromS: 0, untilS: replacedS + 1_860 },
+    { name: `new-${n}`, fromS: replacedS, untilS: Infinity },
+  ]);
+  const stateOf = (name: string, second: number): State => ({
+    leads: name === (second < CHANGE_S ? "old-0" : "new-0"),
+    voters: 5,
+    learners: lives.filter(({ fromS, untilS }) => fromS <= second && second < untilS).length - 5,
+  });
+  return lives.map((life) => ({ ...life, at: (second) => stateOf(life.name, second) }));
+}
+
+interface History {
+  readonly pods: readonly Pod[];
+  readonly endS?: number;
+  /** Long histories have fewer scrapes, because promtool evaluates every rule after each. */
+  readonly intervalS?: number;
+  /** The warnings that the metrics cannot avoid, because a fault looks the same. */
+  readonly warnings?: readonly string[];
+}
+
+const IDLE = ["TenureLeaderIdle"];
+const GONE = ["TenureMetricsMissing"];
+
+/** Every history starts without recorded series, as after an installation or an upgrade of the rules. */
+const HEALTHY: Readonly<Record<string, History>> = {
+  "a restart of the only sidecar": { pods: [...stopping(1, 0), ...starting("old", 1, CHANGE_S + 30)] },
+  "a new pod that starts while the only one stops": { pods: [...stopping(1, 0), ...starting("new", 1, CHANGE_S)] },
   // A removal looks like a scale to zero, because Prometheus scrapes no witness.
-  it.for<readonly [string, readonly Pod[]]>([
-    ["a restart of the only sidecar", [...stopping(1, 0), ...starting("old", 1, CHANGE_S + 30)]],
-    ["a new pod that starts while the only one stops", [...stopping(1, 0), ...starting("new", 1, CHANGE_S)]],
-    ["a scale to zero or a removal of one pod", stopping(1, 0)],
-    ["a scale to zero or a removal of three pods", stopping(3, 0)],
-    ["a removal and a reinstallation", [...stopping(3, 0), ...starting("new", 3, CHANGE_S + 180)]],
-    ["a program that takes four minutes to stop", stopping(3, 240, { hasProgram: true })],
-  ])("stay silent during %s", ([, pods], context) => {
-    context.skip(skipReason !== null, skipReason ?? undefined);
-    const { status, output } = checkAlerts(pods, END_S, [], CRITICAL);
-    expect(status, output).toBe(0);
+  "a scale to zero or a removal of one pod": { pods: stopping(1, 0), warnings: GONE },
+  "a removal and a reinstallation": { pods: [...stopping(3, 0), ...starting("new", 3, CHANGE_S + 180)] },
+  "a night at zero replicas": {
+    pods: [...stopping(3, 0), ...starting("new", 3, HOUR_S)],
+    endS: HOUR_S + 900,
+    warnings: GONE,
+  },
+  "a program that takes four minutes to stop": { pods: stopping(3, 240, { hasProgram: true }) },
+  "a slow rollout of 50 pods": { pods: slowRollout(), endS: 4_200, intervalS: 120 },
+  "office hours": { pods: officeHours(0), endS: 24 * HOUR_S, intervalS: 240 },
+  "office hours on the first day after an upgrade of the rules": {
+    pods: officeHours(10),
+    endS: 24 * HOUR_S,
+    intervalS: 240,
+    warnings: IDLE,
+  },
+  // Without a client ID, an application wants leadership only once it has polled for a whole application timeout.
+  "long jobs of one replica without an application timeout": {
+    pods: polling(duringLongJobs, 1, { wants: false }),
+    warnings: IDLE,
+  },
+  "long jobs within the application timeout": { pods: polling(duringLongJobs, 3, { wants: true }) },
+  "a release with an application timeout of an hour": { pods: released(() => ({ wants: false })) },
+  "a group that only uses jobs or locks": { pods: [...polling((second) => second), ...JOB_PODS] },
+  "restarting sidecars of a group that never polls": {
+    pods: polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
+  },
+  "a poll every five minutes": { pods: polling((second) => second % 300) },
+  "a poll every five minutes, first just as the rules begin": { pods: polling((second) => (second + 270) % 300) },
+  "polling in the first minute only": { pods: polling((second) => Math.max(0, second - 60)) },
+};
+
+describe("a healthy group", () => {
+  it("has every metric that a rule uses", () => {
+    const scraped = seriesIn(Object.keys(seriesOf({}, { fromS: 0 }, 0)).join(" "));
+    const used = readRules().flatMap(({ expr }) => seriesIn(expr));
+    const missing = used.filter((name) => !name.includes(":") && !scraped.includes(name));
+    expect(missing, "add a healthy value to seriesOf").toEqual([]);
   });
 
-  it.for<readonly [string, State, readonly string[]]>([
-    ["a group lease that is running out", { groupLeaseS: 4 }, ["TenureGroupLeaseEnding"]],
-    ["stopping pods that wait for a lost quorum", { leads: false, drains: true }, ["TenureNoHolder"]],
-  ])("still report %s", ([, state, expected], context) => {
+  it.for(Object.entries(HEALTHY))("raises no critical alert: %s", ([, history], context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const pods = group("app", 3, 0, Infinity, (second) => (second < CHANGE_S ? {} : state));
-    const { status, output } = checkAlerts(pods, CHANGE_S + 180, expected, CRITICAL);
+    const { pods, endS = END_S, intervalS, warnings = [] } = history;
+    const expected = warnings.map((name) => `${name} warning`);
+    const { status, output } = checkAlerts(pods, endS, expected, intervalS);
     expect(status, output).toBe(0);
   });
 });
 
-describe("TenureLeaderIdle", () => {
-  const released = (at: Pod["at"]): Pod[] => [
-    ...group("old", 3, 0, CHANGE_S),
-    ...group("new", 3, CHANGE_S, Infinity, at),
-  ];
-  const polling = (silentS: (second: number) => number): Pod[] =>
-    group("app", 3, 0, Infinity, (second) => ({ silentS: silentS(second) }));
-  const jobs = Array.from({ length: END_S / 60 }, (_, run) => ({
-    name: `job-${run}`,
-    fromS: run * 60,
-    untilS: run * 60 + 30,
-    at: () => ({ wants: false }),
-  }));
-  const neverPolls = (second: number): State => ({ silentS: second - CHANGE_S, wants: false });
+describe("a broken group", () => {
+  const changing = (state: State): Pod[] => group("app", 3, 0, Infinity, (second) => (second < CHANGE_S ? {} : state));
+  const neverPolls = released((second) => ({ silentS: second - CHANGE_S, wants: false }));
 
-  it.for<readonly [string, readonly Pod[]]>([
-    ["a release never polls", released(neverPolls)],
-    ["a release never polls, while the pods of Jobs come and go", [...released(neverPolls), ...jobs]],
-    ["every application stops polling", polling((second) => Math.max(0, second - CHANGE_S))],
-  ])("fires within three minutes if %s", ([, pods], context) => {
+  it.for<readonly [string, string, readonly Pod[]]>([
+    ["TenureGroupLeaseEnding critical", "its group lease is running out", changing({ groupLeaseS: 4 })],
+    ["TenureNoHolder critical", "stopping pods wait for a lost quorum", changing({ leads: false, drains: true })],
+    ["TenureLeaderIdle warning", "a release never polls", neverPolls],
+    ["TenureLeaderIdle warning", "a release never polls, while Jobs come and go", [...neverPolls, ...JOB_PODS]],
+    ["TenureLeaderIdle warning", "every application stops polling", polling((s) => Math.max(0, s - CHANGE_S))],
+  ])("raises %s within three minutes if %s", ([expected, , pods], context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const { status, output } = checkAlerts(pods, CHANGE_S + 180, ["TenureLeaderIdle"], CRITICAL);
-    expect(status, output).toBe(0);
-  });
-
-  it.for<readonly [string, readonly Pod[]]>([
-    ["only uses jobs or locks", [...polling((second) => second), ...jobs]],
-    ["polls every five minutes, first just as the rules begin", polling((second) => (second + 270) % 300)],
-    [
-      "never polls, while its sidecars restart at first",
-      polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
-    ],
-    ["polls only in its first minute", polling((second) => Math.max(0, second - 60))],
-    ["polls every five minutes", polling((second) => second % 300)],
-    [
-      "polls for a small part of the time",
-      polling((second) => (second < CHANGE_S ? second : Math.max(0, second - 900))),
-    ],
-    // A new application without a client ID wants leadership only once it has polled for a whole timeout.
-    ["has an application timeout of an hour", released(() => ({ wants: false }))],
-  ])("stays silent for a group that %s", ([, pods], context) => {
-    context.skip(skipReason !== null, skipReason ?? undefined);
-    const { status, output } = checkAlerts(pods, END_S, [], CRITICAL);
+    const { status, output } = checkAlerts(pods, CHANGE_S + 180, [expected]);
     expect(status, output).toBe(0);
   });
 });
@@ -123,20 +150,23 @@ describe("pods that wait outside the group", () => {
     'tenure_raft_role{role="none"}': 1,
     tenure_group_lease_remaining_seconds: null,
     tenure_group_lease_renewed_seconds: 0,
-    tenure_group_lease_failing_seconds: 0,
-    tenure_lease_duration_seconds: 2,
   };
   const STALLED = { tenure_event_loop_delay_max_seconds: 1 };
 
   it.for<readonly [string, State, State["other"], readonly string[]]>([
     ["fire no alert, even if they stall", {}, STALLED, []],
-    ["fire an alert if only they poll", { silentS: 600 }, {}, ["TenureLeaderIdle"]],
-    ["fire an alert if they cannot take a free place", {}, { tenure_waiting_outside: 0 }, ["TenureMemberMissing"]],
+    ["fire an alert if only they poll", { silentS: 600 }, {}, ["TenureLeaderIdle critical"]],
+    [
+      "fire an alert if they cannot take a free place",
+      {},
+      { tenure_waiting_outside: 0 },
+      ["TenureMemberMissing warning"],
+    ],
     [
       "do not hide that the members have lost the API server",
       { other: { tenure_group_lease_failing_seconds: 30 } },
       {},
-      ["TenureApiServerUnavailable"],
+      ["TenureApiServerUnavailable warning"],
     ],
   ])("%s", ([, member, other, expected], context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);

@@ -7,6 +7,8 @@ import { parse, stringify } from "yaml";
 import {
   alertsOf,
   DASHBOARD_FILE,
+  groupsOf,
+  MAX_GROUP_RULES,
   missingPromtool,
   promtool,
   readRules,
@@ -178,6 +180,22 @@ describe("monitoring in the chart", () => {
     expect(alertIn(object, "TenureTwoHolders")?.labels).toEqual({ severity: "critical", team: "shop" });
     expect(alertIn(object, "Mine")).toMatchObject({ expr: "vector(1)" });
     expect(alertIn(object, "TenureTwoHolders")?.annotations["description"]).toContain("{{ with $labels.pod }}");
+  });
+
+  it("does not raise the severity of the warning that a healthy group can cause", () => {
+    const object = prometheusRule({ alerts: { TenureLeaderIdle: { severity: "page", for: "5m" } } });
+    expect(rulesIn(object).filter(({ alert }) => alert === "TenureLeaderIdle")).toMatchObject([
+      { for: "5m", labels: { severity: "page" } },
+      { for: "5m", labels: { severity: "warning" } },
+    ]);
+  });
+
+  it("renders no group that is too large for Mimir, even with many additional rules", () => {
+    const additionalRules = Array.from({ length: 41 }, (_, n) => ({ record: `mine:${n}`, expr: "vector(1)" }));
+    const groups = groupsOf(stringify(at(prometheusRule({ additionalRules }), "spec")));
+    for (const { name, rules } of groups) expect(rules.length, name).toBeLessThanOrEqual(MAX_GROUP_RULES);
+    expect(new Set(groups.map(({ name }) => name)).size).toBe(groups.length);
+    expect(groups.flatMap(({ rules }) => rules).slice(readRules().length)).toEqual(additionalRules);
   });
 
   it("renders rules that promtool accepts", (context) => {

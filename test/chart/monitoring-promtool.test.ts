@@ -13,6 +13,8 @@ import {
   alertsOf,
   checkRules,
   fillIn,
+  groupsOf,
+  MAX_GROUP_RULES,
   missingPromtool,
   promtool,
   queriesOf,
@@ -21,6 +23,7 @@ import {
   ROOT,
   RULES_FILE,
   rulesNeededBy,
+  seriesIn,
   type ToolRun,
 } from "./support/monitoring.ts";
 import { recipe } from "./support/recipes.ts";
@@ -59,8 +62,9 @@ describe("promtool check rules", () => {
 
 describe("promtool test rules", () => {
   const rules = readRules();
+  const names = new Set(alertsOf(rules).map(({ alert }) => alert));
 
-  it.for(alertsOf(rules))("$alert fires when it should, and only then", ({ alert }, context) => {
+  it.for([...names])("%s fires when it should, and only then", (alert, context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
     const tests = readFileSync(join(import.meta.dirname, "rules", `${alert}.yaml`), "utf8");
     // promtool evaluates every rule at every step, so it gets only those that can affect the result.
@@ -143,6 +147,49 @@ describe("the dashboard's clock panel", () => {
       ],
     };
     const { status, output } = checkRules({ tests: [test] }, "test");
+    expect(status, output).toBe(0);
+  });
+});
+
+describe("the dashboard's counters and histograms", () => {
+  /** The longest scrape interval that the guide allows. */
+  const SCRAPE_S = 30;
+  const targets = readDashboard()
+    .panels.flatMap((panel) => panel.targets ?? [])
+    .filter(({ expr }) => /\b(?:increase|rate)\(/u.test(expr));
+  const labels = 'namespace="default",group="app",pod="app-0"';
+  const series = [...new Set(targets.flatMap(({ expr }) => seriesIn(expr)))].flatMap((name) =>
+    name.endsWith("_bucket") ? ["1", "+Inf"].map((le) => `${name}{${labels},le="${le}"}`) : [`${name}{${labels}}`],
+  );
+
+  // Grafana divides the time range by the width of the panel, and rounds the result.
+  it.for([
+    { view: "1 hour", stepS: 30 },
+    { view: "6 hours", stepS: 60 },
+    { view: "24 hours", stepS: 120 },
+    { view: "7 days", stepS: 1_200 },
+    { view: "30 days", stepS: 3_600 },
+    { view: "30 days in a narrow panel", stepS: 7_200 },
+  ])("show every event in a view of $view", ({ stepS }, context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    expect(targets.length).toBeGreaterThan(15);
+    const queries = targets.map(({ expr, interval = "15s" }) => {
+      const minimumS = Number(interval.replace(/s$/u, ""));
+      return `group((${fillIn(expr, Math.max(stepS + minimumS, 4 * minimumS))}) > 0)`;
+    });
+    // Each point of the graph comes just before a scrape, so that the next point must look back furthest.
+    const pointS = 10 * SCRAPE_S + stepS - 1;
+    const scrapes = stepS / SCRAPE_S;
+    const tests = [0, Math.floor(scrapes / 2), scrapes - 1].map((phase) => ({
+      interval: `${SCRAPE_S}s`,
+      input_series: series.map((name) => ({ series: name, values: `0x${9 + phase} 1x${scrapes}` })),
+      promql_expr_test: queries.map((expr) => ({
+        expr,
+        eval_time: `${pointS}s`,
+        exp_samples: [{ labels: "{}", value: 1 }],
+      })),
+    }));
+    const { status, output } = checkRules({ evaluation_interval: `${pointS}s`, tests }, "test");
     expect(status, output).toBe(0);
   });
 });
@@ -283,6 +330,11 @@ describe("the number of series", () => {
 });
 
 describe("the rules file", () => {
+  it("has no group that is too large for Mimir", () => {
+    for (const { name, rules } of groupsOf(readFileSync(RULES_FILE, "utf8")))
+      expect(rules.length, name).toBeLessThanOrEqual(MAX_GROUP_RULES);
+  });
+
   it("contains no template syntax, so Prometheus can load it directly", () => {
     expect(readFileSync(RULES_FILE, "utf8")).not.toMatch(/\{\{-|\.Values|\$__/u);
   });

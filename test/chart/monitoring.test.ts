@@ -16,7 +16,7 @@ const TARGET_LABELS = ["namespace", "pod", "node", "group", "job", "endpoint", "
 
 const rules = readRules();
 const alerts = alertsOf(rules);
-const names = alerts.map(({ alert }) => alert);
+const names = [...new Set(alerts.map(({ alert }) => alert))];
 const dashboard = readDashboard();
 const text = (...path: readonly string[]): string => readFileSync(join(ROOT, ...path), "utf8");
 
@@ -72,8 +72,8 @@ describe("alerts and runbooks", () => {
 
   it("are listed in the runbook index with their severity", () => {
     const page = text("docs", "runbooks", "README.md");
-    const listed = [...page.matchAll(/^\| \[(?<name>Tenure\w+)\]\([^)]*\) \| (?<severity>\w+) \|/gmu)].map(
-      ({ groups }) => `${groups?.["name"]} ${groups?.["severity"]}`,
+    const listed = [...page.matchAll(/^\| \[(?<name>Tenure\w+)\]\([^)]*\) \| (?<severities>[\w ]+) \|/gmu)].flatMap(
+      ({ groups }) => groups?.["severities"]?.split(" or ").map((severity) => `${groups["name"]} ${severity}`) ?? [],
     );
     const expected = alerts.map(({ alert, labels }) => `${alert} ${labels["severity"]}`);
     expect(listed.toSorted()).toEqual(expected.toSorted());

@@ -74,9 +74,10 @@ describe.skipIf(reason !== null)(`a new user${reason === null ? "" : ` (${reason
     expectShortPauses("a crash", pausesMs, FAILOVER_MS);
   });
 
-  it("is paged when a release never polls", async () => {
+  it("is warned when a release never polls", async () => {
     await shop.waitForPollingHistory();
     await shop.deploy("pollUrl=");
-    await shop.expectPage("TenureLeaderIdle");
+    await shop.expectWarning("TenureLeaderIdle");
+    await shop.expectNoPage();
   });
 });

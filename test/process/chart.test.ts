@@ -134,7 +134,7 @@ describe("the rendered chart", () => {
     expect(test.output()).toContain("127.0.0.4  waiting outside the group");
 
     // This comes last, because the group soon admits the only pod that polls.
-    await expectAlerts(true, ["TenureLeaderIdle"]);
+    await expectAlerts(true, ["TenureLeaderIdle critical"]);
   });
 
   it("forms a group with one leader whose worker acts, and passes `helm test`", async () => {

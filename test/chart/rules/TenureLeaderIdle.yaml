@@ -26,7 +26,7 @@ tests:
               summary: The leader of group app is idle.
               description: >-
                 For 2 minutes, the application in the leader of shop/app has not requested leadership, although another
-                pod's does, or one usually does. Work that runs only on the leader has stopped.
+                pod's does. Work that runs only on the leader has stopped.
   - name: does not fire when the worker takes over
     interval: 15s
     input_series:
@@ -60,7 +60,7 @@ tests:
       - eval_time: 6m
         alertname: TenureLeaderIdle
         exp_alerts: []
-  - name: fires for a new group until its polling resumes, despite a single poll or a restart of the sidecar
+  - name: warns for a new group until its polling resumes, despite a single poll or a restart of the sidecar
     interval: 30s
     input_series:
       - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-0"}'
@@ -77,6 +77,16 @@ tests:
         expr: count(ALERTS{alertname="TenureLeaderIdle",alertstate="firing"})
         exp_samples: [{ labels: "{}", value: 1 }]
     alert_rule_test:
+      - eval_time: 6m
+        alertname: TenureLeaderIdle
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app }
+            exp_annotations:
+              runbook: docs/runbooks/TenureLeaderIdle.md
+              summary: No application of group app is polling.
+              description: >-
+                For 2 minutes, no application in shop/app has requested leadership, although one usually does. Unless it
+                is busy or paused on purpose, its work has stopped.
       - eval_time: 24m
         alertname: TenureLeaderIdle
         exp_alerts: []

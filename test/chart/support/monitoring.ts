@@ -28,6 +28,8 @@ export interface Alert extends Rule {
 export interface Target {
   readonly expr: string;
   readonly legendFormat: string;
+  /** Grafana's minimum step, which it also takes as the scrape interval. */
+  readonly interval?: string;
 }
 
 export interface Panel {
@@ -64,9 +66,20 @@ export interface Dashboard {
   readonly templating: { readonly list: readonly { readonly name: string; readonly definition?: string }[] };
 }
 
+interface RuleGroup {
+  readonly name: string;
+  readonly rules: readonly Rule[];
+}
+
+/** The default of Mimir's `ruler.max-rules-per-rule-group`. */
+export const MAX_GROUP_RULES = 20;
+
+export function groupsOf(text: string): readonly RuleGroup[] {
+  return (parse(text) as { readonly groups: readonly RuleGroup[] }).groups;
+}
+
 export function rulesOf(text: string): readonly Rule[] {
-  const { groups } = parse(text) as { readonly groups: readonly { readonly rules: readonly Rule[] }[] };
-  return groups.flatMap(({ rules }) => rules);
+  return groupsOf(text).flatMap(({ rules }) => rules);
 }
 
 export function readRules(): readonly Rule[] {
@@ -104,10 +117,10 @@ export function queriesOf({
   ];
 }
 
-/** Substitutes the dashboard variables as Grafana would for a time range of one hour. */
-export function fillIn(expr: string): string {
+/** Substitutes the dashboard variables as Grafana would for a time range of one hour, or another rate interval. */
+export function fillIn(expr: string, rateIntervalS = 120): string {
   return expr
-    .replaceAll("$__rate_interval", "60s")
+    .replaceAll("$__rate_interval", `${rateIntervalS}s`)
     .replaceAll("$__range", "3600s")
     .replaceAll("$namespace", "default")
     .replaceAll("$group", "app");

@@ -141,10 +141,11 @@ export class PollerRelease {
     await waitFor(isRecorded, ALERT_TIMEOUT_MS, POLL_MS);
   }
 
-  /** Waits until this alert, and no other critical one, fires. */
-  async expectPage(alert: string): Promise<void> {
+  /** Waits until this alert fires as a warning. */
+  async expectWarning(alert: string): Promise<void> {
+    const warnings = `ALERTS{namespace="${this.group.namespace.name}",severity="warning",alertstate="firing"}`;
     const fires = async (): Promise<void> =>
-      expect(await this.#prometheus.labels("alertname", this.#critical("firing"))).toEqual([alert]);
+      expect(await this.#prometheus.labels("alertname", warnings)).toContain(alert);
     await waitFor(fires, ALERT_TIMEOUT_MS, POLL_MS);
   }
 

@@ -1,6 +1,7 @@
 {{- /*
 Adapts files/rules.yaml to this release. `group!=""` is replaced with the release's namespace and group, a number before
-a `# monitoring.…` comment is replaced with that chart value, and the overrides in `alerts` are applied.
+a `# monitoring.…` comment is replaced with that chart value, and the overrides in `alerts` are applied. If an alert
+has a second rule, that rule is a warning which a healthy group can raise, so it keeps its severity.
 */ -}}
 {{- include "tenure.accept" . -}}
 {{- with .Values.monitoring.prometheusRule -}}
@@ -22,8 +23,9 @@ a `# monitoring.…` comment is replaced with that chart value, and the override
     {{- if not .alert -}}
       {{- $rules = append $rules $rule -}}
     {{- else -}}
-      {{- $known = append $known .alert -}}
       {{- $override := get $settings.alerts .alert | default dict -}}
+      {{- if has .alert $known }}{{ $override = omit $override "severity" }}{{ end -}}
+      {{- $known = append $known .alert | uniq -}}
       {{- if or (not (hasKey $override "enabled")) $override.enabled -}}
         {{- with $override.for }}{{ $_ := set $rule "for" . }}{{ end -}}
         {{- with $override.severity }}{{ $_ := set $rule.labels "severity" . }}{{ end -}}
@@ -43,8 +45,9 @@ a `# monitoring.…` comment is replaced with that chart value, and the override
     {{- fail (printf "monitoring.prometheusRule.alerts contains the unknown alert %q: expected one of %s" $name (join ", " $known)) -}}
   {{- end -}}
 {{- end -}}
-{{- with $settings.additionalRules -}}
-  {{- $groups = append $groups (dict "name" "tenure.additional" "rules" .) -}}
+{{- range $index, $rules := chunk 20 ($settings.additionalRules | default list) -}}
+  {{- $name := eq $index 0 | ternary "tenure.additional" (printf "tenure.additional.%d" (add1 $index)) -}}
+  {{- $groups = append $groups (dict "name" $name "rules" $rules) -}}
 {{- end -}}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
