@@ -24,6 +24,14 @@ describe("large-group", () => {
     expect(findingsOf((await injected(input, GROUP)).report)).toEqual(isReported ? ["large-group"] : []);
   });
 
+  it.each([
+    { args: GROUP, remedy: "Set the pod label tenure/max-members" },
+    { args: SINGLETON, remedy: "Allow at most 50 pods" },
+  ])("advises a remedy that $args accept", async ({ args, remedy }) => {
+    const { stderr } = await runInject([workload(), service({ targetPort: 8080 }), autoscaler(100)], args);
+    expect(stderr.replaceAll(/\s+/gu, " ")).toContain(`no pod starts beyond 128. ${remedy}`);
+  });
+
   it("is reported for a workload of the admission policy", async () => {
     const { stderr } = await runInject([workload({ labels: { "tenure/inject": "a" } }), autoscaler(200)], ["--check"]);
     expect(stderr).toContain("HorizontalPodAutoscaler/wiki allows 200 pods");
