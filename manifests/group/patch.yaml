@@ -66,11 +66,13 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 10
             failureThreshold: 600
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
+            terminationGracePeriodSeconds: 10 # a hung sidecar would otherwise get the application's grace period
           readinessProbe:
             httpGet: { path: "/readyz?recovering", port: ops }
             periodSeconds: 5

@@ -84,12 +84,18 @@ describe("the pods", () => {
     ["Deployment", "1.31.0", { constraints: 2, terms: 1 }],
     ["StatefulSet", "1.37.0", { constraints: 0, terms: 0 }],
   ])("of a %s on %s are spread by revision in %j", (kind, kubernetes, expected) => {
-    const spec = podSpecOf(
-      render({ kubernetes, values: { workload: { kind }, sidecar: { native: false } } }).get(kind),
-    );
+    const sidecar = { native: kubernetes >= "1.29" };
+    const spec = podSpecOf(render({ kubernetes, values: { workload: { kind }, sidecar } }).get(kind));
     const count = (key: string): number =>
       JSON.stringify(at(spec, key)).split('"matchLabelKeys":["pod-template-hash"]').length - 1;
     expect({ constraints: count("topologySpreadConstraints"), terms: count("affinity") }).toEqual(expected);
+  });
+
+  it("have no affinity term that a cluster before 1.29 rejects, if the sidecar is a plain container", () => {
+    const values = { workload: { kind: "Deployment" }, sidecar: { native: false } };
+    const affinity = at(podSpecOf(render({ kubernetes: "1.37.0", values }).get("Deployment")), "affinity");
+    expect(affinity).toHaveProperty("podAntiAffinity");
+    expect(JSON.stringify(affinity)).not.toContain("matchLabelKeys");
   });
 
   it("mount a service account token only in the sidecar, and disable service links", () => {
@@ -189,6 +195,13 @@ describe("the sidecar", () => {
     expect(at(podSpecOf(set), "containers")).toHaveLength(2);
     expect(sidecarOf(set)).not.toHaveProperty("restartPolicy");
     expect(environmentOf(set, "a-0")).toMatchObject({ TENURE_SIGTERM: "drain", TENURE_DRAIN_TIMEOUT: "20s" });
+  });
+
+  it("is killed soon after a failed probe, whatever the pod's grace period", () => {
+    const set = render({ values: { stopping: { applicationSeconds: 1_800 } } }).get("StatefulSet");
+    expect(at(podSpecOf(set), "terminationGracePeriodSeconds")).toBeGreaterThan(1_800);
+    const shortGrace = { terminationGracePeriodSeconds: 10 };
+    expect(sidecarOf(set)).toMatchObject({ startupProbe: shortGrace, livenessProbe: shortGrace });
   });
 
   it("is killed only after it has hung for longer than the lease duration", () => {

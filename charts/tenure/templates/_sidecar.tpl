@@ -106,12 +106,16 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
     periodSeconds: 1
     timeoutSeconds: 10
     failureThreshold: {{ .Values.sidecar.startupSeconds }}
+    terminationGracePeriodSeconds: 10
   # The threshold exceeds the lease duration, so that the lease of a hung sidecar expires before the kubelet kills it.
+  # A hung sidecar ignores SIGTERM, so both probes replace the pod's grace period, which is meant for the application.
+  # They do not shorten a drain, because the kubelet stops them when the pod is deleted.
   livenessProbe:
     httpGet: { path: /healthz, port: ops }
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: {{ max 3 (add (divf (include "tenure.leaseMs" . | float64) 10000 | ceil) 1) }}
+    terminationGracePeriodSeconds: 10
   readinessProbe:
     httpGet: { path: "/readyz?recovering", port: ops }
     periodSeconds: 5

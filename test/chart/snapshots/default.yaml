@@ -285,12 +285,16 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 10
             failureThreshold: 600
+            terminationGracePeriodSeconds: 10
           # The threshold exceeds the lease duration, so that the lease of a hung sidecar expires before the kubelet kills it.
+          # A hung sidecar ignores SIGTERM, so both probes replace the pod's grace period, which is meant for the application.
+          # They do not shorten a drain, because the kubelet stops them when the pod is deleted.
           livenessProbe:
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet: { path: "/readyz?recovering", port: ops }
             periodSeconds: 5
