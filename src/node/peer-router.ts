@@ -2,23 +2,16 @@
 import type { Member } from "../base/types.ts";
 import { isRaftMessage, type Message } from "../core/raft/message.ts";
 import { type Capabilities, capabilitiesOf } from "../ports/capabilities.ts";
-import type { Hooks } from "../ports/hooks.ts";
 import type { FeatureMessage, PeerMessage, TransportHandlers } from "../ports/transport.ts";
-import type { Joining, JoiningOptions } from "./joining/joining.ts";
+import type { Joining } from "./joining/joining.ts";
+import type { NodeParts } from "./parts.ts";
 import { revisionInName } from "./pod-name.ts";
 import type { Replica } from "./replica.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
 
-interface Receivers extends Pick<JoiningOptions, "groupLease" | "node" | "peers" | "replicas"> {
+interface Receivers extends NodeParts {
   readonly joining: Joining;
   readonly snapshots: SnapshotTransfer;
-  readonly features: readonly Hooks[];
-}
-
-interface Sender {
-  readonly from: Member;
-  readonly groupId: string | null;
-  readonly capabilities: Capabilities;
 }
 
 export function routePeers(receivers: Receivers): TransportHandlers {
@@ -26,8 +19,7 @@ export function routePeers(receivers: Receivers): TransportHandlers {
   const { clock, observer } = node;
   const { incompatiblePeers } = joining.search;
   return {
-    message: (from, message, groupId, revision) =>
-      route(receivers, message, { from, groupId, capabilities: capabilitiesOf(revision) }),
+    message: (from, message, groupId, revision) => route(receivers, from, message, groupId, capabilitiesOf(revision)),
     connected: (peer, _groupId, version, revision) => {
       peers.recordHandshake(peer, { version, capabilities: capabilitiesOf(revision) }, clock.monotonic());
       observer.observe({ kind: "peerConnected", peer: peer.name, incarnation: peer.id, version });
@@ -57,13 +49,13 @@ export function routePeers(receivers: Receivers): TransportHandlers {
   };
 }
 
-function route(receivers: Receivers, message: PeerMessage, sender: Sender): void {
-  const { node, peers, replicas, groupLease, joining, snapshots } = receivers;
-  const [{ clock }, { from, groupId, capabilities }, replica] = [node, sender, replicas.current];
+function route(to: Receivers, from: Member, message: PeerMessage, groupId: string | null, sender: Capabilities): void {
+  const { node, peers, replicas, groupLease, joining, snapshots } = to;
+  const [{ clock }, replica] = [node, replicas.current];
   peers.recordMessage(from, clock.monotonic());
   switch (message.kind) {
     case "joinRequest": {
-      const supportsTickets = capabilities.has("tickets") && message.withoutTickets !== true;
+      const supportsTickets = sender.has("tickets") && message.withoutTickets !== true;
       peers.addTransient(from, clock.monotonic());
       replica?.joinRequests.onRequest(from, clock.now(), supportsTickets, message);
       return replica?.reconcileMembership(clock.now());
@@ -79,7 +71,7 @@ function route(receivers: Receivers, message: PeerMessage, sender: Sender): void
       return joining.onAccepted(message.snapshot);
     case "snapshotPart": {
       const whole = snapshots.onPart(from, message);
-      return whole === null ? undefined : route(receivers, whole, sender);
+      return whole === null ? undefined : route(to, from, whole, groupId, sender);
     }
     case "snapshotPartAck":
       return snapshots.onAck(from, message);
@@ -88,7 +80,7 @@ function route(receivers: Receivers, message: PeerMessage, sender: Sender): void
         replicas.onRemoved();
       return;
     default:
-      if (replica !== null && groupId === replica.groupId) routeInGroup(receivers, replica, message, sender);
+      if (replica !== null && groupId === replica.groupId) routeInGroup(to, replica, from, message, sender);
   }
 }
 
@@ -96,8 +88,9 @@ function route(receivers: Receivers, message: PeerMessage, sender: Sender): void
 function routeInGroup(
   { node, peers, features }: Receivers,
   replica: Replica,
+  from: Member,
   message: Message | FeatureMessage,
-  { from, capabilities }: Sender,
+  capabilities: Capabilities,
 ): void {
   // Connect even to a sender that is missing from the local configurations. They may be stale, and the exchange
   // brings newer ones.

@@ -51,6 +51,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["default-lock"],
   ["replica.ts"],
   ["replica-manager.ts"],
+  ["parts.ts"],
   ["shutdown"],
   ["witness.ts"],
   ["joining"],

@@ -8,26 +8,16 @@ import type { BootstrapWait } from "../../ports/application.ts";
 import { type GroupRecord, NOTICE_GROUP_ID } from "../../ports/group-lease.ts";
 import type { Snapshot } from "../../ports/storage.ts";
 import { bootstrapWaitOf } from "../group-lease/bootstrap-wait.ts";
-import type { GroupLeaseManager } from "../group-lease/manager.ts";
 import type { LocalState } from "../group-lease/policy.ts";
-import { type NodeOptions, randomOf } from "../options.ts";
-import type { Peers } from "../peers.ts";
-import type { Lifecycle } from "../phase.ts";
-import type { PodState } from "../pod-state.ts";
-import type { ReplicaManager } from "../replica-manager.ts";
+import { randomOf } from "../options.ts";
+import type { NodeParts } from "../parts.ts";
 import { DeadlineTimer } from "../timers.ts";
 import type { Witness } from "../witness.ts";
 import { PeerSearch } from "./peer-search.ts";
 import { IN_GROUP, needsOnlyLeader, next, nextDeadline } from "./waiting-room.ts";
 import type { Refusal, Room, RoomFacts, RoomInput } from "./waiting-room.ts";
 
-export interface JoiningOptions {
-  readonly node: NodeOptions;
-  readonly lifecycle: Lifecycle;
-  readonly pod: PodState;
-  readonly peers: Peers;
-  readonly replicas: ReplicaManager;
-  readonly groupLease: GroupLeaseManager;
+export interface JoiningOptions extends NodeParts {
   readonly witness: Witness | null;
   /** Called when `update` is due. */
   readonly changed: () => void;
@@ -42,25 +32,18 @@ export class Joining {
   #room: Room = IN_GROUP;
 
   constructor(options: JoiningOptions) {
-    const { node, lifecycle, groupLease, witness, changed } = options;
+    const { node, groupLease, witness, changed } = options;
     this.#options = options;
     this.#timer = new DeadlineTimer(node.clock, (now) => nextDeadline(this.#room, now.monotonicMs), changed);
     this.search = new PeerSearch({
-      ...node,
-      leaseDurationMs: node.timing.leaseDurationMs,
-      leaderAddress: () => groupLease.record?.leader ?? null,
-      isNew: () => lifecycle.needsGroup,
-      awaitsLease: () => groupLease.isFirstReadPending,
+      ...options,
       isNeeded: () => this.needsSearch(),
       needsOnlyLeader: () => this.refusal !== null && needsOnlyLeader(this.#room, this.#facts()),
       canDeferFullProbe: () => this.isOutsideGroup && groupLease.isBootstrapFarOff,
-      isReleased: () => groupLease.isReleased,
       isRenewalOverdue: () => this.bootstrapWait?.overdueInMs === 0,
       onMembersFound: (members) => this.#requestToJoin(members),
       onWaitingPodFound: (pod) => witness?.invite(pod),
       onNoGroupFound: () => this.#onNoGroupFound(),
-      onLookupFailed: (message) =>
-        node.observer.observe({ kind: "fault", code: "discovery_failed", where: "DNS", message }),
     });
   }
 
@@ -123,7 +106,8 @@ export class Joining {
     lifecycle.enter(room.name === "waiting" ? "waiting" : "searching");
     this.#timer.rearm(at);
     if (room.name === "waiting") peers.dropTransients(node.clock.monotonic());
-    if (turnOf(room) !== turnOf(before)) groupLease.wake();
+    const [turn, previousTurn] = [room, before].map((each) => each.name === "waiting" && each.turnAt);
+    if (turn !== previousTurn) groupLease.wake();
     const { refusal } = room;
     if (refusal !== before.refusal && refusal !== null && refusal !== "unanswered")
       node.observer.observe({ kind: refusal });
@@ -143,16 +127,14 @@ export class Joining {
 
   #facts(now: Now = this.#options.node.clock.now()): RoomFacts {
     const { node, pod, groupLease } = this.#options;
-    const { observed, record, lastError } = groupLease;
+    const { observed, lastError } = groupLease;
     const plan = groupLease.bootstrapPlan(now);
     return {
       now: now.monotonicMs,
       maxMembers: node.maxMembers ?? null,
       isEligible: pod.eligible,
       isCandidate: pod.isCandidate(now),
-      record,
-      version: observed?.object?.version,
-      respondedAt: observed?.lastResponseAt ?? null,
+      lease: observed,
       isLeaseFailing: lastError !== null,
       isBootstrapDue: lastError === null && (plan?.at ?? Infinity) <= now.monotonicMs,
       isOverdue: bootstrapWaitOf(observed, plan, now)?.overdueInMs === 0,
@@ -172,7 +154,7 @@ export class Joining {
     const { pod, replicas, groupLease, witness } = this.#options;
     const isCutOff = replicas.hasBeenMember && !this.search.hasReachedPeer && !groupLease.isTicketInUse;
     return {
-      ...this.search.findings(now),
+      ...this.search.findings(now.monotonicMs),
       isWitness: witness !== null,
       isStranded: isCutOff && !pod.eligible,
       // Without a response from any pod, every pod is waiting only if the Service lists no other.
@@ -232,9 +214,4 @@ export class Joining {
     const { node, replicas } = this.#options;
     return replicas.current === null && this.search.incompatiblePeers.isAnyKnown(node.clock.monotonic());
   }
-}
-
-/** Null while the pod waits without a turn, and false if it does not wait. */
-function turnOf(room: Room): number | null | false {
-  return room.name === "waiting" && room.turnAt;
 }

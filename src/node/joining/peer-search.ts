@@ -10,10 +10,10 @@ import { hostPort, parseHostPort } from "../../base/host-port.ts";
 import { MAX_DNS_RECORDS, MAX_VOTERS } from "../../base/limits.ts";
 import { type Member, type MonotonicMs, monotonicMs, type Now } from "../../base/types.ts";
 import type { BootstrapWait } from "../../ports/application.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { PeerAddress } from "../../ports/discovery.ts";
-import type { ProbeResult, Transport } from "../../ports/transport.ts";
+import type { ProbeResult } from "../../ports/transport.ts";
 import type { LocalState } from "../group-lease/policy.ts";
+import type { NodeParts } from "../parts.ts";
 import { Sleeper } from "../timers.ts";
 import { IncompatiblePeers } from "./incompatible-peers.ts";
 
@@ -40,36 +40,21 @@ const RELEASED_PROBE_TIMEOUT_MS = 500;
 const TIMEOUT_STEP_MS = 50;
 const UNCLEAR: ProbeResult = { kind: "unclear" };
 
-export interface PeerSearchOptions {
-  readonly clock: Clock;
-  readonly transport: Transport;
-  /** Resolves the addresses that the Service lists. */
-  readonly addresses: () => Promise<readonly PeerAddress[]>;
-  /** The `host:port` of the Raft leader according to the Lease, or null if unknown. */
-  readonly leaderAddress: () => string | null;
-  /** Whether this pod is in no group yet. */
-  readonly isNew: () => boolean;
-  /** Whether the first read of the Lease has neither succeeded nor failed yet. */
-  readonly awaitsLease: () => boolean;
+export interface PeerSearchOptions extends Pick<NodeParts, "groupLease" | "lifecycle" | "node"> {
   /** Whether this pod is without a Raft leader, or is a witness that new pods cannot find (G10). */
   readonly isNeeded: () => boolean;
   /** Whether this pod wants a free place in a running group, and so probes only the leader's address. */
-  readonly needsOnlyLeader?: () => boolean;
+  readonly needsOnlyLeader: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
   readonly canDeferFullProbe: () => boolean;
-  /** Whether the Lease is marked as released. Call `onReleased` when this becomes true. */
-  readonly isReleased: () => boolean;
   /** Whether the group has missed a renewal of the Lease. `recover` then needs to know all of its running members. */
   readonly isRenewalOverdue: () => boolean;
   /** Called with the probed pods that are members of a group. */
   readonly onMembersFound: (members: readonly Member[]) => void;
   /** Called for each probed pod that is in no group. */
   readonly onWaitingPodFound: (pod: Member) => void;
-  readonly leaseDurationMs: number;
   /** Called after a round if the last full probe found no member of any group. */
   readonly onNoGroupFound: () => void;
-  /** Called after each failed lookup of `addresses`. */
-  readonly onLookupFailed: (message: string) => void;
 }
 
 interface Round {
@@ -107,13 +92,11 @@ export class PeerSearch {
 
   constructor(options: PeerSearchOptions) {
     this.#options = options;
-    this.#sleeper = new Sleeper(options.clock);
-    this.incompatiblePeers = new IncompatiblePeers(options.leaseDurationMs);
+    this.#sleeper = new Sleeper(options.node.clock);
+    this.incompatiblePeers = new IncompatiblePeers(options.node.timing.leaseDurationMs);
   }
 
-  findings({
-    monotonicMs: at,
-  }: Now): Pick<LocalState, "foundNoGroup" | "incompatiblePeerMayHold" | "isIncompatiblePeerKnown"> {
+  findings(at: MonotonicMs): Pick<LocalState, "foundNoGroup" | "incompatiblePeerMayHold" | "isIncompatiblePeerKnown"> {
     return {
       foundNoGroup: this.#foundNoGroup && !this.#mayHaveMissedGroup,
       incompatiblePeerMayHold: this.incompatiblePeers.mayHold(at),
@@ -170,7 +153,7 @@ export class PeerSearch {
     if (!this.#isRunning && !this.#isStopped && this.#options.isNeeded()) void this.#run();
   }
 
-  /** Any pod may now bootstrap a group, so a full round should complete soon. */
+  /** The Lease is now marked as released. Any pod may bootstrap a group, so a full round should complete soon. */
   onReleased(): void {
     this.#shortenRound?.();
     this.#sleeper.wake();
@@ -181,11 +164,11 @@ export class PeerSearch {
   }
 
   async #run(): Promise<void> {
-    const { clock, onNoGroupFound, isNeeded } = this.#options;
+    const { node, onNoGroupFound, isNeeded } = this.#options;
     this.#isRunning = true;
-    this.incompatiblePeers.startSearch(clock.monotonic());
+    this.incompatiblePeers.startSearch(node.clock.monotonic());
     this.#foundNoGroup = false;
-    this.#probedAllAt = clock.monotonic();
+    this.#probedAllAt = node.clock.monotonic();
     let backoffMs = MIN_BACKOFF_MS;
     while (!this.#isStopped && isNeeded()) {
       this.#lastRound = await this.#probeRound();
@@ -199,14 +182,15 @@ export class PeerSearch {
   }
 
   async #probeRound(): Promise<Round> {
-    const startedAt = this.#options.clock.monotonic();
+    const { node, lifecycle } = this.#options;
+    const startedAt = node.clock.monotonic();
     const leader = await this.#probeLeader();
     const isOverdue = this.#options.isRenewalOverdue();
-    const isLeaderEnough = !isOverdue && (this.#options.isNew() || startedAt < this.#probedAllAt + LEADER_ONLY_MS);
+    const isLeaderEnough = !isOverdue && (lifecycle.needsGroup || startedAt < this.#probedAllAt + LEADER_ONLY_MS);
     if (this.#reportMembers([leader]) && isLeaderEnough) return { results: [leader], fullProbeAt: null };
-    if (this.#options.needsOnlyLeader?.() === true) {
+    if (this.#options.needsOnlyLeader()) {
       // Incompatible peers have not been ruled out, which must block a bootstrap if the group is released now.
-      this.incompatiblePeers.startSearch(this.#options.clock.monotonic());
+      this.incompatiblePeers.startSearch(node.clock.monotonic());
       return { results: [leader], fullProbeAt: null };
     }
     const listed = await this.#probeAll(leader?.kind === "unclear" && !isOverdue);
@@ -214,12 +198,12 @@ export class PeerSearch {
   }
 
   async #probeLeader(): Promise<ProbeResult | null> {
-    const { clock, isNew, leaderAddress, transport } = this.#options;
-    const address = parseHostPort(leaderAddress() ?? "");
-    if (address === null || leaderAddress() === transport.address) return null;
+    const [{ clock, transport }, { lifecycle, groupLease }] = [this.#options.node, this.#options];
+    const address = parseHostPort(groupLease.record?.leader ?? "");
+    if (address === null || groupLease.record?.leader === transport.address) return null;
     // A probe costs the leader a handshake, which would only delay the admission that this pod is waiting for.
     const known = this.#leader;
-    if (isNew() && known?.address === hostPort(address)) {
+    if (lifecycle.needsGroup && known?.address === hostPort(address)) {
       const { name, id } = known.result.member;
       if (transport.connectedId(name) === id || clock.monotonic() < known.at + LEADER_DIAL_MS) return known.result;
     }
@@ -231,7 +215,7 @@ export class PeerSearch {
 
   /** Resolves once every probe has a result, or `releasedTimeoutMs` after the group is seen to be released. */
   async #probe(addresses: readonly PeerAddress[], releasedTimeoutMs: number): Promise<Map<string, ProbeResult | null>> {
-    const { clock, isReleased, transport } = this.#options;
+    const { clock, transport } = this.#options.node;
     const results = new Map<string, ProbeResult | null>(addresses.map((address) => [hostPort(address), UNCLEAR]));
     const timeout = Promise.withResolvers<void>();
     const timer = new Sleeper(clock);
@@ -245,7 +229,7 @@ export class PeerSearch {
       timeout.resolve();
     };
     this.#shortenRound = () => void countDown();
-    if (isReleased()) this.#shortenRound();
+    if (this.#options.groupLease.isReleased) this.#shortenRound();
     const probe = async (address: PeerAddress): Promise<unknown> =>
       results.set(hostPort(address), await transport.probe(address));
     await Promise.race([Promise.all(addresses.map(probe)), timeout.promise]);
@@ -261,9 +245,11 @@ export class PeerSearch {
    * @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow.
    */
   async #probeAll(isLeaderSlow: boolean): Promise<Round["results"] | null> {
-    const { addresses, awaitsLease, clock, canDeferFullProbe, isNew, isReleased, transport } = this.#options;
+    const { node, lifecycle, groupLease, canDeferFullProbe } = this.#options;
+    const { addresses, clock, observer, transport } = node;
+    const awaitsLease = lifecycle.needsGroup && groupLease.observed === null && groupLease.lastError === null;
     // The Lease may arrive during the lookup, and the next round then starts with the leader.
-    const isLeaderUnknown = isNew() && awaitsLease() && clock.monotonic() < this.#probedAllAt + LEASE_WAIT_MS;
+    const isLeaderUnknown = awaitsLease && clock.monotonic() < this.#probedAllAt + LEASE_WAIT_MS;
     let listed: readonly PeerAddress[];
     try {
       listed = await addresses();
@@ -271,7 +257,8 @@ export class PeerSearch {
     } catch (error) {
       this.#dnsError = messageOf(error);
       this.#foundNoGroup = false;
-      if (!this.#isStopped) this.#options.onLookupFailed(this.#dnsError);
+      if (!this.#isStopped)
+        observer.observe({ kind: "fault", code: "discovery_failed", where: "DNS", message: this.#dnsError });
       return null;
     }
     // A new pod connects to every voter anyway, so it saves nothing by waiting for the Lease in a small group.
@@ -283,7 +270,7 @@ export class PeerSearch {
     }
     const results = await this.#probe(listed, RELEASED_PROBE_TIMEOUT_MS);
     this.#probedAllAt = clock.monotonic();
-    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, isReleased());
+    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, groupLease.isReleased);
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
     this.#mayHaveMissedGroup =
       listed.length >= MAX_DNS_RECORDS &&

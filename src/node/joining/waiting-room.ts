@@ -8,8 +8,8 @@
  * Invariant: this module only ever delays a join or a bootstrap, so no safety rule depends on it.
  */
 import { type MonotonicMs, monotonicMs } from "../../base/types.ts";
-import type { GroupRecord } from "../../ports/group-lease.ts";
 import { isFull } from "../group-lease/census.ts";
+import type { ObservedLease } from "../group-lease/tracker.ts";
 
 /** The longest delay before an attempt, and the number of pods of which about one draws a delay near zero. */
 const MAX_DELAY_MS = 2_000;
@@ -81,10 +81,7 @@ export interface RoomFacts {
   readonly isEligible: boolean;
   /** The pod is eligible, and its application requests leadership. */
   readonly isCandidate: boolean;
-  readonly record: GroupRecord | null;
-  readonly version: string | undefined;
-  /** When the API server last responded, or null if it never has. */
-  readonly respondedAt: MonotonicMs | null;
+  readonly lease: Pick<ObservedLease, "lastResponseAt" | "object" | "record"> | null;
   readonly isLeaseFailing: boolean;
   /** The Lease allows any pod to bootstrap a group. */
   readonly isBootstrapDue: boolean;
@@ -95,7 +92,7 @@ export interface RoomFacts {
 }
 
 export function next(room: Room, input: RoomInput, facts: RoomFacts): Room {
-  const { now, version } = facts;
+  const [{ now }, version] = [facts, facts.lease?.object?.version];
   if (input === "update") {
     const present = room.name === "inGroup" ? enter(facts) : room;
     const judged = present.name === "attempting" ? judge(present, facts) : present;
@@ -152,39 +149,39 @@ function judge(room: Attempting, facts: RoomFacts): Waiting | Attempting {
   return facts.isBootstrapDue ? unanswered : backOff(unanswered, facts);
 }
 
-function backOff(stay: Stay, { now, record, random }: RoomFacts): Waiting {
+function backOff(stay: Stay, { now, lease, random }: RoomFacts): Waiting {
   const durationMs = Math.min(2 * (stay.backoff?.durationMs ?? MIN_BACKOFF_MS / 2), MAX_BACKOFF_MS);
   const until = now + durationMs * (0.5 + random() / 2);
-  return wait({ ...stay, backoff: { durationMs, until, leader: record?.leader ?? null } });
+  return wait({ ...stay, backoff: { durationMs, until, leader: lease?.record?.leader ?? null } });
 }
 
 function awaitTurn(room: Waiting, facts: RoomFacts): Waiting | Attempting {
-  const { now, record, respondedAt, random } = facts;
+  const { now, lease, random } = facts;
   if (showsFull(facts)) return wait({ ...room, refusal: refusalByFullGroup(facts), backoff: null });
-  const keepsBackoff = room.backoff?.leader === (record?.leader ?? null) && !facts.isBootstrapDue;
+  const keepsBackoff = room.backoff?.leader === (lease?.record?.leader ?? null) && !facts.isBootstrapDue;
   const stay = { ...room, backoff: keepsBackoff ? room.backoff : null };
   // An ineligible pod would take the place of one that can lead.
   const isPassing = waitsByChoice(room, facts) && !facts.isEligible;
   if (isPassing || now < (stay.backoff?.until ?? -Infinity)) return wait(stay);
   const delayMs = (): number => (MAX_DELAY_MS * Math.log1p(random() * (CONTENDERS - 1))) / Math.log(CONTENDERS);
   const turnAt = room.turnAt ?? monotonicMs(now + delayMs());
-  const isBlind = facts.isLeaseFailing || (respondedAt === null && now >= room.enteredAt + FIRST_READ_TIMEOUT_MS);
-  return (isBlind ? now : (respondedAt ?? -Infinity)) >= turnAt ? attempt(stay, now) : wait(stay, turnAt);
+  const isBlind = facts.isLeaseFailing || (lease === null && now >= room.enteredAt + FIRST_READ_TIMEOUT_MS);
+  return (isBlind ? now : (lease?.lastResponseAt ?? -Infinity)) >= turnAt ? attempt(stay, now) : wait(stay, turnAt);
 }
 
 /**
  * The census of a group that has vanished stays in the Lease. A pod with the setting disregards it once any pod may
  * replace that group. One without does so sooner, because its application may start when the group is lost.
  */
-function showsFull({ record, maxMembers, isCandidate, isBootstrapDue, isOverdue }: RoomFacts): boolean {
+function showsFull({ lease, maxMembers, isCandidate, isBootstrapDue, isOverdue }: RoomFacts): boolean {
   const isStale = isBootstrapDue || (maxMembers === null && isOverdue);
-  return record?.census !== undefined && !isStale && isFull(record.census, maxMembers, isCandidate);
+  return lease?.record?.census !== undefined && !isStale && isFull(lease.record.census, maxMembers, isCandidate);
 }
 
 /** Only a pod with the setting draws this conclusion, because a one-way network partition looks the same. */
-function isIgnored({ contact }: Attempting, { now, maxMembers, record, version }: RoomFacts): boolean {
+function isIgnored({ contact }: Attempting, { now, maxMembers, lease }: RoomFacts): boolean {
   if (maxMembers === null || contact === null || now < contact.at + IGNORED_MS) return false;
-  return version !== contact.version && record?.isReleased === false && record.census === undefined;
+  return lease?.object?.version !== contact.version && lease?.record?.isReleased === false && !lease.record.census;
 }
 
 function refusalByFullGroup({ maxMembers }: RoomFacts): Refusal {

@@ -5,12 +5,10 @@ import { holderMs, type Now } from "../../base/types.ts";
 import { unexpired } from "../../core/job-records/rules.ts";
 import { usableLeaseMs } from "../../core/lease/timing.ts";
 import type { FinalTerms } from "../../ports/group-lease.ts";
-import { type Hooks, overhangOf } from "../../ports/hooks.ts";
+import { overhangOf } from "../../ports/hooks.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
-import type { GroupLeaseManager } from "../group-lease/manager.ts";
 import { noticeDurationMs, noticeOf, type Release } from "../group-lease/release.ts";
-import type { NodeOptions } from "../options.ts";
-import type { ReplicaManager } from "../replica-manager.ts";
+import type { NodeParts } from "../parts.ts";
 import type { Replica } from "../replica.ts";
 import { RunningTimeout, Sleeper } from "../timers.ts";
 import { nextStep, type ShutdownFacts, type Step } from "./policy.ts";
@@ -20,11 +18,7 @@ import { applicationFacts, groupFacts, leaseFacts } from "./snapshot.ts";
 const POLL_INTERVAL_MS = 100;
 const NO_LEADER = "this pod is shutting down, and waits to be removed or to release the group";
 
-export interface ShutdownOptions {
-  readonly node: NodeOptions;
-  readonly replicas: ReplicaManager;
-  readonly groupLease: GroupLeaseManager;
-  readonly features: readonly Hooks[];
+export interface ShutdownOptions extends NodeParts {
   /** How long to keep the locks for an application that does not confirm that it has stopped. */
   readonly drainTimeoutMs: number;
 }
@@ -165,10 +159,7 @@ class Departure {
 }
 
 /** What the group that ends with this member passes on to the next one. */
-export function finalTermsOf(
-  { core, groupId, tokenBase }: Replica,
-  { node, features }: Pick<ShutdownOptions, "node" | "features">,
-): FinalTerms {
+export function finalTermsOf({ core, groupId, tokenBase }: Replica, { node, features }: NodeParts): FinalTerms {
   const jobs = unexpired(core.latestJobRecords(), unixMs(node.clock)).slice(-MAX_JOB_RECORDS);
   const inheritance = { longestLeaseMs: Math.ceil(core.promise.largestMs), ...(jobs.length > 0 && { jobs }) };
   const overhangMs = overhangOf(features, node.clock.now());

@@ -1,13 +1,34 @@
 /** When the peer search lets a pod conclude that it is the first one (G6), and which addresses it probes. */
 import { expect, it } from "vitest";
 import { TenureError } from "../../../../src/base/errors.ts";
-import { holderMs, type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
-import { PeerSearch } from "../../../../src/node/joining/peer-search.ts";
+import { type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
+import { PeerSearch, type PeerSearchOptions } from "../../../../src/node/joining/peer-search.ts";
+import type { NodeOptions } from "../../../../src/node/options.ts";
 import type { PeerAddress } from "../../../../src/ports/discovery.ts";
 import type { ProbeResult, Transport } from "../../../../src/ports/transport.ts";
 
 const PEER: Member = { id: memberId("1".repeat(32)), name: "app-1" };
 const LISTED: readonly PeerAddress[] = [{ host: "10.0.0.2", port: 7400 }];
+
+/** The search of a pod without a group, which has read a Lease that names this leader. */
+function searchWith(
+  ports: Pick<NodeOptions, "addresses" | "clock" | "transport">,
+  leader: string | null,
+  canDefer: boolean,
+) {
+  const node = { ...ports, timing: { leaseDurationMs: 2_000 }, observer: { observe: () => undefined } };
+  const groupLease = { record: { leader }, observed: {}, lastError: null, isReleased: false };
+  return new PeerSearch({
+    ...({ node, groupLease, lifecycle: { needsGroup: true } } as unknown as PeerSearchOptions),
+    isNeeded: () => true,
+    needsOnlyLeader: () => false,
+    canDeferFullProbe: () => canDefer,
+    isRenewalOverdue: () => false,
+    onMembersFound: () => undefined,
+    onWaitingPodFound: () => undefined,
+    onNoGroupFound: () => undefined,
+  });
+}
 
 /**
  * Whether the pod may consider itself the first, `afterMs` after the only listed address returned this probe result.
@@ -22,39 +43,28 @@ async function isFirstPod(
     probe: () => Promise.resolve(result),
   };
   const roundFinished = Promise.withResolvers<void>();
-  const search: PeerSearch = new PeerSearch({
-    clock: {
-      now: () => expect.fail("the search must not read the holder clock"),
-      monotonic: () => monotonicMs(0),
-      toMonotonicNs: () => 0n,
-      wallSeconds: () => 0,
-      wakeAt: () => {
-        roundFinished.resolve();
-        return () => undefined;
+  const search = searchWith(
+    {
+      clock: {
+        now: () => expect.fail("the search must not read the holder clock"),
+        monotonic: () => monotonicMs(0),
+        toMonotonicNs: () => 0n,
+        wallSeconds: () => 0,
+        wakeAt: () => {
+          roundFinished.resolve();
+          return () => undefined;
+        },
       },
+      transport: transport as Transport,
+      addresses,
     },
-    transport: transport as Transport,
-    addresses,
-    leaseDurationMs: 2_000,
-    leaderAddress: () => null,
-    isNew: () => true,
-    awaitsLease: () => false,
-    isNeeded: () => true,
-    onWaitingPodFound: () => undefined,
-    canDeferFullProbe: () => false,
-    isReleased: () => false,
-    isRenewalOverdue: () => false,
-    onMembersFound: () => undefined,
-    onNoGroupFound: () => undefined,
-    onLookupFailed: () => undefined,
-  });
+    null,
+    false,
+  );
   search.start();
   await roundFinished.promise;
   search.stop();
-  const { foundNoGroup, incompatiblePeerMayHold } = search.findings({
-    monotonicMs: monotonicMs(afterMs),
-    holderMs: holderMs(0),
-  });
+  const { foundNoGroup, incompatiblePeerMayHold } = search.findings(monotonicMs(afterMs));
   return foundNoGroup && !incompatiblePeerMayHold;
 }
 
@@ -87,41 +97,30 @@ it("probes only a slow leader at first, so that starting pods do not overload ea
         return Promise.resolve({ kind: "unclear" });
       },
     };
-    const search: PeerSearch = new PeerSearch({
-      clock: {
-        now: () => expect.fail("the search must not read the holder clock"),
-        monotonic: () => monotonicMs(nowMs),
-        toMonotonicNs: () => 0n,
-        wallSeconds: () => 0,
-        wakeAt: (_at, wake) => {
-          nowMs += 20_000;
-          if (probes.push(0) > 5) finished.resolve();
-          else queueMicrotask(wake);
-          return () => undefined;
+    const search = searchWith(
+      {
+        clock: {
+          now: () => expect.fail("the search must not read the holder clock"),
+          monotonic: () => monotonicMs(nowMs),
+          toMonotonicNs: () => 0n,
+          wallSeconds: () => 0,
+          wakeAt: (_at, wake) => {
+            nowMs += 20_000;
+            if (probes.push(0) > 5) finished.resolve();
+            else queueMicrotask(wake);
+            return () => undefined;
+          },
         },
+        transport: transport as Transport,
+        addresses: () => Promise.resolve(listed),
       },
-      transport: transport as Transport,
-      addresses: () => Promise.resolve(listed),
-      leaseDurationMs: 2_000,
-      leaderAddress: () => "10.0.0.2:7400",
-      isNew: () => true,
-      awaitsLease: () => false,
-      isNeeded: () => true,
-      onWaitingPodFound: () => undefined,
-      canDeferFullProbe: () => canDeferFullProbe,
-      isReleased: () => false,
-      isRenewalOverdue: () => false,
-      onMembersFound: () => undefined,
-      onNoGroupFound: () => undefined,
-      onLookupFailed: () => undefined,
-    });
+      "10.0.0.2:7400",
+      canDeferFullProbe,
+    );
     search.start();
     await finished.promise;
     search.stop();
-    const { incompatiblePeerMayHold } = search.findings({
-      monotonicMs: monotonicMs(nowMs - 20_000),
-      holderMs: holderMs(0),
-    });
+    const { incompatiblePeerMayHold } = search.findings(monotonicMs(nowMs - 20_000));
     expect(incompatiblePeerMayHold, "incompatible peers are ruled out only by a full probe").toBe(canDeferFullProbe);
     return probes.slice(0, 5);
   };

@@ -21,22 +21,24 @@ const FULL: GroupRecord = { ...OLD_GROUP, census: { members: 16, bounded: 16 } }
 const AT_LIMIT: GroupRecord = { ...OLD_GROUP, census: { members: 128, bounded: 0 } };
 const IDLE: GroupRecord = { ...OLD_GROUP, census: { members: 16, bounded: 16, needsCandidate: true } };
 
+const read = (record: GroupRecord, ageMs = 100) => ({
+  lease: { record, object: { version: "2", record }, lastResponseAt: ago(ageMs) },
+});
+
 /** With this random number, a delay is 1.8 s, and a pause is three quarters of its range. */
 const FACTS: RoomFacts = {
   now: NOW,
   maxMembers: 16,
   isEligible: true,
   isCandidate: true,
-  record: ROOMY,
-  version: "2",
-  respondedAt: ago(100),
+  ...read(ROOMY),
   isLeaseFailing: false,
   isBootstrapDue: false,
   isOverdue: false,
   random: () => 0.5,
 };
 const UNBOUNDED = { maxMembers: null };
-const UNREAD = { record: null, respondedAt: null };
+const UNREAD = { lease: null };
 
 const STAY = { enteredAt: ago(60_000), refusal: "waitingOutside", backoff: null } as const;
 const waiting = (fields = {}): Room => ({ name: "waiting", ...STAY, turnAt: null, ...fields });
@@ -59,25 +61,25 @@ const PAUSES = { ...HAS_NO_TURN, ...paused(5_000, 3_750) };
 const UPDATES: readonly (readonly [string, Room, Partial<RoomFacts>, object])[] = [
   ["a pod without the setting loses no time", IN_GROUP, UNBOUNDED, ATTEMPTS],
   ["a pod with the setting takes a random delay", IN_GROUP, {}, { ...HAS_TURN, refusal: null }],
-  ["a full census is a refusal", IN_GROUP, { record: FULL }, { ...HAS_NO_TURN, refusal: "waitingOutside" }],
+  ["a full census is a refusal", IN_GROUP, read(FULL), { ...HAS_NO_TURN, refusal: "waitingOutside" }],
 
   ["a pod that sees room takes a turn", waiting(), {}, HAS_TURN],
   ["a turn needs a later response", waiting(DUE), {}, { name: "waiting", ...DUE }],
-  ["such a response begins the attempt", waiting(DUE), { respondedAt: NOW }, ATTEMPTS],
-  ["a place that is taken ends the turn", waiting(DUE), { record: FULL, respondedAt: NOW }, HAS_NO_TURN],
+  ["such a response begins the attempt", waiting(DUE), read(ROOMY, 0), ATTEMPTS],
+  ["a place that is taken ends the turn", waiting(DUE), read(FULL, 0), HAS_NO_TURN],
   ["a failing Lease does not delay the turn", waiting(DUE), { isLeaseFailing: true }, ATTEMPTS],
   ["a first read is awaited", waiting({ ...DUE, enteredAt: ago(4_999) }), UNREAD, { name: "waiting" }],
   ["but only for 5 s", waiting({ ...DUE, enteredAt: ago(5_000) }), UNREAD, ATTEMPTS],
   ["an ineligible pod leaves the place to others", waiting(), { isEligible: false }, HAS_NO_TURN],
   ["unless it has never been refused", waiting({ refusal: null }), { isEligible: false }, HAS_TURN],
-  ["a candidate may exceed the bound of an idle group", waiting(), { record: IDLE }, HAS_TURN],
-  ["another pod may not", waiting(), { record: IDLE, isCandidate: false }, HAS_NO_TURN],
-  ["a census stands while the renewal is overdue", waiting(), { record: FULL, isOverdue: true }, HAS_NO_TURN],
-  ["but not without the setting", waiting(), { ...UNBOUNDED, record: AT_LIMIT, isOverdue: true }, HAS_TURN],
-  ["nor once a bootstrap is due", waiting(), { record: FULL, isBootstrapDue: true }, HAS_TURN],
+  ["a candidate may exceed the bound of an idle group", waiting(), read(IDLE), HAS_TURN],
+  ["another pod may not", waiting(), { ...read(IDLE), isCandidate: false }, HAS_NO_TURN],
+  ["a census stands while the renewal is overdue", waiting(), { ...read(FULL), isOverdue: true }, HAS_NO_TURN],
+  ["but not without the setting", waiting(), { ...UNBOUNDED, ...read(AT_LIMIT), isOverdue: true }, HAS_TURN],
+  ["nor once a bootstrap is due", waiting(), { ...read(FULL), isBootstrapDue: true }, HAS_TURN],
   ["a pause withholds the turn", waiting(paused(5_000, 1)), {}, HAS_NO_TURN],
   ["until it has passed", waiting(paused(5_000, 0)), {}, HAS_TURN],
-  ["or the leader changes", waiting(paused(5_000, 1)), { record: { ...ROOMY, leader: "other" } }, HAS_TURN],
+  ["or the leader changes", waiting(paused(5_000, 1)), read({ ...ROOMY, leader: "other" }), HAS_TURN],
   ["or a bootstrap is due", waiting(paused(5_000, 1)), { isBootstrapDue: true }, HAS_TURN],
 
   ["a refusal is followed by a pause", attempting(0, { isRefused: true }), {}, PAUSES],
@@ -89,10 +91,10 @@ const UPDATES: readonly (readonly [string, Room, Partial<RoomFacts>, object])[] 
     UNBOUNDED,
     { refusal: "groupFull" },
   ],
-  ["a young attempt survives a full census", attempting(1_999), { record: FULL }, CONTINUES],
-  ["an older one does not", attempting(2_000), { record: FULL }, HAS_NO_TURN],
-  ["an old leader that renews has ignored the pod", attempting(6_000, contacted("1")), { record: OLD_GROUP }, PAUSES],
-  ["one that does not renew may be lost", attempting(6_000, contacted("2")), { record: OLD_GROUP }, CONTINUES],
+  ["a young attempt survives a full census", attempting(1_999), read(FULL), CONTINUES],
+  ["an older one does not", attempting(2_000), read(FULL), HAS_NO_TURN],
+  ["an old leader that renews has ignored the pod", attempting(6_000, contacted("1")), read(OLD_GROUP), PAUSES],
+  ["one that does not renew may be lost", attempting(6_000, contacted("2")), read(OLD_GROUP), CONTINUES],
   ["a repeated attempt ends without a response", attempting(10_000), {}, { ...PAUSES, refusal: "unanswered" }],
   ["unless a bootstrap is due", attempting(10_000), { isBootstrapDue: true }, { ...CONTINUES, refusal: "unanswered" }],
   ["a first attempt has no limit", attempting(50_000, { refusal: null }), {}, { ...CONTINUES, refusal: null }],
@@ -102,7 +104,7 @@ const UPDATES: readonly (readonly [string, Room, Partial<RoomFacts>, object])[] 
     { ...UNBOUNDED, isOverdue: true },
     { refusal: null },
   ],
-  ["an inspected attempt continues", attempting(10_000, { inspectedUntilMs: NOW + 1 }), { record: FULL }, CONTINUES],
+  ["an inspected attempt continues", attempting(10_000, { inspectedUntilMs: NOW + 1 }), read(FULL), CONTINUES],
 ];
 
 it.for(UPDATES)("update: %s", ([, room, facts, expected]) => {
