@@ -14,7 +14,7 @@ FROM ${RUNTIME_IMAGE} AS runtime
 
 # Both build stages run on the build platform, regardless of the target platform. This one builds two programs:
 # `tenure-run`, which `copy-run` copies to a volume for the pod's other containers, and `tenure`, which runs the
-# sidecar's commands.
+# sidecar and its commands.
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS run
 ARG TARGETARCH
 WORKDIR /src
@@ -60,10 +60,11 @@ EXPOSE 7400 4040 9464
 # For container engines other than Kubernetes, which uses its own probes. The check honors TENURE_OPS_PORT.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=5s --retries=3 \
   CMD ["node", "-e", "fetch(`http://localhost:${process.env.TENURE_OPS_PORT||9464}/healthz`).then((r)=>process.exit(r.ok?0:1),()=>process.exit(1))"]
+# `tenure` remains PID 1 and forwards signals, because Node.js as PID 1 would lose a SIGTERM during its start.
 # The flags reduce memory usage:
 # - --no-turbofan leaves only V8's fast optimizing compiler, which raises named-lock throughput by 50% and costs 6 MiB.
 # - --no-concurrent-recompilation: with background threads, that compiler would cost 14 MiB.
 # - --optimize-for-size: without it, that cost would reach 40 MiB after heavy load.
 # - --max-semi-space-size=1: otherwise the young generation grows to 40 MiB after 1,000 connections and never shrinks.
 # - --use-openssl-ca skips Node's 140 bundled public CAs (2 MiB). Peers and the API server have their own CAs.
-ENTRYPOINT ["node", "--no-turbofan", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "--use-openssl-ca", "/app/dist/main.js"]
+ENTRYPOINT ["/app/dist/tenure", "--", "node", "--no-turbofan", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "--use-openssl-ca", "/app/dist/main.js"]

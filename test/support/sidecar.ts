@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { request, Agent } from "node:http";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterResponse } from "../../src/ports/application.ts";
@@ -14,8 +14,12 @@ import { WAIT_TIMEOUT_MS } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
+/** The image's entrypoint, with the paths of this checkout. */
+export const ENTRYPOINT = (JSON.parse(/^ENTRYPOINT (.*)/mu.exec(DOCKERFILE)?.[1] ?? "") as readonly string[]).map(
+  (word) => word.replace("/app/dist", dirname(MAIN)),
+);
 /** The Node.js flags and the environment of the container image, except for its PATH. */
-export const FLAGS = DOCKERFILE.match(/^ENTRYPOINT .*/mu)?.[0].match(/--[\w=-]+/gu) ?? [];
+export const FLAGS = ENTRYPOINT.filter((word) => /^--\w/u.test(word));
 const IMAGE_ENV = Object.fromEntries<string>(
   (DOCKERFILE.match(/^ENV .*/gmu) ?? [])
     .flatMap((line) => [...line.matchAll(/(\w+)=(\S+)/gu)])
@@ -25,7 +29,7 @@ const IMAGE_ENV = Object.fromEntries<string>(
 const NOT_INHERITED = /^(?:TENURE_|NODE_COMPILE_CACHE|NODE_EXTRA_CA_CERTS)/u;
 /** Starts sidecars when SIDECAR_CODE_CACHE names a directory. It sets the late flags itself. */
 const CACHED_START = join(import.meta.dirname, "cached-start.mjs");
-const LATE_FLAGS = FLAGS.filter((flag) => flag === "--no-turbofan" || flag === "--optimize-for-size");
+const LATE_FLAGS = FLAGS.filter((flag) => /turbofan|optimize-for-size/u.test(flag));
 const EARLY_FLAGS = FLAGS.filter((flag) => !LATE_FLAGS.includes(flag));
 /** The environment for a sidecar whose memory usage is measured, and which must start exactly as in the image. */
 export const UNCACHED = { SIDECAR_CODE_CACHE: "" };
