@@ -76,6 +76,38 @@ export function findPlaceholders(tree: Tree): readonly Finding[] {
   );
 }
 
+/** The README, the contributor's guide, and the pages under "Getting started" in the manual's index. */
+function firstReadingOf(tree: Tree): readonly string[] {
+  const [section = ""] = /^## Getting started$[^]*?^## /mu.exec(tree.get("docs/README.md") ?? "") ?? [];
+  const pages = [...section.matchAll(LINK)].map(({ groups }) => posix.join("docs", groups?.["inline"] ?? ""));
+  return ["README.md", "CONTRIBUTING.md", ...pages];
+}
+
+/** Syntax that works in a script, but not at the prompt of zsh or Bash. Each rule first blanks the text that is exempt. */
+const INTERACTIVE_RULES: readonly (readonly [problem: string, exempt: RegExp, pattern: RegExp])[] = [
+  ["zsh passes a comment as arguments", /\\.|'[^']*'|"[^"]*"/gu, /(?<!\S)#/gu],
+  ["zsh expands this character unless it is quoted", /\\.|'[^']*'|"[^"]*"|\$\?/gu, /[*?^]|(?<=\w)\[|(?<= )=(?=\w)/gu],
+  ["both shells expand the history", /\\.|'[^']*'|"(?:[^"!]|!(?=\s))*"/gu, /!(?![\s=])/gu],
+  ["a prompt cannot be pasted", /\\./gu, /^ *\$ /gmu],
+];
+
+/** Checks the shell blocks of the first reading. In a `console` block, only the text after a prompt is a command. */
+export function findUnpastableCommands(tree: Tree): readonly Finding[] {
+  const blank = (text: string): string => text.replaceAll(/[^\n]/gu, "_");
+  return firstReadingOf(tree).flatMap((page) => {
+    const text = tree.get(page) ?? "";
+    const blocks = text.matchAll(/(?<=^ *```(?<language>sh|bash|shell|console)\n)[^]*?(?=^ *```)/gmu);
+    return [...blocks].flatMap(({ 0: block, index, groups }) => {
+      const commands = groups?.["language"] === "console" ? block.replaceAll(/^ *\$(?= )|^.+/gmu, blank) : block;
+      return INTERACTIVE_RULES.flatMap(([problem, exempt, pattern]) =>
+        [...commands.replaceAll(exempt, blank).matchAll(pattern)].map(
+          (match) => `${at(page, text, index + match.index)}: ${problem}`,
+        ),
+      );
+    });
+  });
+}
+
 /** Finds double braces that GitHub Pages would interpret as a Liquid template. */
 export function findUnescapedBraces(tree: Tree): readonly Finding[] {
   return filesOf(tree, PAGE)
@@ -166,6 +198,25 @@ describe("documentation", () => {
     expect(findPlaceholders(tree)).toEqual([]);
     const example = treeOf({ "a.md": "`<b>`\n```sh\nc <d-e> < f\n```\n```yaml\n<g>\n```\n" });
     expect(findPlaceholders(example)).toEqual(["a.md:3: <d-e>"]);
+  });
+
+  it("has a first reading whose commands can be pasted into interactive zsh and Bash", () => {
+    expect(firstReadingOf(tree)).toContain("docs/getting-started/quick-start.md");
+    expect(findUnpastableCommands(tree)).toEqual([]);
+  });
+
+  it.each([
+    ["sh", "npm test # fast", "zsh passes a comment as arguments"],
+    ["sh", "# first\nnpm test", "zsh passes a comment as arguments"],
+    ["sh", "curl host/leader?wait=1s", "zsh expands this character unless it is quoted"],
+    ["console", "$ helm install --set a[0]=b\nok", "zsh expands this character unless it is quoted"],
+    ["sh", 'echo "done!now"', "both shells expand the history"],
+    ["sh", "$ npm test", "a prompt cannot be pasted"],
+    ["sh", "a 'b # c[0]!d' \"e?\" f#g & h=$!\n[ $? = 0 ]", null],
+    ["console", "$ a\nwhat? # output", null],
+  ])("judges the %s block %j", (language, commands, problem) => {
+    const example = treeOf({ "README.md": `\`\`\`${language}\n${commands}\n\`\`\`\n` });
+    expect(findUnpastableCommands(example)).toEqual(problem === null ? [] : [`README.md:2: ${problem}`]);
   });
 
   it("escapes double braces for GitHub Pages", () => {
