@@ -49,6 +49,8 @@ LABEL org.opencontainers.image.title="tenure" \
 ENV NODE_ENV=production PATH=/nodejs/bin:/app/dist:$PATH
 # Return memory that is needed only during startup to the kernel, which saves 1.5 MiB per pod.
 ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
+# The Go runtime of the entrypoint would otherwise allocate memory for each core, about 1 MiB on a node with 64.
+ENV GOMAXPROCS=1
 WORKDIR /app
 # The files are owned by root, so that the process cannot modify its own code.
 COPY --from=build /src/dist ./dist

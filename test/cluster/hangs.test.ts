@@ -10,8 +10,11 @@ const reason = faultSkipReason();
 const MINUTE_MS = 60_000;
 const POLL_MS = 200;
 const SIDECAR = ".status.initContainerStatuses[0]";
-/** Stretches the start of a sidecar to several seconds. */
-const CPU_LIMIT = "--set=sidecar.resources.limits.cpu=100m";
+/** Keeps a throttled Node.js busy before the sidecar's code runs, because a pod's status lags by several seconds. */
+const SLOW_START = `--set-json=sidecar=${JSON.stringify({
+  resources: { limits: { cpu: "100m" } },
+  env: [{ name: "NODE_OPTIONS", value: "--import=data:text/javascript,while(performance.now()<40000);" }],
+})}`;
 
 const read = ({ namespace }: Group, pod: string, path: string): Promise<string> =>
   namespace.kubectl("get", "pod", pod, `-o=jsonpath={${path}}`);
@@ -46,8 +49,7 @@ async function expectPromptEnd(group: Group, pod: string, untilStarting: () => P
     const status = await fieldOf(group, pod, `${SIDECAR}.state.terminated.exitCode`);
     const tookMs = performance.now() - sinceMs;
     console.log(`the starting sidecar exited with ${status} after ${Math.round(tookMs)} ms`);
-    // The status is 0 if the test was so slow that the sidecar has started.
-    expect(["143", "0"]).toContain(status);
+    expect(status).toBe("143");
     expectWithin("the end of a starting sidecar", tookMs, MINUTE_MS / 2);
   } finally {
     await setFinalizers([]);
@@ -66,7 +68,7 @@ describe.skipIf(reason !== null).concurrent(`with a long grace period${reason ==
   }
 
   it("a pod ends promptly if it is scaled down just after it was scaled up", async () => {
-    const group = await install("tenure-early", CPU_LIMIT, "--set=replicas=0");
+    const group = await install("tenure-early", SLOW_START, "--set=replicas=0");
     for (let round = 0; round < 3; round += 1) {
       await group.namespace.kubectl("scale", "statefulset/app", "--replicas=1");
       await expectPromptEnd(group, "app-0", () => fieldOf(group, "app-0", `${SIDECAR}.state.running`));
@@ -74,7 +76,7 @@ describe.skipIf(reason !== null).concurrent(`with a long grace period${reason ==
   });
 
   it("a pod ends promptly if it is deleted while its sidecar restarts", async () => {
-    const group = await install("tenure-restart", CPU_LIMIT, "--wait", TIMEOUT_FLAG);
+    const group = await install("tenure-restart", SLOW_START, "--wait", TIMEOUT_FLAG);
     const signal = await sidecarOf(group, "app-0");
     await expectPromptEnd(group, "app-0", async () => {
       await signal("SIGKILL");

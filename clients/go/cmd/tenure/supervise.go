@@ -18,7 +18,8 @@ func execute(path string, arguments []string) error {
 	if os.Getpid() != 1 {
 		return syscall.Exec(path, arguments, os.Environ())
 	}
-	// A stop signal that arrives before this call makes the Go runtime exit.
+	// A stop signal that arrives before this call makes the Go runtime exit. The runtime installs its handlers first
+	// of all, which takes less work than a container runtime needs to send a signal.
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	child, err := syscall.ForkExec(path, arguments, &syscall.ProcAttr{
