@@ -81,3 +81,12 @@ export function fencingToken(value: number): FencingToken {
   assert(Number.isSafeInteger(value) && value > 0, "a fencing token is a positive integer below 2^53");
   return value as FencingToken;
 }
+
+/** Where a pod runs, as the downward API reports it. */
+export interface Location {
+  readonly node: string;
+  readonly zone: string | null;
+}
+
+/** The form of a node's name and of a zone, which Kubernetes enforces. */
+export const LOCATION_NAME = /^[\w.-]{1,253}$/u;

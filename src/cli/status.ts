@@ -50,15 +50,18 @@ export function renderStatus(
   return lines.join("\n");
 }
 
-/** Priorities appear only in a group that uses them. */
+/** Priorities, nodes and zones appear only in a group that has them. */
 function memberLines(cluster: ClusterResponse): readonly string[] {
-  const hasPriorities = cluster.members.some(({ priority }) => (priority ?? 0) !== 0);
-  const rows = cluster.members.map((member) => [
+  const { members } = cluster;
+  const hasPriorities = members.some(({ priority }) => (priority ?? 0) !== 0);
+  const locations = (["node", "zone"] as const).filter((field) => members.some((member) => member[field]));
+  const fields = [...(hasPriorities ? (["priority"] as const) : []), ...locations];
+  const rows = members.map((member) => [
     ...memberRow(member, cluster),
-    ...(hasPriorities ? [String(member.priority ?? "-")] : []),
+    ...fields.map((field) => String(member[field] ?? "-")),
   ]);
-  if (!hasPriorities) return tableBelow(MEMBER_HEADERS, rows);
-  return [...tableBelow([...MEMBER_HEADERS, "PRIORITY"], rows), ...priorityNotes(cluster)];
+  const table = tableBelow([...MEMBER_HEADERS, ...fields.map((field) => field.toUpperCase())], rows);
+  return hasPriorities ? [...table, ...priorityNotes(cluster)] : table;
 }
 
 /** Explains why the pods that outrank the holder do not lead. */

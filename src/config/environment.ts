@@ -14,6 +14,7 @@
  * a URL that cannot be mistaken for a port.
  */
 import { MAX_POD_REVISION_LENGTH } from "../base/limits.ts";
+import { type Location, LOCATION_NAME } from "../base/types.ts";
 import { KEYS, VARIABLES, type Key } from "./variables.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -57,6 +58,12 @@ export function readEnvironment(env: Environment): {
 export function podRevisionOf(env: Environment): string | null {
   const values = [env["POD_TEMPLATE_HASH"], env["POD_CONTROLLER_REVISION_HASH"]];
   return values.find((value = "") => value !== "" && value.length <= MAX_POD_REVISION_LENGTH) ?? null;
+}
+
+/** The pod's `spec.nodeName` and zone label. They lack the prefix too, and are empty if Kubernetes has no value. */
+export function locationOf(env: Environment): Location | undefined {
+  const [node, zone] = [env["POD_NODE_NAME"] ?? "", env["POD_ZONE"] ?? ""];
+  return LOCATION_NAME.test(node) ? { node, zone: LOCATION_NAME.test(zone) ? zone : null } : undefined;
 }
 
 function isServiceLink(name: string, text: string): boolean {

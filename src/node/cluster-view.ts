@@ -3,7 +3,7 @@
  *
  * Each result derives from a single view of the core. Values that this node cannot know are null or "unknown".
  */
-import type { Member, MonotonicMs, Now } from "../base/types.ts";
+import type { Location, Member, MemberId, MonotonicMs, Now } from "../base/types.ts";
 import { majoritySize } from "../core/lease/majority.ts";
 import type { Configuration } from "../core/raft/entry.ts";
 import { ownerOf } from "../core/raft/tickets.ts";
@@ -21,6 +21,7 @@ export interface ClusterSources {
   readonly version: string;
   readonly priority: number;
   readonly peers: Peers;
+  readonly locations?: ReadonlyMap<MemberId, Location>;
 }
 
 interface OwnRole {
@@ -50,6 +51,7 @@ export function membersOf(view: CoreView, sources: ClusterSources, pod: OwnRole,
       ...(isSelf ? ownCandidacy(view, pod) : peerCandidacy(view, member, peer)),
       priority: isSelf ? sources.priority : peer === undefined || peer.lastContactAt === null ? null : peer.priority,
       address: sources.peers.hostOf(member),
+      ...(sources.locations?.get(member.id) ?? { node: null, zone: null }),
     };
   });
 }

@@ -57,14 +57,15 @@ function route(to: Receivers, from: Member, message: PeerMessage, groupId: strin
     case "joinRequest": {
       const supportsTickets = sender.has("tickets") && message.withoutTickets !== true;
       peers.addTransient(from, clock.monotonic());
-      replica?.joinRequests.onRequest(from, clock.now(), supportsTickets, message);
-      return replica?.reconcileMembership(clock.now());
+      return replica?.onJoinRequest(from, supportsTickets, message);
     }
     case "joinRefused":
       return joining.notify("refused");
     case "memberBound":
       replica?.places.record(from.id, message.maxMembers);
       return groupLease.wakeDebounced();
+    case "memberLocation":
+      return replica?.places.locate(from.id, message.location);
     case "joinElsewhere":
       return joining.onRedirect(from, message.leader);
     case "joinAccepted":
@@ -76,7 +77,7 @@ function route(to: Receivers, from: Member, message: PeerMessage, groupId: strin
     case "snapshotPartAck":
       return snapshots.onAck(from, message);
     case "removed":
-      if (message.member === replicas.self?.id && (replica === null || replica.groupId === message.groupId))
+      if (message.member === replicas.requireSelf().id && (replica === null || replica.groupId === message.groupId))
         replicas.onRemoved();
       return;
     default:

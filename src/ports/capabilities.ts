@@ -33,6 +33,7 @@ const FIRST_REVISIONS = {
   /** The peer supports TENURE_MAX_MEMBERS, and refuses a pod for which it has no place. */
   places: 9,
   jobAttempts: 9,
+  locations: 10,
 };
 
 export type Capability = keyof typeof FIRST_REVISIONS;

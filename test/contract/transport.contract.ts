@@ -63,6 +63,7 @@ const MEMBERSHIP_MESSAGES: readonly MembershipMessage[] = [
   { kind: "joinRequest", maxMembers: 16 },
   { kind: "joinRefused" },
   { kind: "memberBound", maxMembers: 16 },
+  { kind: "memberLocation", location: { node: "node-1", zone: null } },
   { kind: "joinElsewhere", leader: { id: idOf(7), name: "app-7", address: "127.0.0.7:7400" } },
   { kind: "joinAccepted", snapshot: { ...STATE, groupId: GROUP_ID, tokenBase: 1 } },
   { kind: "removed", groupId: GROUP_ID, member: idOf(2) },

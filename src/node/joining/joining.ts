@@ -132,6 +132,7 @@ export class Joining {
     return {
       now: now.monotonicMs,
       maxMembers: node.maxMembers ?? null,
+      location: node.location,
       isEligible: pod.eligible,
       isCandidate: pod.isCandidate(now),
       lease: observed,

@@ -7,7 +7,7 @@
  *
  * Invariant: this module only ever delays a join or a bootstrap, so no safety rule depends on it.
  */
-import { type MonotonicMs, monotonicMs } from "../../base/types.ts";
+import { type Location, type MonotonicMs, monotonicMs } from "../../base/types.ts";
 import { isFull } from "../group-lease/census.ts";
 import type { ObservedLease } from "../group-lease/tracker.ts";
 
@@ -78,6 +78,7 @@ export type RoomInput =
 export interface RoomFacts {
   readonly now: MonotonicMs;
   readonly maxMembers: number | null;
+  readonly location?: Location | undefined;
   readonly isEligible: boolean;
   /** The pod is eligible, and its application requests leadership. */
   readonly isCandidate: boolean;
@@ -173,9 +174,11 @@ function awaitTurn(room: Waiting, facts: RoomFacts): Waiting | Attempting {
  * The census of a group that has vanished stays in the Lease. A pod with the setting disregards it once any pod may
  * replace that group. One without does so sooner, because its application may start when the group is lost.
  */
-function showsFull({ lease, maxMembers, isCandidate, isBootstrapDue, isOverdue }: RoomFacts): boolean {
+function showsFull(facts: RoomFacts): boolean {
+  const { lease, maxMembers, isCandidate, isEligible, isBootstrapDue, isOverdue } = facts;
   const isStale = isBootstrapDue || (maxMembers === null && isOverdue);
-  return lease?.record?.census !== undefined && !isStale && isFull(lease.record.census, maxMembers, isCandidate);
+  const pod = { maxMembers: maxMembers ?? undefined, isCandidate, location: isEligible ? facts.location : undefined };
+  return lease?.record?.census !== undefined && !isStale && isFull(lease.record.census, pod);
 }
 
 /** Only a pod with the setting draws this conclusion, because a one-way network partition looks the same. */

@@ -8,7 +8,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Core } from "../../core/raft/core.ts";
 import { demandRank } from "../../core/raft/succession.ts";
 import type { PeerView } from "../../core/raft/view.ts";
-import type { SeatBids } from "./policy.ts";
+import type { SeatBids } from "./group.ts";
 
 export interface SeatRequestsOptions {
   readonly core: Core;

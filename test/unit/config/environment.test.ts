@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { podRevisionOf, readEnvironment } from "../../../src/config/environment.ts";
+import { locationOf, podRevisionOf, readEnvironment } from "../../../src/config/environment.ts";
 
 it.each([
   [{ POD_TEMPLATE_HASH: "657cdd9d", POD_CONTROLLER_REVISION_HASH: "" }, "657cdd9d"],
@@ -11,6 +11,21 @@ it.each([
   [{}, null],
 ])("the revision of a pod with the variables %j is %s", (env, revision) => {
   expect(podRevisionOf(env)).toBe(revision);
+});
+
+it.each([
+  [
+    { POD_NODE_NAME: "ip-10-0-0-1.internal", POD_ZONE: "eu-west-1a" },
+    { node: "ip-10-0-0-1.internal", zone: "eu-west-1a" },
+  ],
+  [
+    { POD_NODE_NAME: "node-1", POD_ZONE: "" },
+    { node: "node-1", zone: null },
+  ],
+  [{ POD_NODE_NAME: "$(NODE)", POD_ZONE: "a" }, undefined],
+  [{}, undefined],
+])("the location of a pod with the variables %j is %j", (env, location) => {
+  expect(locationOf(env)).toEqual(location);
 });
 
 describe("readEnvironment", () => {

@@ -7,12 +7,14 @@ import {
   holderMs,
   logIndex,
   type Member,
+  type MemberId,
   memberId,
   type MonotonicMs,
   monotonicMs,
   term,
 } from "../../../../src/base/types.ts";
-import { nextChange, type MembershipInput } from "../../../../src/node/membership/policy.ts";
+import type { MembershipInput } from "../../../../src/node/membership/group.ts";
+import { nextChange } from "../../../../src/node/membership/policy.ts";
 import { demandRank } from "../../../../src/core/raft/succession.ts";
 import type { MemberChange } from "../../../../src/core/raft/effect.ts";
 import { allMembers, type Configuration } from "../../../../src/core/raft/entry.ts";
@@ -71,6 +73,10 @@ export interface Scenario {
   readonly leaving?: boolean;
   /** The time since the number of voters last changed. */
   readonly votersStableMs?: number;
+  /** The location of each pod, as in "a:1x b:2": a digit for the node, and optionally a letter for the zone. */
+  readonly places?: string;
+  /** The voter that the last promotion was meant to replace. */
+  readonly replaced?: MemberId | undefined;
   /** The time since the leader was elected. */
   readonly leaderForMs?: number;
 }
@@ -78,6 +84,11 @@ export interface Scenario {
 const podsOf = (ids: string): readonly Member[] => ids.split(" ").flatMap((id) => (id === "" ? [] : [pod(id)]));
 const ticketsOf = (ids = ""): readonly string[] => podsOf(ids).map(({ id }) => `${id}.1.0`);
 export const ago = (ms: number): MonotonicMs => monotonicMs(NOW - ms);
+
+function locationsOf(places = ""): MembershipInput["locations"] & object {
+  const entries = [...places.matchAll(/(?<id>\w+):(?<node>\d)(?<zone>[a-z])?/gu)].map(({ groups = {} }) => groups);
+  return new Map(entries.map(({ id = "", node = "", zone = null }) => [pod(id).id, { node, zone }]));
+}
 
 export function inputOf(scenario: Scenario): MembershipInput {
   const { voters, learners = "", joiners = "", peers = {}, votersStableMs = 0, leaderForMs = 1e6 } = scenario;
@@ -154,6 +165,8 @@ export function inputOf(scenario: Scenario): MembershipInput {
       },
     },
     publishedTickets: ticketsOf(scenario.published),
+    locations: locationsOf(scenario.places),
+    replaced: scenario.replaced,
     now: nowOf(NOW),
   };
 }
@@ -191,6 +204,7 @@ export function stepsOf(scenario: Scenario): readonly Step[] {
       voters: voters.map(idOf).join(" "),
       learners: learners.map(idOf).join(" "),
       joiners: joiners.map(idOf).join(" "),
+      replaced: change.kind === "promote" || change.kind === "demote" ? change.replaces : current.replaced,
       votersStableMs: voters.length === before.view.configuration.voters.length ? (current.votersStableMs ?? 0) : 0,
     };
     steps.push({ label: `${change.kind === "addLearner" ? "add" : change.kind} ${idOf(member)}`, scenario: current });

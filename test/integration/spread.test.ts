@@ -1,0 +1,156 @@
+/** The votes of whole groups move across nodes and zones (docs/internals/membership.md#spreading-the-votes). */
+import { describe, expect, it } from "vitest";
+import { diagnose } from "../../src/cli/diagnose.ts";
+import { renderStatus } from "../../src/cli/status.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
+import { NodeOverview } from "../../src/node/services/overview.ts";
+import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { D } from "../support/timing.ts";
+
+const SPREAD_MS = 10_000;
+
+/** Pods whose applications request leadership. A place is a digit for the node, and optionally a letter for the zone. */
+class Cluster {
+  readonly world = new NodeWorld();
+  readonly #places: string[] = [];
+
+  async add(places: string, options: PodOptions = {}, { polls = options.witness !== true } = {}): Promise<void> {
+    for (const place of places.split(" ")) {
+      const pod = this.#places.push(place) - 1;
+      const location = { node: `node-${place.charAt(0)}`, zone: place.length > 1 ? `zone-${place.charAt(1)}` : null };
+      await this.world.add(pod, { ...options, location });
+      if (polls) this.#request(pod);
+      if (pod === 0) await this.world.until("the first pod leads", () => this.world.holders().length === 1);
+    }
+    await this.world.run(SPREAD_MS);
+  }
+
+  #request(pod: number): void {
+    const application = new NodeApplication(this.world.node(pod));
+    application.trackConnection("app");
+    application.leader("app");
+    application.trackWait("app");
+  }
+
+  get voters(): readonly number[] {
+    const names = new Set(this.world.configuration().voters.map(({ name }) => name));
+    return this.world.ordinals().filter((pod) => names.has(nameOf(pod)));
+  }
+
+  /** The number of votes in each node or zone, in descending order. */
+  votes(level: "node" | "zone" = "node"): readonly number[] {
+    const domains = Map.groupBy(this.voters, (pod) => this.#places[pod]?.charAt(level === "node" ? 0 : 1));
+    return [...domains.values()].map(({ length }) => length).toSorted((a, b) => b - a);
+  }
+
+  async lose(part: string): Promise<void> {
+    for (const pod of this.world.ordinals()) if (this.#places[pod]?.includes(part)) await this.world.kill(pod, "lost");
+  }
+
+  /** The configuration must stay the same for longer than any timeout of the membership policy. */
+  async expectSettled(): Promise<void> {
+    const state = () => [
+      this.world.roles(),
+      this.world.core(this.world.leader())?.view(this.world.clock.now()).lastIndex,
+    ];
+    const before = state();
+    await this.world.run(70_000, 100);
+    expect(state()).toEqual(before);
+  }
+
+  view(pod: number) {
+    return new NodeOverview(this.world.node(pod), new NodeApplication(this.world.node(pod))).cluster();
+  }
+}
+
+describe.each([
+  ["without a bound", {}, 10],
+  ["with a bound of 5", { maxMembers: 5 }, 5],
+])("a group that starts on one node, %s,", (_, options: PodOptions, members) => {
+  it("moves votes to each node that follows, and then loses the first like any leader", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 1 1 1 1", options);
+    await cluster.add("2 2 2", options);
+    expect(cluster.votes()).toEqual([3, 2]);
+    await cluster.expectSettled();
+    await cluster.add("3", options);
+    expect(cluster.votes()).toEqual([2, 2, 1]);
+    expect(cluster.world.members()).toHaveLength(members);
+    expect(cluster.world.holders(), "a swap does not change the leader").toEqual([0]);
+    await cluster.lose("1");
+    await cluster.world.until("another pod leads", () => cluster.world.holders().length === 1, 1.5 * D);
+  });
+
+  it("moves three votes at once out of a zone", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1a 2a 3a 4a 5a 6a", options);
+    await cluster.add("7b 7b 8c 8c", options);
+    expect(cluster.votes("zone")).toEqual([2, 2, 1]);
+    await cluster.expectSettled();
+  });
+});
+
+describe("a full group", () => {
+  const BOUND = { maxMembers: 3 };
+
+  it("of three exchanges members, and returns to its bound", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 2 1", BOUND);
+    await cluster.add("3", BOUND);
+    expect([cluster.votes(), cluster.world.members().length]).toEqual([[1, 1, 1], 3]);
+  });
+
+  it("exchanges members, but not its witnesses", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 1", BOUND);
+    await cluster.add("2 3", { witness: true });
+    await cluster.add("2 2", BOUND);
+    expect(cluster.votes()).toEqual([2, 2, 1]);
+    expect(cluster.voters).toEqual(expect.arrayContaining([3, 4]));
+    await cluster.expectSettled();
+  });
+
+  it("admits a candidate from another node, and no idle pod in its place", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 2", BOUND);
+    await cluster.add("3", BOUND, { polls: false });
+    expect(cluster.world.core(3)).toBeNull();
+    await cluster.add("3", BOUND);
+    expect(cluster.voters).toContain(4);
+  });
+
+  it("admits no ineligible pod for its location", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 2", BOUND, { polls: false });
+    await cluster.add("3", { ...BOUND, witness: true });
+    expect(cluster.world.events.filter(({ name, event }) => name === nameOf(3) && event.kind === "joined")).toEqual([]);
+  });
+
+  it("settles if the admitted pods get no vote because of their priority", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 1 1 1", { maxMembers: 5, priority: 9 });
+    await cluster.add("2 2 2 3 3 3", { maxMembers: 5 });
+    expect(cluster.votes()).toEqual([5]);
+    await cluster.expectSettled();
+  });
+});
+
+it("a group of four moves a vote as quickly as a larger one", async () => {
+  const cluster = new Cluster();
+  await cluster.add("1 1 2");
+  await cluster.add("3");
+  expect(cluster.votes()).toEqual([1, 1, 1]);
+});
+
+it("the status shows each voter's location in every member, and a node that has a majority", async () => {
+  const cluster = new Cluster();
+  const notes = (pod: number) => diagnose(cluster.view(pod)).map(({ kind, text }) => `${kind}: ${text}`);
+  await cluster.add("1a 1a 2b");
+  expect(notes(2)).toEqual([expect.stringContaining("note: node node-1 has 2 of the 3 votes")]);
+  await cluster.add("3c");
+  for (const pod of cluster.world.ordinals()) {
+    const status = renderStatus(cluster.view(pod), { group: "", tenures: [] }, undefined);
+    expect(status).toMatch(/NODE +ZONE\n.* node-1 +zone-a\n.* node-2 +zone-b\n.* node-3 +zone-c\n/u);
+    expect(notes(pod)).toEqual([]);
+  }
+});
