@@ -60,7 +60,7 @@ function route(to: Receivers, from: Member, message: PeerMessage, groupId: strin
       return replica?.onJoinRequest(from, supportsTickets, message);
     }
     case "joinRefused":
-      return joining.notify("refused");
+      return joining.onRefused();
     case "memberBound":
       replica?.places.record(from.id, message.maxMembers);
       return groupLease.wakeDebounced();

@@ -29,6 +29,8 @@ export class IncompatiblePeers {
   #reportedUntil = monotonicMs(0);
   /** For each probed address, until when inconclusive probes of it block a bootstrap. */
   readonly #inconclusive = new Map<string, MonotonicMs>();
+  /** When that wait ends for the addresses of the first round. */
+  #silentUntil: MonotonicMs | null = null;
   /** Until when the lock of an incompatible sidecar that previously ran in this pod may be valid. */
   #localPredecessorUntil = monotonicMs(0);
   /** Until when a bootstrap is blocked if no probe round completes, for example because DNS does not respond. */
@@ -68,20 +70,28 @@ export class IncompatiblePeers {
   /** Starts over, because the results of a previous search may be stale. */
   startSearch(now: MonotonicMs): void {
     this.#inconclusive.clear();
+    this.#silentUntil = null;
     this.#unprobedUntil = monotonicMs(now + PROBE_WINDOW_MS);
   }
 
   /**
    * Applies the probe results for all addresses that the Service lists. Null means that nothing listens there.
    *
-   * @param isReleased The Lease is marked as released, so a silent address is taken for that of a deleted pod (G6).
+   * @param ignoresSilence A silent address is taken for that of a deleted pod (G6).
+   * @param isTruncated Each lookup may list other silent addresses, so they share one wait.
    */
-  onProbeResults(results: ReadonlyMap<string, ProbeResult | null>, now: MonotonicMs, isReleased = false): void {
+  onProbeResults(
+    results: ReadonlyMap<string, ProbeResult | null>,
+    now: MonotonicMs,
+    ignoresSilence = false,
+    isTruncated = false,
+  ): void {
     this.#unprobedUntil = now;
     for (const address of this.#inconclusive.keys()) if (!results.has(address)) this.#inconclusive.delete(address);
     for (const [pod, address] of this.#pods) if (!results.has(address)) this.#pods.delete(pod);
     for (const [address, result] of results) this.#applyResult(address, result, now);
-    if (isReleased) this.#inconclusive.clear();
+    this.#silentUntil ??= monotonicMs(now + PROBE_WINDOW_MS);
+    if (ignoresSilence || (isTruncated && now >= this.#silentUntil)) this.#inconclusive.clear();
   }
 
   /**

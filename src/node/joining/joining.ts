@@ -15,7 +15,10 @@ import { DeadlineTimer } from "../timers.ts";
 import type { Witness } from "../witness.ts";
 import { PeerSearch } from "./peer-search.ts";
 import { IN_GROUP, needsOnlyLeader, next, nextDeadline } from "./waiting-room.ts";
-import type { Refusal, Room, RoomFacts, RoomInput } from "./waiting-room.ts";
+import type { Refusal, Room, RoomFacts } from "./waiting-room.ts";
+
+/** `recover` requests the status every second. */
+const INSPECTION_MS = 5_000;
 
 export interface JoiningOptions extends NodeParts {
   readonly witness: Witness | null;
@@ -30,6 +33,7 @@ export class Joining {
   readonly #options: JoiningOptions;
   readonly #timer: DeadlineTimer;
   #room: Room = IN_GROUP;
+  #inspectedUntilMs = -Infinity;
 
   constructor(options: JoiningOptions) {
     const { node, groupLease, witness, changed } = options;
@@ -39,6 +43,7 @@ export class Joining {
       ...options,
       isNeeded: () => this.needsSearch(),
       needsOnlyLeader: () => this.refusal !== null && needsOnlyLeader(this.#room, this.#facts()),
+      maySample: () => this.#maySample(),
       canDeferFullProbe: () => this.isOutsideGroup && groupLease.isBootstrapFarOff,
       isRenewalOverdue: () => this.bootstrapWait?.overdueInMs === 0,
       onMembersFound: (members) => this.#requestToJoin(members),
@@ -55,6 +60,19 @@ export class Joining {
     const { core, lock } = replicas.current;
     const at = now ?? node.clock.now();
     return core.lockView(at).role === "leader" ? witness?.isHidden(at) === true : lock.isLeaderless(at);
+  }
+
+  /** Voters must find each other's new addresses, `recover` needs the survivors, and without a Lease, any member counts. */
+  #maySample(): boolean {
+    const { node, replicas, groupLease } = this.#options;
+    const isVoter = replicas.current?.core.configuration.voters.some(({ id }) => id === replicas.self?.id) === true;
+    return !isVoter && groupLease.record !== null && node.clock.monotonic() >= this.#inspectedUntilMs;
+  }
+
+  /** An operator has requested the status. */
+  onInspected(now: Now): void {
+    this.#inspectedUntilMs = now.monotonicMs + INSPECTION_MS;
+    if (this.refusal !== null) this.#options.changed();
   }
 
   /** The requests are repeated on connection and in each search round. */
@@ -113,16 +131,16 @@ export class Joining {
       node.observer.observe({ kind: refusal });
   }
 
-  notify(input: Extract<RoomInput, "refused" | "inspected">): void {
-    const before = this.#room;
-    if (before.name !== "inGroup") this.#room = next(before, input, this.#facts());
-    if (this.#room !== before) this.#options.changed();
+  onRefused(): void {
+    if (this.#room.name !== "attempting") return;
+    this.#room = next(this.#room, "refused", this.#facts());
+    this.#options.changed();
   }
 
   /** A leader before 0.12.0 publishes no census, but its group is full when its peer port is. */
   onPortFull(): void {
     const { record } = this.#options.groupLease;
-    if (record?.isReleased === false && record.census === undefined) this.notify("refused");
+    if (record?.isReleased === false && record.census === undefined) this.onRefused();
   }
 
   #facts(now: Now = this.#options.node.clock.now()): RoomFacts {
@@ -139,6 +157,7 @@ export class Joining {
       isLeaseFailing: lastError !== null,
       isBootstrapDue: lastError === null && (plan?.at ?? Infinity) <= now.monotonicMs,
       isOverdue: bootstrapWaitOf(observed, plan, now)?.overdueInMs === 0,
+      isInspected: now.monotonicMs < this.#inspectedUntilMs,
       random: randomOf(node),
     };
   }

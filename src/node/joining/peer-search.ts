@@ -38,6 +38,8 @@ const LEADER_ONLY_MS = 2_000;
 const RELEASED_PROBE_TIMEOUT_MS = 500;
 /** That timeout runs down in steps, so that a stall of this process does not use it up while responses are queued. */
 const TIMEOUT_STEP_MS = 50;
+/** How many addresses of a truncated lookup a pod probes, unless it needs to find particular pods. */
+const SAMPLE_SIZE = 16;
 const UNCLEAR: ProbeResult = { kind: "unclear" };
 
 export interface PeerSearchOptions extends Pick<NodeParts, "groupLease" | "lifecycle" | "node"> {
@@ -45,6 +47,8 @@ export interface PeerSearchOptions extends Pick<NodeParts, "groupLease" | "lifec
   readonly isNeeded: () => boolean;
   /** Whether this pod wants a free place in a running group, and so probes only the leader's address. */
   readonly needsOnlyLeader: () => boolean;
+  /** Whether a few probes suffice in a workload that is too large for one lookup, where most pods would find nothing. */
+  readonly maySample: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
   readonly canDeferFullProbe: () => boolean;
   /** Whether the group has missed a renewal of the Lease. `recover` then needs to know all of its running members. */
@@ -78,7 +82,7 @@ export class PeerSearch {
   #isStopped = false;
   #isRunning = false;
   #foundNoGroup = false;
-  /** The last lookup was truncated and had a pod that waits outside a group, so it may have omitted the members. */
+  /** The last round was a sample, or its lookup was truncated and had a pod that waits outside a group. */
   #mayHaveMissedGroup = false;
   #hasEveryPodResponded = false;
   #dnsError: string | null = null;
@@ -194,7 +198,10 @@ export class PeerSearch {
       return { results: [leader], fullProbeAt: null };
     }
     const listed = await this.#probeAll(leader?.kind === "unclear" && !isOverdue);
-    return { results: [leader, ...(listed ?? [])], fullProbeAt: listed === null ? null : startedAt };
+    return {
+      results: [leader, ...(listed?.results ?? [])],
+      fullProbeAt: listed?.isSample === false ? startedAt : null,
+    };
   }
 
   async #probeLeader(): Promise<ProbeResult | null> {
@@ -244,7 +251,7 @@ export class PeerSearch {
    *
    * @param isLeaderSlow The probe of the leader was inconclusive, so the leader may be alive but slow.
    */
-  async #probeAll(isLeaderSlow: boolean): Promise<Round["results"] | null> {
+  async #probeAll(isLeaderSlow: boolean): Promise<{ results: Round["results"]; isSample: boolean } | null> {
     const { node, lifecycle, groupLease, canDeferFullProbe } = this.#options;
     const { addresses, clock, observer, transport } = node;
     const awaitsLease = lifecycle.needsGroup && groupLease.observed === null && groupLease.lastError === null;
@@ -268,18 +275,21 @@ export class PeerSearch {
       this.incompatiblePeers.startSearch(clock.monotonic());
       return null;
     }
-    const results = await this.#probe(listed, RELEASED_PROBE_TIMEOUT_MS);
+    const isTruncated = listed.length >= MAX_DNS_RECORDS;
+    const isSample = isTruncated && this.#options.maySample();
+    const chosen = listed.filter((each, at) => !isSample || at < SAMPLE_SIZE || hostPort(each) === transport.address);
+    const results = await this.#probe(chosen, RELEASED_PROBE_TIMEOUT_MS);
     this.#probedAllAt = clock.monotonic();
-    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, groupLease.isReleased);
+    this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, groupLease.isReleased || isSample, isTruncated);
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
     this.#mayHaveMissedGroup =
-      listed.length >= MAX_DNS_RECORDS &&
-      [...results.values()].some((result) => result?.kind === "peer" && result.wasTurnedAway === true);
+      isSample ||
+      (isTruncated && [...results.values()].some((result) => result?.kind === "peer" && result.wasTurnedAway === true));
     const others = [...results].filter(([address]) => address !== transport.address);
     for (const [, result] of others)
       if (result?.kind === "peer" && result.groupId === null) this.#options.onWaitingPodFound(result.member);
     this.#hasEveryPodResponded = others.length < results.size && others.every(([, result]) => result?.kind === "peer");
-    return others.map(([, result]) => result);
+    return { results: others.map(([, result]) => result), isSample };
   }
 
   /** Reports the members among the results, and returns whether there were any. */

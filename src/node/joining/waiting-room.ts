@@ -25,8 +25,6 @@ const MAX_BACKOFF_MS = 30_000;
 const FIRST_READ_TIMEOUT_MS = 5_000;
 /** A full group of a version before 0.12.0 ignores a request. One with room responds much sooner than this. */
 const IGNORED_MS = 5_000;
-/** `recover` requests the status every second. */
-const INSPECTION_MS = 5_000;
 
 /** The latest refusal of this pod, which stands during the next attempt. */
 export type Refusal =
@@ -58,8 +56,6 @@ interface Attempting extends Stay {
   /** When this pod first reached a member, and the version that the Lease had then. */
   readonly contact: { readonly at: MonotonicMs; readonly version: string | undefined } | null;
   readonly isRefused: boolean;
-  /** The attempt continues for an operator until this time, whatever its result. */
-  readonly inspectedUntilMs: number;
 }
 
 export type Room = { readonly name: "inGroup"; readonly refusal: null } | Waiting | Attempting;
@@ -71,9 +67,7 @@ export type RoomInput =
   | "update"
   /** The pod has connected to a member, and has sent its request. */
   | "contacted"
-  | "refused"
-  /** An operator is looking at this pod. If the group appears to be lost, `recover` needs to know its survivors. */
-  | "inspected";
+  | "refused";
 
 export interface RoomFacts {
   readonly now: MonotonicMs;
@@ -88,6 +82,8 @@ export interface RoomFacts {
   readonly isBootstrapDue: boolean;
   /** The group that the Lease names has missed a renewal. */
   readonly isOverdue: boolean;
+  /** An operator has just requested the status. */
+  readonly isInspected: boolean;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
 }
@@ -96,12 +92,9 @@ export function next(room: Room, input: RoomInput, facts: RoomFacts): Room {
   const [{ now }, version] = [facts, facts.lease?.object?.version];
   if (input === "update") {
     const present = room.name === "inGroup" ? enter(facts) : room;
+    if (seeksSurvivors(present, facts)) return present.name === "waiting" ? attempt(present, now) : present;
     const judged = present.name === "attempting" ? judge(present, facts) : present;
     return judged.name === "waiting" ? awaitTurn(judged, facts) : judged;
-  }
-  if (input === "inspected") {
-    if (room.name === "inGroup" || !waitsByChoice(room, facts) || !facts.isOverdue) return room;
-    return { ...(room.name === "waiting" ? attempt(room, now) : room), inspectedUntilMs: now + INSPECTION_MS };
   }
   if (room.name !== "attempting") return room;
   return input === "refused"
@@ -111,7 +104,7 @@ export function next(room: Room, input: RoomInput, facts: RoomFacts): Room {
 
 /** A free place is at the leader that the Lease names. Probes of all pods by all that wait would be quadratic. */
 export function needsOnlyLeader(room: Room, facts: RoomFacts): boolean {
-  return waitsByChoice(room, facts) && !facts.isBootstrapDue && !isInspected(room, facts);
+  return waitsByChoice(room, facts) && !facts.isBootstrapDue && !seeksSurvivors(room, facts);
 }
 
 /** Each response of the Lease causes an update too, which suffices for the other deadlines. */
@@ -133,13 +126,11 @@ function wait({ enteredAt, refusal, backoff }: Stay, turnAt: MonotonicMs | null 
 }
 
 function attempt({ enteredAt, refusal, backoff }: Stay, since: MonotonicMs): Attempting {
-  const progress = { since, contact: null, isRefused: false, inspectedUntilMs: -Infinity };
-  return { name: "attempting", enteredAt, refusal, backoff, ...progress };
+  return { name: "attempting", enteredAt, refusal, backoff, since, contact: null, isRefused: false };
 }
 
 /** Ends the attempt if it has failed. */
 function judge(room: Attempting, facts: RoomFacts): Waiting | Attempting {
-  if (isInspected(room, facts)) return room;
   const ageMs = facts.now - room.since;
   if (room.isRefused || isIgnored(room, facts) || (ageMs >= MIN_ATTEMPT_MS && showsFull(facts)))
     return backOff({ ...room, refusal: refusalByFullGroup(facts) }, facts);
@@ -195,6 +186,7 @@ function waitsByChoice({ refusal }: Room, { maxMembers }: RoomFacts): boolean {
   return maxMembers !== null && refusal !== null;
 }
 
-function isInspected(room: Room, { now }: RoomFacts): boolean {
-  return room.name === "attempting" && now < room.inspectedUntilMs;
+/** If the group appears to be lost, `recover` needs to know its survivors. */
+function seeksSurvivors(room: Room, facts: RoomFacts): boolean {
+  return waitsByChoice(room, facts) && facts.isInspected && facts.isOverdue;
 }

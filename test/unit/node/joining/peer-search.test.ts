@@ -1,9 +1,11 @@
 /** When the peer search lets a pod conclude that it is the first one (G6), and which addresses it probes. */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { TenureError } from "../../../../src/base/errors.ts";
+import { MAX_DNS_RECORDS } from "../../../../src/base/limits.ts";
 import { type Member, memberId, monotonicMs } from "../../../../src/base/types.ts";
 import { PeerSearch, type PeerSearchOptions } from "../../../../src/node/joining/peer-search.ts";
 import type { NodeOptions } from "../../../../src/node/options.ts";
+import type { Clock } from "../../../../src/ports/clock.ts";
 import type { PeerAddress } from "../../../../src/ports/discovery.ts";
 import type { ProbeResult, Transport } from "../../../../src/ports/transport.ts";
 
@@ -15,6 +17,7 @@ function searchWith(
   ports: Pick<NodeOptions, "addresses" | "clock" | "transport">,
   leader: string | null,
   canDefer: boolean,
+  maySample = false,
 ) {
   const node = { ...ports, timing: { leaseDurationMs: 2_000 }, observer: { observe: () => undefined } };
   const groupLease = { record: { leader }, observed: {}, lastError: null, isReleased: false };
@@ -22,6 +25,7 @@ function searchWith(
     ...({ node, groupLease, lifecycle: { needsGroup: true } } as unknown as PeerSearchOptions),
     isNeeded: () => true,
     needsOnlyLeader: () => false,
+    maySample: () => maySample,
     canDeferFullProbe: () => canDefer,
     isRenewalOverdue: () => false,
     onMembersFound: () => undefined,
@@ -127,3 +131,27 @@ it("probes only a slow leader at first, so that starting pods do not overload ea
   expect(await probesPerRound(true), "with 30 pods, one full probe per minute").toEqual([1, 1, 1, 31, 1]);
   expect(await probesPerRound(false), "a bootstrap may be due soon").toEqual([31, 31, 31, 31, 31]);
 });
+
+it.for([
+  [MAX_DNS_RECORDS - 1, true, MAX_DNS_RECORDS - 1, true],
+  [MAX_DNS_RECORDS, false, MAX_DNS_RECORDS, true],
+  [MAX_DNS_RECORDS, true, 16, false],
+] as const)(
+  "of %i listed addresses, a pod that may sample (%s) probes %i",
+  async ([size, maySample, count, isComplete]) => {
+    const listed = Array.from({ length: size }, (_, at) => ({ host: `10.0.1.${at}`, port: 7400 }));
+    const probe = vi.fn<Transport["probe"]>(() => Promise.resolve(null));
+    const roundFinished = Promise.withResolvers<void>();
+    const wakeAt = () => {
+      roundFinished.resolve();
+      return () => undefined;
+    };
+    const clock = { monotonic: () => monotonicMs(0), wakeAt } as unknown as Clock;
+    const transport = { address: "10.0.0.1:7400", probe } as unknown as Transport;
+    const search = searchWith({ clock, transport, addresses: () => Promise.resolve(listed) }, null, false, maySample);
+    search.start();
+    await roundFinished.promise;
+    expect(probe).toHaveBeenCalledTimes(count);
+    expect(search.findings(monotonicMs(0)).foundNoGroup, "a sample proves no absence").toBe(isComplete);
+  },
+);

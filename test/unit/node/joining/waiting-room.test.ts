@@ -35,16 +35,17 @@ const FACTS: RoomFacts = {
   isLeaseFailing: false,
   isBootstrapDue: false,
   isOverdue: false,
+  isInspected: false,
   random: () => 0.5,
 };
 const UNBOUNDED = { maxMembers: null };
+const INSPECTED = { isInspected: true, isOverdue: true };
 const UNREAD = { lease: null };
 
 const STAY = { enteredAt: ago(60_000), refusal: "waitingOutside", backoff: null } as const;
 const waiting = (fields = {}): Room => ({ name: "waiting", ...STAY, turnAt: null, ...fields });
 const attempting = (ageMs: number, fields = {}): Room => {
-  const progress = { since: ago(ageMs), contact: null, isRefused: false, inspectedUntilMs: -Infinity };
-  return { name: "attempting", ...STAY, ...progress, ...fields };
+  return { name: "attempting", ...STAY, since: ago(ageMs), contact: null, isRefused: false, ...fields };
 };
 const paused = (durationMs: number, leftMs: number) => ({
   backoff: { durationMs, until: NOW + leftMs, leader: LEADER },
@@ -104,7 +105,9 @@ const UPDATES: readonly (readonly [string, Room, Partial<RoomFacts>, object])[] 
     { ...UNBOUNDED, isOverdue: true },
     { refusal: null },
   ],
-  ["an inspected attempt continues", attempting(10_000, { inspectedUntilMs: NOW + 1 }), read(FULL), CONTINUES],
+  ["an inspection of a lost group begins an attempt", waiting(), { ...read(FULL), ...INSPECTED }, ATTEMPTS],
+  ["and prolongs it", attempting(10_000), { ...read(FULL), ...INSPECTED }, CONTINUES],
+  ["one of a running group does not", waiting(), { ...read(FULL), isInspected: true }, HAS_NO_TURN],
 ];
 
 it.for(UPDATES)("update: %s", ([, room, facts, expected]) => {
@@ -116,15 +119,6 @@ const EVENTS: readonly (readonly [RoomInput, string, Room, Partial<RoomFacts>, R
   ["contacted", "counts once", attempting(0, contacted("1")), {}, attempting(0, contacted("1"))],
   ["refused", "marks the attempt", attempting(0), {}, attempting(0, { isRefused: true })],
   ["refused", "is ignored between attempts", waiting(), {}, waiting()],
-  ["inspected", "is ignored while the group runs", waiting(), {}, waiting()],
-  [
-    "inspected",
-    "searches for a lost group",
-    waiting(),
-    { isOverdue: true },
-    attempting(0, { inspectedUntilMs: NOW + 5_000 }),
-  ],
-  ["inspected", "is ignored in a group", IN_GROUP, { isOverdue: true }, IN_GROUP],
 ];
 
 it.for(EVENTS)("%s %s", ([input, , room, facts, expected]) => {
@@ -136,7 +130,7 @@ it.for([
   ["is new", attempting(0, { refusal: null }), {}, false],
   ["has no setting", attempting(0, { refusal: "groupFull" }), UNBOUNDED, false],
   ["may bootstrap", attempting(0), { isBootstrapDue: true }, false],
-  ["is inspected", attempting(0, { inspectedUntilMs: NOW + 1 }), {}, false],
+  ["is inspected", attempting(0), INSPECTED, false],
 ] as const)("decides whether a pod that %s probes only the leader", ([, room, facts, expected]) => {
   expect(needsOnlyLeader(room, { ...FACTS, ...facts })).toBe(expected);
 });
