@@ -12,8 +12,9 @@ import { parseJson } from "../../base/json.ts";
 import { KUBERNETES_TIMEOUT_MS, MAX_KUBERNETES_RESPONSE_BYTES, MAX_LOG_TEXT_LENGTH } from "../../base/limits.ts";
 import { VERSION } from "../../base/version.ts";
 import { exchange, type HttpResponse } from "../net/exchange.ts";
+import { BackgroundReads, shouldReconnect } from "./background-reads.ts";
 import { ConnectionPool } from "./connection-pool.ts";
-import { sendHedged, type Send } from "./hedged-request.ts";
+import { isRefusal, sendHedged, type Send } from "./hedged-request.ts";
 
 export type { V1Lease, V1LeaseSpec, V1ObjectMeta } from "@kubernetes/client-node";
 
@@ -26,7 +27,8 @@ export type Fields<T> = { readonly [K in keyof T]?: v.GenericSchema<Wire<T[K]> |
 export interface KubernetesApi {
   /** The namespace of this pod. */
   readonly namespace: string;
-  readonly get: (path: string) => Promise<unknown>;
+  /** A background read is neither hedged nor repeated, and may fail without a request (background-reads.ts). */
+  readonly get: (path: string, options?: { readonly isBackground?: boolean }) => Promise<unknown>;
   readonly create: <T = KubernetesObject>(path: string, body: NoInfer<Wire<T>> & object) => Promise<unknown>;
   /** Applies a JSON merge patch. Fails with `kubernetes_conflict` if its `resourceVersion` or `uid` is outdated. */
   readonly patch: <T = KubernetesObject>(path: string, body: NoInfer<Wire<T>> & object) => Promise<unknown>;
@@ -37,6 +39,12 @@ export interface KubernetesOptions {
   readonly timeoutMs?: number;
   /** A path prefix for the service account directory, for tests. */
   readonly root?: string;
+}
+
+interface Call {
+  readonly body?: object;
+  readonly type?: string;
+  readonly isBackground?: boolean;
 }
 
 const SERVICE_ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -53,6 +61,7 @@ export async function connectToKubernetes({
   requireServiceAccount(`${root}${SERVICE_ACCOUNT_DIRECTORY}`);
   const { KubeConfig } = await import("@kubernetes/client-node/dist/config.js");
   const pool = new ConnectionPool();
+  const backgroundReads = new BackgroundReads();
   // Reload for each request: a KubeConfig caches the token for a minute and the CA forever, and both can be rotated.
   const readConfig = (): InstanceType<typeof KubeConfig> => {
     const config = new KubeConfig();
@@ -60,7 +69,8 @@ export async function connectToKubernetes({
     return config;
   };
 
-  const call = async (method: string, path: string, body?: object, type = "application/json"): Promise<unknown> => {
+  const call = async (method: string, path: string, details: Call): Promise<unknown> => {
+    const { type = "application/json", isBackground = false } = details;
     const operation = `${method} ${path}`;
     let response: HttpResponse;
     try {
@@ -72,7 +82,10 @@ export async function connectToKubernetes({
       };
       await config.applyToHTTPSOptions(options);
       const url = new URL(path, config.getCurrentCluster()?.server);
-      response = await sendHedged(createSender(pool, url, { ...options, method }, body), timeoutMs);
+      const send = createSender(pool, url, { ...options, method }, details);
+      response = isBackground
+        ? await backgroundReads.read(() => send(AbortSignal.timeout(timeoutMs), false))
+        : await sendHedged(send, timeoutMs);
     } catch (error) {
       throw new TenureError("kubernetes_unreachable", `${operation}: ${messageOf(error)}`, { cause: error });
     }
@@ -84,14 +97,17 @@ export async function connectToKubernetes({
   assert(namespace !== undefined, "the service account must have a namespace file");
   return {
     namespace,
-    get: (path) => call("GET", path),
-    create: (path, body) => call("POST", path, body),
-    patch: (path, body) => call("PATCH", path, body, "application/merge-patch+json"),
+    get: (path, options = {}) => call("GET", path, options),
+    create: (path, body) => call("POST", path, { body }),
+    patch: (path, body) => call("PATCH", path, { body, type: "application/merge-patch+json" }),
   };
 }
 
-/** Every attempt that does not return an object resets the pool, so that no failure ties the client to one server. */
-function createSender(pool: ConnectionPool, url: URL, options: RequestOptions, body: object | undefined): Send {
+/**
+ * An attempt that does not return an object resets the pool, so that no failure ties the client to one server. Only a
+ * background read usually keeps its connection to an overloaded server.
+ */
+function createSender(pool: ConnectionPool, url: URL, options: RequestOptions, { body, isBackground }: Call): Send {
   const send: Send = async (signal, isHedge) => {
     const outgoing = request(url, { ...options, agent: isHedge ? false : pool.agent, signal });
     const response = await exchange(outgoing, body, MAX_KUBERNETES_RESPONSE_BYTES).catch((error: unknown) => {
@@ -99,7 +115,7 @@ function createSender(pool: ConnectionPool, url: URL, options: RequestOptions, b
       throw error;
     });
     if (isSuccess(response.status, parseJson(response.text))) return response;
-    pool.reset();
+    if (isBackground !== true || !isRefusal(response) || shouldReconnect()) pool.reset();
     // Some callers do not retry a denial, but a server that is being replaced denies valid requests too.
     const isDenied = response.status === 401 || response.status === 403;
     return isDenied && outgoing.reusedSocket ? send(signal, isHedge) : response;

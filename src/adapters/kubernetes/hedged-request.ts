@@ -20,16 +20,25 @@ export async function sendHedged(send: Send, timeoutMs: number): Promise<HttpRes
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const response = await firstResponse(send, timeout);
-    const retryAfterMs = retryAfterMsOf(response);
+    const retryAfterMs = throttleMsOf(response);
     if (retryAfterMs === 0 || performance.now() + retryAfterMs >= deadlineMs) return response;
     await delay(retryAfterMs);
   }
 }
 
-/** Returns 0 unless the response is a 429 whose Retry-After header is a number of seconds. */
-function retryAfterMsOf({ status, headers }: HttpResponse): number {
+/** Whether the server is overloaded or failing, as opposed to rejecting this particular request. */
+export function isRefusal({ status }: HttpResponse): boolean {
+  return status === TOO_MANY_REQUESTS || status >= SERVER_ERROR;
+}
+
+/** Returns 0 unless the Retry-After header is a number of seconds. */
+export function retryAfterMsOf({ headers }: HttpResponse): number {
   const delayMs = 1_000 * Number(headers["retry-after"]);
-  return status === TOO_MANY_REQUESTS && delayMs > 0 ? delayMs : 0;
+  return delayMs > 0 ? delayMs : 0;
+}
+
+function throttleMsOf(response: HttpResponse): number {
+  return response.status === TOO_MANY_REQUESTS ? retryAfterMsOf(response) : 0;
 }
 
 /**
@@ -38,26 +47,26 @@ function retryAfterMsOf({ status, headers }: HttpResponse): number {
  */
 async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResponse> {
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
-  const settled = new AbortController();
-  const signal = AbortSignal.any([timeout, settled.signal]);
-  let inFlight = 0;
+  const inFlight = new Set<AbortController>();
   let refusal: HttpResponse | null = null;
   let noHedgeBeforeMs = 0;
   const onFailure = (error?: unknown): void => {
-    inFlight -= 1;
-    if (inFlight > 0) return;
+    if (inFlight.size > 0) return;
     if (refusal === null) reject(error);
     else resolve(refusal);
   };
   const onResponse = (response: HttpResponse): void => {
-    if (response.status !== TOO_MANY_REQUESTS && response.status < SERVER_ERROR) return resolve(response);
+    if (!isRefusal(response)) return resolve(response);
     refusal = response;
-    noHedgeBeforeMs = performance.now() + retryAfterMsOf(response);
+    noHedgeBeforeMs = performance.now() + throttleMsOf(response);
     onFailure();
   };
   const attempt = (isHedge: boolean): void => {
-    inFlight += 1;
-    send(signal, isHedge).then(onResponse, onFailure);
+    const controller = new AbortController();
+    inFlight.add(controller);
+    send(AbortSignal.any([timeout, controller.signal]), isHedge)
+      .finally(() => inFlight.delete(controller))
+      .then(onResponse, onFailure);
   };
   attempt(false);
   const hedgeTimer = setInterval(() => {
@@ -67,6 +76,7 @@ async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResp
     return await promise;
   } finally {
     clearInterval(hedgeTimer);
-    settled.abort();
+    // Aborting the attempt that has its response could close a healthy connection before it returns to the pool.
+    for (const controller of inFlight) controller.abort();
   }
 }

@@ -7,6 +7,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { connectToKubernetes, type KubernetesApi } from "../../../../src/adapters/kubernetes/api.ts";
+import { KUBERNETES_HEDGE_DELAY_MS } from "../../../../src/base/limits.ts";
 import { issue, makeCa } from "../../../support/ca.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../../support/kubernetes-server.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../../support/temporary-directory.ts";
@@ -16,7 +17,7 @@ const SERVICE_ACCOUNT = "var/run/secrets/kubernetes.io/serviceaccount";
 const SECRETS = "/api/v1/namespaces/test/secrets";
 const SECRET = { apiVersion: "v1", kind: "Secret", metadata: { name: "app", labels: { a: "1" } }, data: {} };
 const STATUS = '{"kind":"Status","metadata":{},"message":"refused"}';
-/** An instant refusal on loopback can close the connection by itself, which would hide its reuse. */
+/** Keeps concurrent requests in flight together, so that each needs a connection of its own. */
 const LATENCY_MS = 20;
 
 async function expectUntrusted(response: Promise<unknown>): Promise<void> {
@@ -242,6 +243,69 @@ describe("KubernetesApi", () => {
       message: `GET ${SECRETS}: 429, The apiserver is shutting down.`,
     });
     expect(requests).toBe(1);
+  });
+
+  describe("a background read", () => {
+    const read = (): Promise<unknown> => api.get(`${SECRETS}/app`, { isBackground: true });
+    let [nowMs, requests] = [0, 0];
+
+    function refuse(status: number, headers = {}): void {
+      server.intercept = (_request, response) => {
+        requests += 1;
+        response.writeHead(status, headers).end(STATUS);
+        return true;
+      };
+    }
+
+    beforeEach(async () => {
+      await api.create(SECRETS, SECRET);
+      [nowMs, requests] = [0, 0];
+      vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    });
+
+    it.each([
+      [429, {}, 3_000],
+      [429, { "retry-after": "1" }, 3_000],
+      [429, { "retry-after": "32" }, 32_000],
+      [429, { "retry-after": "86400" }, 60_000],
+      [500, {}, 3_000],
+      [503, { "retry-after": "8" }, 8_000],
+    ])("is not sent again after %i with %j until %i ms have passed", async (status, headers, pauseMs) => {
+      refuse(status, headers);
+      await expect(read()).rejects.toThrow(`${status}, refused`);
+      nowMs = pauseMs - 1;
+      await expect(read()).rejects.toThrow(`${status}, refused`);
+      expect(requests).toBe(1);
+      server.intercept = () => false;
+      nowMs = pauseMs;
+      await expect(read()).resolves.toMatchObject(SECRET);
+    });
+
+    it("pauses after a broken connection, but does not delay other requests", async () => {
+      server.intercept = (_request, response) => Boolean(response.destroy());
+      await expect(read()).rejects.toMatchObject({ code: "kubernetes_unreachable" });
+      server.intercept = () => false;
+      await expect(api.get(`${SECRETS}/app`)).resolves.toMatchObject(SECRET);
+      await expect(read()).rejects.toMatchObject({ code: "kubernetes_unreachable" });
+    });
+
+    it.each([429, 500])("leaves its connection after only some responses with %i", async (status) => {
+      refuse(status);
+      const connections = [];
+      for (const draw of [0.9, 0.3, 0.1, 0.9]) {
+        vi.spyOn(Math, "random").mockReturnValue(draw);
+        await expect(read()).rejects.toThrow("refused");
+        connections.push(server.connections());
+        nowMs += 3_000;
+      }
+      expect(connections).toEqual([1, 1, 1, 2]);
+    });
+
+    it("is not hedged", async () => {
+      server.queueMs = KUBERNETES_HEDGE_DELAY_MS + 200;
+      await expect(read()).resolves.toMatchObject(SECRET);
+      expect(server.connections()).toBe(1);
+    });
   });
 
   it.each(["token", "ca.crt", "namespace"])("explains how to mount a missing service account %s", async (name) => {

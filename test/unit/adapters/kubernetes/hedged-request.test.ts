@@ -49,3 +49,10 @@ it("sends no further hedge before Retry-After has passed", async () => {
   first.resolve(response(200));
   await result;
 });
+
+it("aborts only the attempts that are still in flight, so that the winner keeps its connection", async () => {
+  const { send, result } = queued(response(200));
+  await vi.advanceTimersByTimeAsync(HEDGE_MS);
+  await result;
+  expect(send.mock.calls.map(([signal]) => signal.aborted)).toEqual([true, false]);
+});
