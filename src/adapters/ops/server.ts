@@ -15,6 +15,7 @@ import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS, READY_WAIT_MS, SCRAPE_INT
 import { createHttpPort, type OnFault } from "../net/http-port.ts";
 import type { Metrics } from "./metrics.ts";
 import { negotiateFormat } from "./open-metrics.ts";
+import { SparseSeries } from "./sparse-series.ts";
 
 const MS_PER_SECOND = 1_000;
 const READY_POLL_INTERVAL_MS = 50;
@@ -45,7 +46,8 @@ export interface OpsServer {
 /** Throws `listen_failed`. */
 export async function startOpsServer(options: OpsServerOptions): Promise<OpsServer> {
   const { host, port, onFault } = options;
-  const renderMetrics = coalesceScrapes(options.metrics);
+  const [renderAll, sparse] = [coalesceScrapes(options.metrics), new SparseSeries()];
+  const renderMetrics = async (scraper: string): Promise<string> => sparse.filter(await renderAll(), scraper);
   const limits = { maxConnections: MAX_OPS_CONNECTIONS, maxRequests: 1, lifetimeMs: OPS_EXCHANGE_TIMEOUT_MS };
   const http = createHttpPort({ name: "operations port", onFault, isSingleRequest: true, ...limits }, (req, res) => {
     void handle(req, options, renderMetrics).then(({ status, headers, body }) => {
@@ -67,9 +69,9 @@ interface OpsResponse {
 }
 
 async function handle(
-  { url = "", method = "", headers }: IncomingMessage,
+  { url = "", method = "", headers, socket }: IncomingMessage,
   { ready, recovering, objection, live, onFault }: OpsServerOptions,
-  metrics: () => Promise<string>,
+  metrics: (scraper: string) => Promise<string>,
 ): Promise<OpsResponse> {
   const [path = "", query] = url.split("?", 2);
   if (!PATHS.includes(path)) return { status: 404, body: `not found; available paths: ${PATHS.join(", ")}\n` };
@@ -86,7 +88,7 @@ async function handle(
     return probe(problem === null, `${problem}\n`);
   }
   try {
-    const { contentType, body } = negotiateFormat(headers.accept ?? "", await metrics());
+    const { contentType, body } = negotiateFormat(headers.accept ?? "", await metrics(socket.remoteAddress ?? ""));
     return { status: 200, headers: { "Content-Type": contentType }, body };
   } catch (error) {
     onFault("internal", path, messageOf(error));

@@ -34,14 +34,14 @@ afterEach(async () => {
   for (const end of cleanups.splice(0)) await end();
 });
 
-async function start(): Promise<Fixture> {
+async function start(isWaitingOutside = false): Promise<Fixture> {
   const state = { isReady: false, isLive: true, isRecovering: false, isBroken: false, samples: 0 };
   const faults: Fixture["faults"] = [];
   const metrics = createAllMetrics({
     sample() {
       state.samples += 1;
       if (state.isBroken) throw new Error("boom");
-      return nodeSample();
+      return nodeSample({ isWaitingOutside });
     },
     ready: () => state.isReady,
     version: "1.2.3",
@@ -109,6 +109,11 @@ describe("/metrics", () => {
     expect(plain.status).toBe(200);
     expect(plain.headers["content-type"]).toBe("text/plain; version=0.0.4; charset=utf-8");
     expect(plain.text).toContain("\ntenure_is_leader 1\n");
+  });
+
+  it.each([true, false])("has empty histograms unless the pod waits outside (%s)", async (isWaiting) => {
+    const { text } = await (await start(isWaiting)).send({ path: "/metrics" });
+    expect(text.includes("_bucket{")).toBe(!isWaiting);
   });
 
   it("is 500 and reports the error when sampling fails, while the probes keep working", async () => {
