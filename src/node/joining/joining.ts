@@ -179,6 +179,7 @@ export class Joining {
       isStranded: isCutOff && !pod.eligible,
       // Without a response from any pod, every pod is waiting only if the Service lists no other.
       defersBootstrap: isCutOff && pod.locksOnly && !this.search.isEveryPodWaiting,
+      isTurnedAway: this.refusal !== null,
       ...(this.#room.name === "waiting" && { waiting: { readAt: this.#room.turnAt } }),
     };
   }

@@ -5,7 +5,7 @@
 import type { ErrorCode } from "../../../src/base/errors.ts";
 import { type Member, memberId, monotonicMs } from "../../../src/base/types.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
-import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";
+import type { GroupLeaseStore, ReadOptions } from "../../../src/ports/group-lease.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import { HEADER_BYTES } from "../../../src/adapters/transport/frame.ts";
@@ -32,6 +32,7 @@ export class Sidecar implements TransportOwner {
   /** The peer messages and the requests for the Lease that this process has sent. */
   messages = 0;
   apiRequests = 0;
+  backgroundReads = 0;
 
   constructor(pod: Pod, release: Release, world: UpgradeWorld) {
     const { prng, swarm, directory, timing } = world;
@@ -145,12 +146,15 @@ export class Sidecar implements TransportOwner {
       const text = JSON.stringify(body);
       return this.#request(() => lease[method](text));
     };
-    const get = () => this.#request(() => lease.get());
+    const get = (_path: string, options?: ReadOptions) => {
+      if (options?.isBackground === true) this.backgroundReads += 1;
+      return this.#request(() => lease.get());
+    };
     const api = { namespace: "default", get, create: write("create"), patch: write("patch") };
     const store = new this.release.KubernetesGroupLease(api, "app-peers", "app");
     const wallMs = (): number => WALL_EPOCH_MS + 1_000 * this.clock.wallSeconds();
     return {
-      read: () => store.read(),
+      read: (options) => store.read(options),
       write: (record, version) => withDate(wallMs(), () => store.write(record, version)),
       close: () => store.close(),
     };
