@@ -130,10 +130,15 @@ describe("witness.enabled", () => {
   });
 
   it("warns at installation about a group that is too large", () => {
-    const notesOf = (replicas: number): string =>
-      runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], JSON.stringify({ witness, replicas })).stdout;
-    expect(notesOf(5)).toContain("Warning: witness.enabled does not protect 5 replicas");
+    const notesOf = (replicas: number, maxMembers?: number): string =>
+      runHelm(
+        ["install", "app", CHART, "--dry-run=client", "-f", "-"],
+        JSON.stringify({ witness, replicas, maxMembers }),
+      ).stdout;
+    expect(notesOf(5)).toContain("Warning: witness.enabled does not protect 5 members");
     expect(notesOf(4)).not.toContain("does not protect");
+    expect(notesOf(60, 16)).toContain("does not protect 16 members");
+    expect(notesOf(60, 3)).toMatch(/^(?![^]*does not protect)[^]*NOTES/u);
   });
 
   it.each([
@@ -167,6 +172,14 @@ describe("tenure inject with witness.enabled", () => {
     const { output, report } = await injected([workload({ spec: { replicas } }), ...more], args, env());
     expect(at(output.get("Deployment", "lock-witness"), "spec", "replicas")).toBe(count);
     expect(findingsOf(report)).toEqual(findings);
+  });
+
+  it.each([
+    ["3", []],
+    ["16", ["witness"]],
+  ])("counts only the members of 60 replicas with the bound %s", async (bound, findings) => {
+    const input = [workload({ spec: { replicas: 60 }, labels: { "tenure/max-members": bound } })];
+    expect(findingsOf((await injected(input, args, env())).report)).toEqual(findings);
   });
 
   it("gives the witness the workload's account and pull secrets, but not its nodes", async () => {

@@ -25,6 +25,7 @@ export interface Workload {
   readonly input: readonly Manifest[];
 }
 
+export const BOUND_LABEL = "tenure/max-members";
 const WORKLOAD_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet", "batch/Job", "batch/CronJob"]);
 
 export function titleOf({ kind, name }: Manifest): string {
@@ -47,6 +48,11 @@ export function workloadsIn(objects: readonly Manifest[]): Workload[] {
 /** Whether the workload has a number of replicas. */
 export function isScalable({ manifest }: Workload): boolean {
   return manifest.kind === "Deployment" || manifest.kind === "StatefulSet";
+}
+
+/** Whether only some of the workload's pods join the group. */
+export function isBounded(workload: Workload): boolean {
+  return (labelsOf(workload)[BOUND_LABEL] ?? "") !== "";
 }
 
 export function isWitness(workload: Workload): boolean {

@@ -20,6 +20,8 @@ describe("large-group", () => {
     ["KEDA's default maximum", [workload(), scaledObject({})], true],
     ["KEDA up to 10", [workload(), scaledObject({ maxReplicaCount: 10 })], false],
     ["a bounded workload", [workload({ labels: BOUND }), autoscaler(1_000)], false],
+    ["a DaemonSet", [workload({ kind: "DaemonSet" })], true],
+    ["a bounded DaemonSet", [workload({ kind: "DaemonSet", labels: BOUND })], false],
   ])("is decided for %s", async (_, input, isReported) => {
     expect(findingsOf((await injected(input, GROUP)).report)).toEqual(isReported ? ["large-group"] : []);
   });

@@ -1,0 +1,35 @@
+/** Tests the placement rules of a workload with a bound on its members. defaults.test.ts has the others. */
+import { describe, expect, it } from "vitest";
+import { GROUP, injected, workload } from "../unit/cli/inject/support.ts";
+import { at, needs, podSpecOf, render } from "./support/helm.ts";
+
+const rulesOf = (spec: unknown): unknown => ({
+  constraints: at(spec, "topologySpreadConstraints"),
+  terms: at(spec, "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution"),
+});
+
+function chartRules(values: object, own: object): unknown {
+  const rendering = render({ values: { fullnameOverride: "lock", ...values, workload: own } });
+  return rulesOf(podSpecOf(rendering.get(String(at(own, "kind")))));
+}
+
+describe("the placement of a large workload", () => {
+  needs("helm");
+
+  it("lets pods share a node, and has no constraint that nodes without a zone would ignore", () => {
+    expect(chartRules({ maxMembers: 16 }, { kind: "StatefulSet" })).toMatchObject({
+      constraints: [{ topologyKey: "kubernetes.io/hostname", maxSkew: 5, whenUnsatisfiable: "ScheduleAnyway" }],
+      terms: [{ podAffinityTerm: { topologyKey: "topology.kubernetes.io/zone" } }],
+    });
+  });
+
+  it("keeps an explicit requirement to spread evenly", () => {
+    const own = { kind: "StatefulSet", whenUnsatisfiable: "DoNotSchedule" };
+    expect(chartRules({ maxMembers: 16 }, own)).toEqual(chartRules({}, own));
+  });
+
+  it.each(["Deployment", "StatefulSet"])("is the same in the chart and in tenure inject for a %s", async (kind) => {
+    const { pod } = await injected([workload({ kind, labels: { "tenure/max-members": "16" } })], GROUP);
+    expect(rulesOf(at(pod, "spec"))).toEqual(chartRules({ maxMembers: 16 }, { kind }));
+  });
+});
