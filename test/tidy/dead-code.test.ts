@@ -5,8 +5,7 @@ import { mask } from "./support/mask.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const SOURCE = /^src\/.*(?<!\.d)\.ts$/u;
-const MAIN = "src/main.ts";
-const PROGRAMS = [MAIN, "src/make-certificates.ts", "src/cli/page/status.ts"];
+const PROGRAMS = ["src/main.ts", "src/make-certificates.ts", "src/cli/page/status.ts"];
 const LIMITS = "src/base/limits.ts";
 const ERRORS = "src/base/errors.ts";
 
@@ -50,18 +49,15 @@ export function unusedErrors(tree: Tree): readonly Finding[] {
 describe("dead code check", () => {
   const tree = readTree();
 
-  it("finds every source file reachable from an entry point", (context) => {
-    context.skip(!tree.has(MAIN), `there is no ${MAIN}`);
+  it("finds every source file reachable from an entry point", () => {
     expect(unreachableFiles(tree)).toEqual([]);
   });
 
-  it("finds every limit in use", (context) => {
-    context.skip(!tree.has(MAIN), `there is no ${MAIN}`);
+  it("finds every limit in use", () => {
     expect(unusedLimits(tree)).toEqual([]);
   });
 
-  it("finds every error code in use", (context) => {
-    context.skip(!tree.has(MAIN), `there is no ${MAIN}`);
+  it("finds every error code in use", () => {
     expect(unusedErrors(tree)).toEqual([]);
   });
 

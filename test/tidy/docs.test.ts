@@ -3,9 +3,7 @@ import { posix } from "node:path";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
 import { namesIn } from "../../scripts/release/names.ts";
-import { literal } from "../../scripts/release/rewrite.ts";
 import { withOwner } from "../../scripts/release/set-owner.ts";
-import { VERSIONS } from "../compat/released/support/versions.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGE = /\.md$/u;
@@ -111,35 +109,18 @@ export function findUnpastableCommands(tree: Tree): readonly Finding[] {
 /** Finds double braces that GitHub Pages would interpret as a Liquid template. */
 export function findUnescapedBraces(tree: Tree): readonly Finding[] {
   return filesOf(tree, PAGE)
-    .filter(([, text]) => text.includes("{{") && !/\{% raw %\}[^]*\{\{[^]*\{% endraw %\}/u.test(text))
+    .filter(([, text]) => text.replaceAll(/\{% raw %\}[^]*?\{% endraw %\}/gu, "").includes("{{"))
     .map(([page]) => `${page}:1: has double braces outside {% raw %}`);
 }
 
-/** Pages that specify or measure particular versions, or that describe the changes between them. */
-const VERSIONED_PAGE =
-  /^README|CHANGELOG|^clients\/scenarios\/|^docs\/(?:adr\/|internals\/|operations\/upgrading|reference\/benchmarks)/u;
-
-/** A version after `/v` belongs to an address, and one on a line with `$` to a command of a `once published` block. */
-const VERSION = new RegExp(`(?<![\\d.]|/v)(?:0\\.\\d+\\.0|${VERSIONS.map(literal).join("|")})\\b(?<!^\\$ .*)`, "gmu");
-
-/** Finds versions of tenure in the manual's prose. Generated pages repeat comments from the source, and are exempt. */
-export function findVersionConditions(tree: Tree): readonly Finding[] {
-  return filesOf(tree, PAGE)
-    .filter(([page, text]) => !VERSIONED_PAGE.test(page) && !GENERATED.test(text))
-    .flatMap(([page, text]) =>
-      [...withoutCode(text).matchAll(VERSION)].map(
-        ({ 0: version, index }) => `${at(page, text, index)}: move the condition on ${version} to the upgrade guide`,
-      ),
-    );
-}
-
-/** Checks that the README mentions the commands that run the demo and the tests. */
-export function findMissingCommands(tree: Tree): readonly Finding[] {
-  if (!tree.has("src/main.ts")) return [];
-  const readme = tree.get("README.md") ?? "";
-  return ["npm run demo", "npm test"]
-    .filter((command) => !readme.includes(command))
-    .map((command) => `README.md:1: does not mention \`${command}\``);
+/** Finds `npm run` commands for which package.json has no script. Clients and examples have packages of their own. */
+export function findUnknownScripts(tree: Tree): readonly Finding[] {
+  const scripts = /"scripts": \{[^]*?^ *\}/mu.exec(tree.get("package.json") ?? "")?.[0] ?? "";
+  return filesOf(tree, /^(?!CHANGELOG\.md$|docs\/adr\/|clients\/|examples\/).*\.md$/u).flatMap(([page, text]) =>
+    [...text.matchAll(/\bnpm run (?:-\S+ )*(?<name>\w(?:[\w:-]*\w)?)/gu)]
+      .filter(({ groups }) => !scripts.includes(`"${groups?.["name"]}":`))
+      .map(({ 0: command, index }) => `${at(page, text, index)}: no script for ${command}`),
+  );
 }
 
 describe("documentation", () => {
@@ -159,7 +140,7 @@ describe("documentation", () => {
 
   it("passes the same checks once it has an owner", () => {
     const owned = withOwner(tree, { owner: "some-org", name: "tenure" });
-    const checks = [findBrokenLinks, findMissingPaths, findPlaceholders, findVersionConditions, findMissingCommands];
+    const checks = [findBrokenLinks, findMissingPaths, findPlaceholders, findUnknownScripts];
     expect(checks.flatMap((check) => check(owned))).toEqual([]);
   });
 
@@ -221,25 +202,21 @@ describe("documentation", () => {
 
   it("escapes double braces for GitHub Pages", () => {
     expect(findUnescapedBraces(tree)).toEqual([]);
-    const example = treeOf({ "a.md": "{{ b }}", "c.md": "<!-- {% raw %} -->{{ d }}<!-- {% endraw %} -->" });
-    expect(findUnescapedBraces(example)).toEqual(["a.md:1: has double braces outside {% raw %}"]);
-  });
-
-  it("leaves conditions on older versions to the upgrade guide", () => {
-    expect(findVersionConditions(tree)).toEqual([]);
-    const text = "`tenure:0.7.0` listens on 127.0.0.0 from 0.6.0. [a](/blob/v0.8.0/a.md)\n  ```\n  0.9.0\n  ```";
-    const example = treeOf({ "docs/a.md": text, "docs/operations/upgrading.md": text });
-    expect(findVersionConditions(example)).toEqual(["docs/a.md:1: move the condition on 0.6.0 to the upgrade guide"]);
-  });
-
-  it("mentions the demo and test commands in the README", () => {
-    expect(findMissingCommands(tree)).toEqual([]);
-  });
-
-  it("reports a README that lacks a command", () => {
-    expect(findMissingCommands(treeOf({ "src/main.ts": "", "README.md": "`npm test`" }))).toEqual([
-      "README.md:1: does not mention `npm run demo`",
+    const raw = "<!-- {% raw %} -->{{ d }}<!-- {% endraw %} -->";
+    const example = treeOf({ "a.md": "{{ b }}", "c.md": raw, "e.md": `${raw} {{ f }} ${raw}` });
+    expect(findUnescapedBraces(example)).toEqual([
+      "a.md:1: has double braces outside {% raw %}",
+      "e.md:1: has double braces outside {% raw %}",
     ]);
+  });
+
+  it("mentions only npm scripts that exist", () => {
+    expect(findUnknownScripts(tree)).toEqual([]);
+    const example = treeOf({
+      "package.json": '{\n  "scripts": {\n    "demo": "node demo"\n  }\n}',
+      "README.md": "`npm run demo` and `npm run demos`",
+    });
+    expect(findUnknownScripts(example)).toEqual(["README.md:1: no script for npm run demos"]);
   });
 
   it.each([...renderAll()])("has an up-to-date %s (run `npm run docs`)", (path, text) => {

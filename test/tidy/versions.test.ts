@@ -63,9 +63,21 @@ export function findVersionMismatches(tree: Tree): readonly Finding[] {
   return findings;
 }
 
+/** A renamed file would otherwise escape the comparison. */
+function findStaleDeclarations(tree: Tree): readonly RegExp[] {
+  return DECLARATIONS.map(([place]) => place).filter((place) => filesOf(tree, place).length === 0);
+}
+
 describe("version", () => {
   it("is the same everywhere", () => {
     expect(findVersionMismatches(readTree())).toEqual([]);
+  });
+
+  it("is declared in every expected place", () => {
+    const tree = readTree();
+    expect(findStaleDeclarations(tree)).toEqual([]);
+    const withoutWrapper = new Map([...tree].filter(([path]) => !path.endsWith("tenure-run/version.go")));
+    expect(findStaleDeclarations(withoutWrapper)).toHaveLength(1);
   });
 
   it("is reported where it differs or is missing", () => {
