@@ -36,17 +36,17 @@ export class GroupLeaseDuration {
     this.#currentMs = Math.max(SMALL_GROUP_MS, durationOf(configuration, false));
   }
 
-  /** Returns the current duration. Call this regularly, because it also tracks how long the size has been stable. */
-  update(configuration: Configuration, now: MonotonicMs, hasLocksOnly = false): number {
-    if (this.#fixedMs !== null) return this.#fixedMs;
+  /** Call this whenever the members may have changed. */
+  update(configuration: Configuration, now: MonotonicMs, hasLocksOnly: boolean): void {
     const ms = durationOf(configuration, hasLocksOnly);
-    if (ms === this.#currentMs) this.#pending = null;
-    else if (this.#pending?.ms !== ms) this.#pending = { ms, since: now };
-    else if (now - this.#pending.since >= STABILIZATION_MS) {
-      this.#currentMs = ms;
-      this.#pending = null;
-    }
-    return this.#currentMs;
+    if (ms !== this.#pending?.ms) [this.#currentMs, this.#pending] = [this.msAt(now), { ms, since: now }];
+  }
+
+  msAt(now: MonotonicMs): number {
+    const pending = this.#pending;
+    return (
+      this.#fixedMs ?? (pending !== null && now - pending.since >= STABILIZATION_MS ? pending.ms : this.#currentMs)
+    );
   }
 }
 
