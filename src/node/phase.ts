@@ -5,7 +5,7 @@ export type Phase =
   | "starting"
   /** The pod has no group. It probes its peers and requests to join them, or bootstraps a group. */
   | "searching"
-  /** The pod has no group, and only reads the Lease until that shows a place for it. */
+  /** The pod has no group, and reads the Lease until a place may be free. */
   | "waiting"
   /** The pod writes to its disk that it has joined, bootstrapped or left a group. */
   | "changing"
@@ -13,7 +13,7 @@ export type Phase =
   | "member"
   /** The pod has received SIGTERM. It completes a change that has begun, and then leaves its group. */
   | "leaving"
-  /** A fatal error has been reported. The pod holds no lock and sends nothing. */
+  /** A fatal error has been reported. The pod holds no lock, and sends nothing to its peers. */
   | "failed";
 
 export class Lifecycle {

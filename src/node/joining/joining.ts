@@ -92,7 +92,7 @@ export class Joining {
   }
 
   onRedirect(from: Member, leader: Member): void {
-    if (this.#options.peers.shouldFollowRedirect(from, leader)) this.#requestToJoin([leader]);
+    if (this.#options.peers.recordRedirect(from, leader)) this.#requestToJoin([leader]);
   }
 
   /** A Raft leader reports that a committed configuration includes this incarnation, which has never voted. */
