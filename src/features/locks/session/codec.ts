@@ -31,6 +31,7 @@ const job = v.object({
   periodMs: v.exactOptional(periodMs),
   retryFailed: flag,
   attemptsLeft: v.exactOptional(integerIn(0, MAX_JOB_ATTEMPTS - 1)),
+  watch: flag,
 });
 
 const OPERATIONS = [
