@@ -28,6 +28,8 @@ const LINK_PORT_VALUE = /^(tcp|udp|sctp):\/\/\S+:\d+$/;
 const APPLICATION_VARIABLES = new Set([
   "TENURE_URL",
   "TENURE_TOKEN",
+  "TENURE_DUE",
+  "TENURE_ATTEMPT",
   "TENURE_POD_IP",
   "TENURE_WORKLOAD",
   "TENURE_GRACE_PERIOD",

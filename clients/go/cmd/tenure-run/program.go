@@ -43,6 +43,8 @@ type program struct {
 	gone chan struct{}
 	// overdue is the time past the deadline at which a signal became SIGKILL, or nil.
 	overdue atomic.Pointer[time.Duration]
+	// The supervisor's mutex guards these two, which become part of the run's outcome.
+	wasHungUp, isUnhealthy bool
 
 	mu sync.Mutex
 	// told has those that got SIGTERM. At a second one, many programs end at once, with their work undone.
@@ -258,6 +260,15 @@ func (p process) file(descriptor string) string {
 
 // descendants of this process, as /proc has them now. Of a zombie, threads may still run.
 func descendants() []process {
+	children := processesByParent()
+	found := children[os.Getpid()]
+	for next := 0; next < len(found); next++ {
+		found = append(found, children[found[next].pid]...)
+	}
+	return found
+}
+
+func processesByParent() map[int][]process {
 	entries, _ := os.ReadDir("/proc")
 	children := make(map[int][]process)
 	for _, entry := range entries {
@@ -278,9 +289,5 @@ func descendants() []process {
 			children[parent] = append(children[parent], child)
 		}
 	}
-	found := children[os.Getpid()]
-	for next := 0; next < len(found); next++ {
-		found = append(found, children[found[next].pid]...)
-	}
-	return found
+	return children
 }

@@ -47,24 +47,27 @@ type programExit struct {
 	Cause  exitCause `json:"cause"`
 }
 
-// holdAndReport is hold, with reports if the lock is the default lock.
-func (s *supervisor) holdAndReport(ctx context.Context, hold *tenure.Hold) error {
-	if s.reporter == nil {
-		return s.hold(ctx, hold)
+// serve runs a program that is not a job, with reports if the lock is the default lock.
+func (s *supervisor) serve(ctx context.Context, hold *tenure.Hold) error {
+	if s.reporter != nil {
+		s.reporter.starting(hold.Token(), trialTimeout(s.probes))
 	}
-	s.reporter.starting(hold.Token(), trialTimeout(s.probes))
-	s.wasLost = false
-	err := s.hold(ctx, hold)
-	s.mu.Lock()
-	exit := programExit{Status: s.status, Cause: exitedBySelf}
-	if s.isUnhealthy {
-		exit.Cause = exitedByProbe
-	} else if s.wasSignalled || s.wasLost {
-		exit.Cause = exitedByStop
+	s.last = s.hold(ctx, hold)
+	// A late renewal can save the hold, but not the program.
+	restarts := s.last.wasLost && ctx.Err() == nil
+	if s.reporter != nil {
+		exit := programExit{Status: s.last.judge(false).status, Cause: exitedBySelf}
+		if s.last.isUnhealthy {
+			exit.Cause = exitedByProbe
+		} else if s.last.wasSignalled || s.last.wasLost {
+			exit.Cause = exitedByStop
+		}
+		s.reporter.exited(exit)
 	}
-	s.mu.Unlock()
-	s.reporter.exited(exit)
-	return err
+	if restarts {
+		return tenure.ErrLost
+	}
+	return nil
 }
 
 // trialTimeout is how long a new revision may take to become ready. The kubelet never stops a program that is merely

@@ -136,7 +136,7 @@ func (s *supervisor) watchHealth(ctx context.Context, p *program) {
 		s.mu.Unlock()
 		return
 	}
-	s.stopped, s.isUnhealthy = true, true
+	s.stopped, p.isUnhealthy = true, true
 	s.mu.Unlock()
 	if s.reporter != nil {
 		s.reporter.failed()

@@ -1,0 +1,94 @@
+package main
+
+// This file gives each attempt the same input. An attempt that found its input consumed would do nothing, exit with 0
+// and be recorded as a success. Pipes are not buffered: reading ahead would take data from the next command of a script.
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"syscall"
+	"unsafe"
+)
+
+// The events of poll(2) that show that no more data can arrive.
+const pollHangUp = 0x10 | 0x2000
+
+// input is the state of a descriptor that the program inherits.
+type input struct {
+	descriptor int
+	// offset is the position in a file, or -1 for a stream.
+	offset int64
+	// unread is the number of bytes in a stream, or -1 if more can arrive, which hides whether any have been read.
+	unread int
+}
+
+// markInputs notes the state of the standard input, and of the descriptors that redirections such as <(command) add.
+func markInputs() []input {
+	entries, _ := os.ReadDir("/proc/self/fd")
+	var inputs []input
+	for _, entry := range entries {
+		descriptor, _ := strconv.Atoi(entry.Name())
+		if descriptor == 0 || descriptor > 2 && isInheritedInput(descriptor) {
+			inputs = append(inputs, markInput(descriptor))
+		}
+	}
+	return inputs
+}
+
+func isInheritedInput(descriptor int) bool {
+	flags, _, _ := syscall.Syscall(syscall.SYS_FCNTL, uintptr(descriptor), syscall.F_GETFD, 0)
+	mode, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(descriptor), syscall.F_GETFL, 0)
+	return errno == 0 && flags&syscall.FD_CLOEXEC == 0 && mode&syscall.O_ACCMODE == syscall.O_RDONLY
+}
+
+func markInput(descriptor int) input {
+	var info syscall.Stat_t
+	if err := syscall.Fstat(descriptor, &info); err != nil || info.Mode&syscall.S_IFMT == syscall.S_IFCHR {
+		// An attempt cannot exhaust a terminal or /dev/null.
+		return input{descriptor: descriptor, offset: -1}
+	}
+	if offset, err := syscall.Seek(descriptor, 0, io.SeekCurrent); err == nil {
+		return input{descriptor: descriptor, offset: offset}
+	}
+	return input{descriptor: descriptor, offset: -1, unread: unreadBytes(descriptor)}
+}
+
+// unreadBytes returns -1 unless the stream's writer has closed it, as cron daemons do before they run a job.
+func unreadBytes(descriptor int) int {
+	poll := struct {
+		descriptor      int32
+		events, results int16
+	}{descriptor: int32(descriptor), events: pollHangUp}
+	var timeout syscall.Timespec
+	errno := syscall.EINTR
+	for errno == syscall.EINTR {
+		_, _, errno = syscall.Syscall6(
+			syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&timeout)), 0, 0, 0)
+	}
+	var count int32
+	_, _, errno = syscall.Syscall(syscall.SYS_IOCTL, uintptr(descriptor), syscall.TIOCINQ, uintptr(unsafe.Pointer(&count)))
+	if errno != 0 || poll.results&pollHangUp == 0 {
+		return -1
+	}
+	return int(count)
+}
+
+// restoreInputs returns an error if the next attempt might not read what the previous one could.
+func restoreInputs(inputs []input) error {
+	for _, each := range inputs {
+		name := "the standard input"
+		if each.descriptor != 0 {
+			name = "descriptor " + strconv.Itoa(each.descriptor)
+		}
+		if each.offset >= 0 {
+			if _, err := syscall.Seek(each.descriptor, each.offset, io.SeekStart); err != nil {
+				return fmt.Errorf("%s cannot be rewound: %w", name, err)
+			}
+		} else if each.unread < 0 || markInput(each.descriptor) != each {
+			return fmt.Errorf("%s is a pipe, which the last attempt may have consumed", name)
+		}
+	}
+	return nil
+}

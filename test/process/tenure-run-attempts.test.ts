@@ -1,0 +1,144 @@
+/** Runs tenure-run --attempts in ordinary shell lines. A job that has not done its work must never look successful. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import type { JobListResponse } from "../../src/features/jobs/api.ts";
+import { LocalGroup } from "../support/local-group.ts";
+import { unpackProgram } from "../support/released.ts";
+import type { Singleton } from "../support/singletons.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
+import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
+
+const DUE = String(Math.floor(Date.now() / 1_000));
+
+/** @param line a shell command, in which `job` is tenure-run. The short period reduces the pauses to 10 s. */
+function call(group: LocalGroup, name: string, attempts: number, line: string): Singleton {
+  const options = ["--lock", name, "--try", "--attempts", String(attempts), "--due", DUE, "--period", "10s", "--"];
+  const shell = ["bash", "-c", `cd ${group.directory}; ${line.replace("job", '"$@"')}`, "bash"];
+  return startTenureRun(urlOf(group.member("app-0")), options, {}, shell);
+}
+
+/** Runs until the test writes the exit status to a file. */
+const waitingFor = (file: string): string =>
+  `exec job sh -c 'trap "exit 0" TERM; echo up; until [ -s ${file} ]; do sleep 0.1; done; exit $(cat ${file})'`;
+
+async function untilOutcome(group: LocalGroup, name: string, outcome: string): Promise<void> {
+  await waitFor(async () => {
+    const { jobs } = JSON.parse((await group.member("app-0").request("GET", "/jobs")).text) as JobListResponse;
+    expect(jobs).toContainEqual(expect.objectContaining({ name, outcome }));
+  });
+}
+
+describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_TIMEOUT_MS }, () => {
+  let group: LocalGroup;
+  beforeAll(async () => {
+    group = await LocalGroup.start({ size: 1, leaseDuration: "5s" });
+    return () => group.stop();
+  });
+  const write = (file: string, text: string): void => writeFileSync(join(group.directory, file), text);
+  const read = (file: string): string => readFileSync(join(group.directory, file), "utf8");
+
+  async function startRunnerAndStandby(name: string): Promise<readonly [Singleton, Singleton]> {
+    const runner = call(group, name, 1, waitingFor(name));
+    await waitForOutput(runner, "up\n");
+    const standby = call(group, name, 1, "exec job true");
+    await waitForOutput(standby, "standing by");
+    return [runner, standby];
+  }
+
+  it.each([
+    { status: 0, others: 0 },
+    { status: 3, others: 122 },
+  ])("ends the other callers with $others if the last attempt exits with $status", async ({ status, others }) => {
+    const name = `status-${status}`;
+    const [runner, standby] = await startRunnerAndStandby(name);
+    write(name, String(status));
+    expect([await runner.exited, await standby.exited]).toEqual([status, others]);
+    expect(await call(group, name, 1, "job true").exited).toBe(others);
+  });
+
+  it("exits with 123 as a dismissed standby, and with 124 if a stopped program exits with 0", async () => {
+    const [runner, standby] = await startRunnerAndStandby("stopped");
+    standby.kill("SIGWINCH");
+    expect(await standby.exited).toBe(123);
+    runner.kill("SIGTERM");
+    expect(await runner.exited).toBe(124);
+  });
+
+  it("gives each attempt the same file, the due time and its number", async () => {
+    write("input", "skipped\nstatement\n");
+    const program = "sh -c 'echo $TENURE_DUE $TENURE_ATTEMPT $(cat) $(cat <&3) >>seen; exit 3'";
+    expect(await call(group, "file", 2, `{ read -r line; job ${program} 3<input; } <input`).exited).toBe(3);
+    expect(read("seen")).toBe([1, 2].map((number) => `${DUE} ${number} statement skipped statement\n`).join(""));
+  });
+
+  it.each([
+    ["pipe", "echo item | job sh -c '! read -r item'"],
+    ["open-pipe", "{ sleep 1; echo item; sleep 2; } | job sh -c '! read -r item'"],
+    ["substitution", `job sh -c '! read -r item <"$0"' <(echo item)`],
+  ])("makes no further attempt with consumed input: %s", async (name, line) => {
+    const caller = call(group, name, 2, line);
+    expect(await caller.exited).toBe(1);
+    expect(caller.output).toMatch(/makes no further attempt .* is a pipe/u);
+    expect(caller.output).not.toContain("starting attempt 2");
+  });
+
+  it("retries with the empty pipe that a cron daemon provides", async () => {
+    const caller = call(group, "cron", 2, "true | { cat; job sh -c 'cat; [ $TENURE_ATTEMPT = 2 ]'; }");
+    expect(await caller.exited).toBe(0);
+    await untilOutcome(group, "cron", "succeeded");
+  });
+
+  it.each([
+    { name: "missing", status: 127 },
+    { name: "not-executable", status: 126 },
+  ])("records a failure if the program is $name", async ({ name, status }) => {
+    write("not-executable", "#!/bin/sh\n");
+    expect(await call(group, name, 1, `job ./${name}`).exited).toBe(status);
+    await untilOutcome(group, name, "failed");
+  });
+
+  it("leaves the only attempt to a later caller that has the program", async () => {
+    const broken = call(group, "rollout", 1, "job ./missing");
+    await waitForOutput(broken, "for a pod that has the program");
+    const healthy = call(group, "rollout", 1, "job echo done");
+    expect([await healthy.exited, await broken.exited]).toEqual([0, 0]);
+    expect(healthy.output).toContain("done\n");
+  });
+
+  it("warns only if a caller that has not run the job feeds a pipeline", async () => {
+    const warns = async (line: string): Promise<boolean> => {
+      const caller = call(group, "pipeline", 1, line);
+      expect(await caller.exited).toBe(0);
+      return caller.output.includes("cat receives empty input");
+    };
+    expect(await warns("job echo dump | cat")).toBe(false);
+    expect(await warns("job echo dump | cat")).toBe(true);
+    expect(await warns("job echo dump 2>&1 | cat")).toBe(false);
+    // As under cron, the pipe belongs to an outer process that collects the log.
+    expect(await warns("(job echo dump; true) | cat")).toBe(false);
+  });
+
+  it("does not wait for the last attempt if it feeds a pipeline", async () => {
+    const runner = call(group, "backup", 1, waitingFor("backup"));
+    await waitForOutput(runner, "up\n");
+    expect(await call(group, "backup", 1, "set -o pipefail; job echo dump | cat").exited).toBe(123);
+  });
+
+  it("recognizes a success with a sidecar of 0.12.0, but cannot wait for its last attempt", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "tenure-released-"));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const released = await unpackProgram("0.12.0", directory);
+    const old = await LocalGroup.start({ size: 1, leaseDuration: "5s", main: () => released });
+    onTestFinished(() => old.stop());
+    const runner = call(old, "old", 1, waitingFor("status"));
+    await waitForOutput(runner, "up\n");
+    expect(await call(old, "old", 1, "job true").exited).toBe(123);
+    writeFileSync(join(old.directory, "status"), "0");
+    expect(await runner.exited).toBe(0);
+    await untilOutcome(old, "old", "succeeded");
+    expect(await call(old, "old", 1, "job false").exited).toBe(0);
+  });
+});
