@@ -1,5 +1,7 @@
 #!/bin/sh
 # Replace this with your job. It must be safe to start again after a failure. Send TENURE_TOKEN with every write.
-echo "writing the report for $(date +%F) with token $TENURE_TOKEN"
+# A later attempt can start on the next day, so the date comes from the due time. A manual run has none.
+day=$(date -d "@${TENURE_DUE:-$(date +%s)}" +%F)
+echo "writing the report for $day with token $TENURE_TOKEN, in attempt ${TENURE_ATTEMPT:-1}"
 sleep 5
 echo "wrote the report"

@@ -32,6 +32,11 @@ interface Hooked {
   readonly workload: { readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: string[] } } } };
 }
 
+export function preStopCommand(): readonly string[] {
+  const { workload } = parse(readFileSync(join(EXAMPLES, "work", "schedule.yaml"), "utf8")) as Hooked;
+  return workload.lifecycle.preStop.exec.command;
+}
+
 /** Go ignores faketime, so a made-up time zone sets supercronic's calendar. This is version 1 of the format TZif. */
 function zoneFile(changeAt: number, before: number, after: number): Buffer {
   const file = Buffer.alloc(65);
@@ -133,10 +138,9 @@ export class CronPods {
 
   /** Does what the kubelet does to the container when its pod is deleted. */
   async terminate(name: string): Promise<void> {
-    const { workload } = parse(readFileSync(join(EXAMPLES, "work", "schedule.yaml"), "utf8")) as Hooked;
     // The hook signals every process that it can see, so it must never run outside the container.
     expect(await this.exec(name, "cat", "/proc/1/comm")).toBe("supercronic\n");
-    await this.exec(name, ...workload.lifecycle.preStop.exec.command);
+    await this.exec(name, ...preStopCommand());
     process.kill(await this.#init(name), "SIGTERM");
   }
 
