@@ -1,8 +1,11 @@
-/** Simulated DNS for the headless Service. A lookup may time out or return an empty, partial or stale list. */
+/**
+ * Simulated DNS for the headless Service. Like CoreDNS, it shuffles every response, and lists a dead pod until that has
+ * been replaced. A lookup may time out or return an empty, partial or stale list.
+ */
 import { TenureError } from "../../src/base/errors.ts";
 import { hostPort } from "../../src/base/host-port.ts";
 import type { PeerAddress } from "../../src/ports/discovery.ts";
-import type { Prng } from "./prng.ts";
+import { Prng } from "./prng.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 
 const PORT = 7_400;
@@ -35,6 +38,8 @@ export class SimulatedDns {
   podAt: (position: number) => number = () => 1;
   readonly #machines: number;
   readonly #prng: Prng;
+  /** A sequence of its own, so that the order of a response does not shift the latencies and the faults. */
+  readonly #order = new Prng(0);
   readonly #swarm: Swarm;
   readonly #counters: Counters;
   /** The number of lookups so far. */
@@ -43,6 +48,8 @@ export class SimulatedDns {
   isEmpty = false;
   /** Set by tests to make every lookup fail. */
   isDown = false;
+  /** False in scripted tests, whose pods then probe each other in the order of their ordinals. */
+  shuffles = true;
   /** Whether lookups may fail. False in the liveness phase. */
   faulty = true;
 
@@ -59,8 +66,10 @@ export class SimulatedDns {
     if (this.isEmpty) return Promise.resolve([]);
     if (this.isDown) return unanswered();
     const prng = this.#prng;
-    const all = Array.from({ length: this.#machines }, (_, position) => peerAddressOf(position, this.podAt(position)));
-    const listed = all.filter((_, position) => position < this.size || this.isTerminating(position));
+    const addressOf = (position: number): PeerAddress => peerAddressOf(position, this.podAt(position));
+    const inOrder = Array.from({ length: this.#machines }, (_, position) => position);
+    const positions = this.shuffles ? this.#order.shuffled(inOrder) : inOrder;
+    const listed = positions.filter((position) => position < this.size || this.isTerminating(position)).map(addressOf);
     if (!this.faulty || !prng.happens(this.#swarm.dnsFault)) return Promise.resolve(listed);
     const fault = prng.pick(["dnsSilent", "dnsEmpty", "dnsPartial", "dnsStale"] as const);
     this.#counters[fault] += 1;
@@ -72,7 +81,7 @@ export class SimulatedDns {
       case "dnsPartial":
         return Promise.resolve(listed.filter(() => prng.happens(0.5)));
       case "dnsStale":
-        return Promise.resolve(all);
+        return Promise.resolve(positions.map(addressOf));
     }
   }
 }

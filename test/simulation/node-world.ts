@@ -69,6 +69,7 @@ export class NodeWorld {
     env.isFaultPhase = false;
     env.network.settings = env.swarm.healthyLink;
     this.directory = env.directory;
+    this.directory.shuffles = false;
     this.groupLease = env.groupLease;
     this.#links = new LinkFaults({ ...env, undoLater: (undo) => this.#cuts.push(undo) > 0 });
     const { scheduler } = env;

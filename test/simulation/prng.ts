@@ -56,6 +56,11 @@ export class Prng {
     assert(picked !== undefined, "the list must not be empty");
     return picked;
   }
+
+  shuffled<T>(items: readonly T[]): T[] {
+    const rest = [...items];
+    return items.flatMap(() => rest.splice(this.below(rest.length), 1));
+  }
 }
 
 /** A 32-bit bijection with good avalanche: each input bit flips about half of the output bits. */

@@ -2,14 +2,12 @@
  * Measures every time in the table of docs/concepts/failure-modes.md in the simulator, with the sidecar's default
  * settings.
  */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { evict, replaceAll, startWorkers } from "../integration/support/kubelet.ts";
 import { UNREACHABLE } from "./ports/memory-group-lease.ts";
 import { FeatureWorld, NodeWorld } from "./node-world.ts";
+import { cellsOfPage, IMMEDIATE_MS, timeIn } from "./recovery-table.ts";
 
-const PAGE = join(import.meta.dirname, "..", "..", "docs", "concepts", "failure-modes.md");
 const D = 2_000;
 const DEFAULTS = {
   timing: { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: D / 5, maxLeaseStretch: 4 },
@@ -20,7 +18,6 @@ const SETTLED_MS = 70_000;
 /** Allowances for message latency and for the interval between reads of the group lease. */
 const TOLERANCE_MS = 50;
 const TOLERANCE = 0.01;
-const IMMEDIATE_MS = 100;
 const LONGEST_MS = 700_000;
 const EVICTED = "All pods are killed 2 s after SIGTERM";
 
@@ -127,37 +124,6 @@ async function endOfHold(world: NodeWorld, holder: number): Promise<number> {
   const fromMs = world.clock.nowMs;
   await world.until("the holder has released the lock", () => !world.holders().includes(holder));
   return world.clock.nowMs - fromMs;
-}
-
-interface Cell {
-  readonly row: string;
-  readonly size: number;
-  readonly text: string;
-}
-
-/** The cells of the first table under the heading "Recovery times". */
-function cellsOfPage(): readonly Cell[] {
-  const table = /^## Recovery times$[^]*?(?<table>(?:^\|.*\n)+)/mu.exec(readFileSync(PAGE, "utf8"))?.groups?.["table"];
-  const [head = "", , ...rows] = (table ?? "").trimEnd().split("\n");
-  const sizes = textsOf(head).map((text) => Number.parseInt(text, 10));
-  return rows.flatMap((line) => {
-    const [row = "", ...cells] = textsOf(line);
-    return cells.flatMap((text, nth) => (text === "Not applicable" ? [] : [{ row, text, size: sizes[nth + 1] ?? 0 }]));
-  });
-}
-
-/** Splits a table row into cells and strips link targets. */
-function textsOf(line: string): readonly string[] {
-  const cells = line.split("|").slice(1, -1);
-  return cells.map((cell) => cell.replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, "$1").trim());
-}
-
-function timeIn(text: string): number {
-  const { number, unit } = /(?<number>\d+) (?<unit>s|min)\b/u.exec(text)?.groups ?? {};
-  if (number !== undefined) return Number(number) * (unit === "s" ? 1_000 : 60_000);
-  if (text === "No interruption") return 0;
-  if (/^(?:Milliseconds|Until the replacements? starts?)$/u.test(text)) return IMMEDIATE_MS;
-  throw new Error(`the table cell "${text}" states no time`);
 }
 
 describe("the documented recovery times", () => {

@@ -25,13 +25,13 @@ function stepsAfterDesertion({ shape, steps }: Schedule): readonly Step[] {
   for (const [index, { fault, kind, target, pods }] of steps.entries()) {
     const removesPods = kind === "pods" && (fault === "recreate" || fault === "replaceNode");
     if (fault === "scale") left = pods;
-    else if (removesPods) left = target === "all" ? 0 : left - 1;
+    else if (removesPods) left = target === "leader" || target === "other" ? left - 1 : 0;
     if (left === 0) return steps.slice(index + 1);
   }
   return [];
 }
 
-export const ACCEPTED: readonly Difference[] = [
+const ACCEPTED: readonly Difference[] = [
   {
     since: "0.10.0",
     reason: "Witnesses release a deserted group, and the next group grants named locks only after its grace period.",
@@ -46,3 +46,8 @@ export const ACCEPTED: readonly Difference[] = [
     },
   },
 ];
+
+export function allowanceOf(measure: keyof Cost, schedule: Schedule, baseline: string): number {
+  const accepted = ACCEPTED.filter(({ since }) => since === baseline);
+  return Math.max(0, ...accepted.map(({ allows }) => allows(schedule)[measure] ?? 0));
+}

@@ -12,8 +12,11 @@ export interface Step {
   readonly fault: keyof typeof FAULTS;
   /** The kind of pod that the fault affects. */
   readonly kind: Kind;
-  /** Which pods of that kind it affects. */
-  readonly target: "all" | "leader" | "other";
+  /**
+   * Which pods of that kind it affects. A majority is one of the voters, and includes the leader. A node and a zone are
+   * those of the leader, with their pods of every kind.
+   */
+  readonly target: "all" | "leader" | "other" | "majority" | "node" | "zone";
   /** How long the fault lasts, or how long the pods take to be replaced. */
   readonly durationMs: number;
   /** How long a deleted pod may run after SIGTERM. */
@@ -31,7 +34,17 @@ export function begin(workload: Workload, step: Step): void {
 function targetsOf({ live }: Workload, { kind, target }: Step): readonly Instance[] {
   const leads = ({ application }: Instance): number => Number(application?.holds(DEFAULT_LOCK) === true);
   const leaderFirst = live[kind].toSorted((a, b) => leads(b) - leads(a));
-  return { all: leaderFirst, leader: leaderFirst.slice(0, 1), other: leaderFirst.slice(-1) }[target];
+  const [leader] = leaderFirst;
+  const voters = leader?.pod.sidecar?.voters ?? [];
+  const everyKind = Object.values(live).flat();
+  return {
+    all: leaderFirst,
+    leader: leaderFirst.slice(0, 1),
+    other: leaderFirst.slice(-1),
+    majority: leaderFirst.filter(({ pod }) => voters.includes(pod.name)).slice(0, Math.floor(voters.length / 2) + 1),
+    node: everyKind.filter(({ node }) => node === leader?.node),
+    zone: everyKind.filter(({ node }) => node.zone === leader?.node.zone),
+  }[target];
 }
 
 function roll(workload: Workload, [old, ...rest]: readonly Instance[], graceMs: number): void {
@@ -56,8 +69,9 @@ const FAULTS = {
   },
   roll: (workload, { kind, graceMs }) => roll(workload, workload.live[kind], graceMs),
   replaceNode(workload, step) {
-    workload.lose(targetsOf(workload, step));
-    workload.after(step.durationMs, () => workload.fill(step.kind));
+    const targets = targetsOf(workload, step);
+    workload.lose(targets);
+    workload.after(step.durationMs, () => workload.fill(step.kind, ...targets.map(({ kind }) => kind)));
   },
   loseWitnessesForGood: (workload, step) => workload.lose(targetsOf(workload, { ...step, kind: "witnesses" })),
   crash(workload, step) {

@@ -8,6 +8,7 @@ import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import { faultless } from "../faultless.ts";
 import { LinkFaults } from "../link-faults.ts";
+import { type ClusterNode, createNodes, type Labels, locationOption } from "../locations.ts";
 import { CONNECTION_TIMEOUT_MS } from "../ports/transport-port.ts";
 import { Prng } from "../prng.ts";
 import { DEFAULT_TIMING, LONGEST_DEFAULT_GROUP_LEASE_MS, scaledTiming } from "../scenario.ts";
@@ -21,6 +22,10 @@ import { Application, SHARED_LOCK, Tally } from "./application.ts";
 export type Kind = "pods" | "witnesses" | "locksOnly";
 
 export interface Shape extends Readonly<Record<Kind, number>> {
+  /** The bound of the pods that can lead. Their applications then use no named locks, as they may wait outside. */
+  readonly maxMembers?: number;
+  /** The nodes take turns in receiving a new pod. By default, each pod has its own node, and no location. */
+  readonly nodes?: { readonly count: number; readonly zones: number; readonly labels: Labels };
   readonly leaseMs: number;
   readonly apiLatencyMs: number;
   /** Whether the applications use named locks and a scheduled job. */
@@ -33,7 +38,7 @@ export interface Shape extends Readonly<Record<Kind, number>> {
 }
 
 /** What the applications have experienced during some events, and until they had recovered. */
-export interface Cost {
+export type Cost = {
   /** The time in which the workload has had a pod that could lead, but no application has led. */
   readonly leaderlessMs: number;
   /** The time in which an application has lacked its own named lock, or no application has had the shared one. */
@@ -41,12 +46,20 @@ export interface Cost {
   readonly lostLeadership: number;
   readonly lostLocks: number;
   readonly repeatedJobs: number;
-}
+  /** The time in which a pod has not been ready. */
+  readonly unreadyMs: number;
+  /** The time in which a deleted pod has still been running. */
+  readonly stoppingMs: number;
+  readonly tenures: number;
+  readonly messages: number;
+  readonly apiRequests: number;
+};
 
 export interface Instance {
   readonly kind: Kind;
   readonly pod: Pod;
   readonly address: PeerAddress;
+  readonly node: ClusterNode;
   application: Application | null;
   /** When the Service stops listing the pod. */
   listedUntilMs: number;
@@ -56,6 +69,7 @@ export interface Instance {
 const range = (first: number, length: number): readonly number[] => Array.from({ length }, (_, at) => first + at);
 const SLOTS = { pods: range(0, 24), witnesses: range(24, 8), locksOnly: range(32, 8) };
 const SLOT_COUNT = Object.values(SLOTS).flat().length;
+const NO_TIMES = { leaderlessMs: 0, locklessMs: 0, unreadyMs: 0, stoppingMs: 0 };
 const STEP_MS = 100;
 const LATENCY_MS = 0.5;
 const DRAIN_TIMEOUT_MS = 10_000;
@@ -78,12 +92,13 @@ export class Workload {
   readonly #instances: Instance[] = [];
   readonly #tally = new Tally();
   readonly #links: LinkFaults;
+  readonly #dnsOrder: Prng;
   /** The undo actions of the active cuts. */
   readonly #cuts: (() => void)[] = [];
   /** When the last action that has been scheduled with `after` is due. */
   #busyUntilMs = 0;
-  #leaderlessMs = 0;
-  #locklessMs = 0;
+  #times = { ...NO_TIMES };
+  readonly #nodes: ClusterNode[];
 
   /** @param seed determines the latencies, the clocks and the election timeouts */
   constructor(shape: Shape, release: Release, seed: number) {
@@ -98,8 +113,11 @@ export class Workload {
     };
     this.world = new UpgradeWorld(prng, swarm, timing, release);
     this.world.apiDelayMs = shape.apiLatencyMs / 2;
+    this.#dnsOrder = new Prng(seed);
     this.wanted = { pods: shape.pods, witnesses: shape.witnesses, locksOnly: shape.locksOnly };
     this.#shape = shape;
+    const { count = SLOT_COUNT, zones = SLOT_COUNT, labels = "none" } = shape.nodes ?? {};
+    this.#nodes = createNodes(count, zones, labels);
     const { scheduler, network, listeners, machines, transcript } = this.world;
     const undoLater = (undo: () => void): boolean => this.#cuts.push(undo) > 0;
     this.#links = new LinkFaults({ scheduler, prng, network, listeners, machines, transcript, undoLater });
@@ -109,9 +127,10 @@ export class Workload {
   /** Runs the action, everything that it schedules, and the recovery. */
   measure(action: () => void): Cost {
     const tally = this.#tally;
-    [this.#leaderlessMs, this.#locklessMs] = [0, 0];
+    this.#times = { ...NO_TIMES };
     [tally.lostLeadership, tally.lostLocks, tally.repeatedJobs] = [0, 0, 0];
-    const { scheduler } = this.world;
+    const { scheduler, holds, sent } = this.world;
+    [holds.tenures, sent.messages, sent.apiRequests] = [0, 0, 0];
     const settleMs = Math.max(SETTLE_MS, 2 * namedLockTtlMs(this.#shape.leaseMs));
     const settle = (): void => this.#runWhile(() => scheduler.nowMs < this.#busyUntilMs + settleMs);
     this.after(0, action);
@@ -123,7 +142,7 @@ export class Workload {
       settle();
     }
     const { lostLeadership, lostLocks, repeatedJobs } = tally;
-    return { leaderlessMs: this.#leaderlessMs, locklessMs: this.#locklessMs, lostLeadership, lostLocks, repeatedJobs };
+    return { ...this.#times, lostLeadership, lostLocks, repeatedJobs, tenures: holds.tenures, ...sent };
   }
 
   after(delayMs: number, action: () => void): void {
@@ -141,18 +160,21 @@ export class Workload {
       "a slot must be free",
     );
     pod.name = `${kind.toLowerCase()}-${this.#instances.length}`;
+    const node = present(this.#nodes[this.#instances.length % this.#nodes.length], "a node must exist");
     pod.options = {
+      ...locationOption(node.location),
+      maxMembers: kind === "pods" ? (this.#shape.maxMembers ?? null) : null,
       witness: kind === "witnesses",
       locksOnly: kind === "locksOnly",
       groupLeaseDurationMs: null,
       applicationTimeoutMs: 10 * timing.leaseDurationMs,
       renewalTimeoutMs: 2 * timing.leaseDurationMs,
       hasGracePeriod: true,
-      addresses: () => Promise.resolve(this.#listed()),
+      addresses: () => Promise.resolve(this.#dnsOrder.shuffled(this.#listed())),
     };
     const address = present(parseHostPort(pod.address), "the address must be valid");
     const listedUntilMs = kind === "witnesses" ? 0 : Infinity;
-    const instance: Instance = { kind, pod, address, application: null, listedUntilMs, isGone: false };
+    const instance: Instance = { kind, pod, address, node, application: null, listedUntilMs, isGone: false };
     this.#instances.push(instance);
     this.live[kind] = [...this.live[kind], instance];
     pod.start();
@@ -170,7 +192,7 @@ export class Workload {
     const { onDeletion } = this.#shape;
     for (const instance of this.#forget(instances)) {
       const { pod, application } = instance;
-      const remove = (): void => this.#remove(instance, LISTED_MS.exited);
+      const remove = (): void => this.#remove(instance);
       if (application !== null) application.isCooperative = false;
       if (onDeletion === "exits") application?.exit();
       if (onDeletion === "drains") scheduler.after(2 * SIGNAL_DELAY_MS, () => application?.exit());
@@ -184,13 +206,9 @@ export class Workload {
   /** The nodes of these pods die. No connection is closed, so the peers notice only by a timeout. */
   lose(instances: readonly Instance[]): void {
     for (const instance of this.#forget(instances)) {
-      instance.pod.pause();
-      instance.pod.isGone = true;
-      instance.application?.kill();
-      this.after(CONNECTION_TIMEOUT_MS, () => {
-        this.#remove(instance, LISTED_MS.lost);
-        instance.pod.resume();
-      });
+      this.#end(instance, LISTED_MS.lost);
+      instance.pod.lose();
+      this.after(CONNECTION_TIMEOUT_MS, () => undefined);
     }
   }
 
@@ -245,9 +263,13 @@ export class Workload {
   }
 
   get #isLockless(): boolean {
-    const users = this.#shape.hasLocks ? [...this.live.pods, ...this.live.locksOnly] : [];
+    const users = [...this.live.pods, ...this.live.locksOnly].filter(({ kind }) => this.#hasLocks(kind));
     const lacksOwn = ({ pod, application }: Instance): boolean => application?.holds(pod.name) !== true;
     return users.length > 0 && (users.some(lacksOwn) || !this.#isHeld(SHARED_LOCK));
+  }
+
+  #hasLocks(kind: Kind): boolean {
+    return this.#shape.hasLocks && (kind === "locksOnly" || this.#shape.maxMembers === undefined);
   }
 
   #isHeld(lock: string): boolean {
@@ -260,7 +282,7 @@ export class Workload {
   }
 
   #startApplication(instance: Instance): void {
-    const usage = { leads: instance.kind === "pods", hasLocks: this.#shape.hasLocks };
+    const usage = { leads: instance.kind === "pods", hasLocks: this.#hasLocks(instance.kind) };
     if (instance.kind === "witnesses") return;
     instance.application ??= new Application(this.world, instance.pod, usage, this.#tally);
   }
@@ -276,11 +298,15 @@ export class Workload {
     return wereLive;
   }
 
-  #remove(instance: Instance, listedMs: number): void {
+  #remove(instance: Instance): void {
     if (instance.isGone) return;
+    instance.pod.kill("deleted");
+    this.#end(instance, LISTED_MS.exited);
+  }
+
+  #end(instance: Instance, listedMs: number): void {
     instance.isGone = true;
     instance.listedUntilMs = Math.min(instance.listedUntilMs, this.world.scheduler.nowMs + listedMs);
-    instance.pod.kill("deleted");
     instance.application?.kill();
   }
 
@@ -288,8 +314,11 @@ export class Workload {
     const { scheduler } = this.world;
     while (condition()) {
       scheduler.runUntil(scheduler.nowMs + STEP_MS);
-      if (this.#isLeaderless) this.#leaderlessMs += STEP_MS;
-      if (this.#isLockless) this.#locklessMs += STEP_MS;
+      const live = Object.values(this.live).flat();
+      if (this.#isLeaderless) this.#times.leaderlessMs += STEP_MS;
+      if (this.#isLockless) this.#times.locklessMs += STEP_MS;
+      if (live.some(({ pod }) => !pod.isReady)) this.#times.unreadyMs += STEP_MS;
+      if (this.#instances.some((each) => !each.isGone && !live.includes(each))) this.#times.stoppingMs += STEP_MS;
     }
   }
 }

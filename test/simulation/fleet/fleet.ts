@@ -1,12 +1,15 @@
 /**
  * A Deployment of any size in simulated time, whose sidecars have the default settings and may be of any version. Every
- * application requests leadership, and `Holds` checks exclusion. CPU time is free.
+ * application requests leadership, and `Holds` checks exclusion. CPU time is free. As in CoreDNS, every DNS response
+ * is shuffled, and lists the pods of dead nodes.
  */
 import { createDnsDiscovery } from "../../../src/adapters/discovery/dns-discovery.ts";
 import { assert, present } from "../../../src/base/assert.ts";
 import { parseHostPort } from "../../../src/base/host-port.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
+import { type ClusterNode, createNodes } from "../locations.ts";
 import { outsideMicrotasks } from "../microtasks.ts";
+import { Prng } from "../prng.ts";
 import { DEFAULT_LOCK } from "../upgrade/holds.ts";
 import { CURRENT } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
@@ -14,11 +17,19 @@ import type { UpgradeWorld } from "../upgrade/world.ts";
 import { FleetPod, type Template } from "./pod.ts";
 
 const STEP_MS = 100;
+/** A workload has half as many pods as slots, which leaves room for a rollout. */
+const SLOTS_PER_NODE = 50;
+const ZONES = 3;
+/** Selects a random sequence that is independent of the world's. */
+const KUBERNETES_STREAM = 2 ** 48;
 const SERVICE = "app-peers.default.svc.cluster.local";
 const LINK = { latencyMs: 0.5, jitterMs: 0.2, loss: 0, duplicate: 0, replay: 0, longDelay: 0, ordered: true };
 
 export class Fleet {
   readonly world: UpgradeWorld;
+  readonly prng: Prng;
+  /** The nodes that are alive. They take turns in receiving a new pod. */
+  nodes: readonly ClusterNode[];
   replicas = 0;
   /** Assigning a new object starts a rollout. */
   template: Template;
@@ -29,6 +40,9 @@ export class Fleet {
   /** The pods that belong to the Deployment, including those that are terminating. */
   readonly #own = new Set<FleetPod>();
   readonly #bySlot: (FleetPod | undefined)[] = [];
+  readonly #dnsOrder: Prng;
+  /** The addresses of lost pods, which the Service lists until their Node object is deleted. */
+  readonly #deadAddresses: string[] = [];
   #created = 0;
   #longestGapMs = 0;
   dnsQueries = 0;
@@ -41,6 +55,9 @@ export class Fleet {
     this.world.directory.size = slots;
     for (const machine of this.world.machines) machine.hasApplication = false;
     this.template = template;
+    this.prng = new Prng(seed + KUBERNETES_STREAM);
+    this.#dnsOrder = new Prng(this.prng.below(2 ** 32));
+    this.nodes = createNodes(Math.max(ZONES, Math.floor(slots / SLOTS_PER_NODE)), ZONES, "zones");
   }
 
   get nowMs(): number {
@@ -58,6 +75,12 @@ export class Fleet {
 
   get waiting(): readonly FleetPod[] {
     return this.pods.filter(({ isMember }) => !isMember);
+  }
+
+  /** Empty without a leader. */
+  get voters(): readonly FleetPod[] {
+    const names = this.leader?.sidecar.voters ?? [];
+    return this.pods.filter(({ name }) => names.includes(name));
   }
 
   /** The pod whose application may work now. */
@@ -87,12 +110,30 @@ export class Fleet {
 
   /** Adds a pod of another workload, which the controller leaves alone. */
   addPod(template: Template): FleetPod {
-    const slot = this.world.machines.findIndex((_, each) => this.#bySlot[each]?.isGone !== false);
+    const slot = this.world.machines.findIndex(({ paused }, each) => !paused && this.#bySlot[each]?.isGone !== false);
+    const node = present(this.nodes[this.#created % this.nodes.length], "a node must be alive");
     this.#created += 1;
     const name = `app-${this.#created}`;
-    const pod = new FleetPod(this, present(this.world.machines[slot], "a slot must be free"), name, template);
+    const pod = new FleetPod(this, present(this.world.machines[slot], "a slot must be free"), node, name, template);
     this.#bySlot[slot] = pod;
     return pod;
+  }
+
+  /**
+   * The pods die with their nodes, and stay in DNS. Kubernetes takes minutes to replace them, so `replicas` is reduced
+   * until the test raises it again.
+   */
+  lose(pods: readonly FleetPod[]): void {
+    for (const pod of pods.filter(({ isGone }) => !isGone)) {
+      if (pod.machine.sidecar !== null) this.#deadAddresses.push(pod.machine.address);
+      if (this.#own.has(pod) && !pod.isTerminating) this.replicas -= 1;
+      pod.lose();
+    }
+  }
+
+  loseNodes(nodes: readonly ClusterNode[]): void {
+    this.nodes = this.nodes.filter((node) => !nodes.includes(node));
+    this.lose(this.#bySlot.flatMap((pod) => (pod !== undefined && nodes.includes(pod.node) ? pod : [])));
   }
 
   /** Resolves to the time until all pods are ready. */
@@ -125,11 +166,11 @@ export class Fleet {
     }
   }
 
-  /** The sidecar's own discovery, over a server that lists all running pods and counts the queries. */
+  /** The sidecar's own discovery, over a server that lists all running and lost pods, and counts the queries. */
   addresses(): Promise<readonly PeerAddress[]> {
-    const hosts = this.world.machines.flatMap(({ sidecar, address }) =>
-      sidecar === null ? [] : (parseHostPort(address)?.host ?? []),
-    );
+    const running = this.world.machines.filter(({ sidecar, isGone }) => sidecar !== null && !isGone);
+    const listed = [...running.map(({ address }) => address), ...this.#deadAddresses];
+    const hosts = this.#dnsOrder.shuffled(listed).flatMap((address) => parseHostPort(address)?.host ?? []);
     const respond = <T>(queries: number, records: T): Promise<T> => {
       this.dnsQueries += queries;
       return Promise.resolve(records);

@@ -9,6 +9,8 @@ import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
 import type { SidecarOptions } from "../features.ts";
+import { type ClusterNode, locationOption } from "../locations.ts";
+import { Prng } from "../prng.ts";
 import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
 import type { Pod } from "../upgrade/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
@@ -34,6 +36,7 @@ export interface Template extends Partial<SidecarOptions> {
 
 interface Owner {
   readonly world: UpgradeWorld;
+  readonly prng: Prng;
   readonly startMs: readonly [number, number];
   readonly exitMs: number;
   addresses(): Promise<readonly PeerAddress[]>;
@@ -44,20 +47,26 @@ export class FleetPod {
   readonly name: string;
   readonly template: Template;
   readonly machine: Pod;
+  readonly node: ClusterNode;
   readonly events: NodeEvent[] = [];
   isTerminating = false;
   isGone = false;
   readonly #owner: Owner;
+  /** Draws the delays of the kubelet and the application, which are then the same for every version. */
+  readonly #prng: Prng;
   #hasApplication = false;
   #hold: Hold | null = null;
   #disconnects: readonly (() => void)[] = [];
 
-  constructor(owner: Owner, machine: Pod, name: string, template: Template) {
+  constructor(owner: Owner, machine: Pod, node: ClusterNode, name: string, template: Template) {
     this.#owner = owner;
     this.machine = machine;
     this.name = name;
     this.template = template;
-    this.#after(owner.world.prng.between(...owner.startMs), () => this.#start());
+    this.node = node;
+    this.#prng = new Prng(owner.prng.below(2 ** 32));
+    const nodeReadyInMs = Math.max(0, node.readyAtMs - owner.world.scheduler.nowMs);
+    this.#after(nodeReadyInMs + this.#prng.between(...owner.startMs), () => this.#start());
   }
 
   get isReady(): boolean {
@@ -84,7 +93,7 @@ export class FleetPod {
 
   /** The application stops first, and releases leadership. */
   terminate(): void {
-    const { prng } = this.#owner.world;
+    const prng = this.#prng;
     if (this.isTerminating) return;
     this.isTerminating = true;
     if (this.machine.sidecar === null) return this.kill();
@@ -97,10 +106,20 @@ export class FleetPod {
 
   /** The application dies with its pod, so the gap begins now. */
   kill(): void {
-    if (this.isGone) return;
+    if (this.#end()) this.machine.kill("deleted");
+  }
+
+  /** Like `kill`, but no connection is closed. */
+  lose(): void {
+    if (this.#end()) this.machine.lose();
+  }
+
+  /** Returns false if the pod had already ended. */
+  #end(): boolean {
+    if (this.isGone) return false;
     this.#stopWork();
     [this.isGone, this.isTerminating] = [true, true];
-    this.machine.kill("deleted");
+    return true;
   }
 
   #after(delayMs: number, action: () => void): void {
@@ -116,6 +135,7 @@ export class FleetPod {
     machine.image = present(release, "the release must be recorded");
     machine.options = {
       ...DEFAULTS,
+      ...locationOption(this.node.location),
       addresses: () => this.#owner.addresses(),
       observer: { observe },
       storage: this.#createStorage(),
@@ -136,7 +156,7 @@ export class FleetPod {
   #probe(): void {
     if (this.isTerminating) return;
     if (!this.api.ready() && !this.api.recovering()) return this.#after(PROBE_MS, () => this.#probe());
-    this.#after(this.#owner.world.prng.between(300, 1_500), () => this.#startApplication());
+    this.#after(this.#prng.between(300, 1_500), () => this.#startApplication());
   }
 
   #startApplication(): void {

@@ -69,6 +69,8 @@ export class SimulatedTransport implements Transport {
   readonly address: string;
   /** The handshakes of connections and probes, in either direction. */
   handshakes = 0;
+  /** The probes that this transport has started, including those of dead pods. */
+  probes = 0;
   readonly #env: TransportEnvironment;
   readonly #position: number;
   readonly #host: string | null;
@@ -121,6 +123,7 @@ export class SimulatedTransport implements Transport {
    * includes a paused sidecar, because the late response that a real probe would still receive is not simulated.
    */
   probe(address: PeerAddress): Promise<ProbeResult | null> {
+    this.probes += 1;
     return new Promise((resolve) => {
       this.#afterLatency(() => {
         const to = this.#reach(address);

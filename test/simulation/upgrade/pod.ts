@@ -8,7 +8,7 @@ import type { LockResponse } from "../../../src/features/locks/api.ts";
 import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
 import type { MachineClock } from "../clocks.ts";
 import { addressAt } from "../dns.ts";
-import type { TransportOwner } from "../ports/transport-port.ts";
+import { CONNECTION_TIMEOUT_MS, type TransportOwner } from "../ports/transport-port.ts";
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
 import type { Release } from "./current.ts";
 import { Sidecar } from "./sidecar.ts";
@@ -86,6 +86,16 @@ export class Pod {
     this.isGone = true;
     this.generation += 1;
     this.#holds.clear();
+  }
+
+  /** The pod's node dies. No connection is closed, so the peers notice only by a timeout, which frees the slot. */
+  lose(): void {
+    this.pause();
+    this.isGone = true;
+    this.#world.scheduler.after(CONNECTION_TIMEOUT_MS, () => {
+      this.kill("deleted");
+      this.resume();
+    });
   }
 
   /** Sends SIGTERM. Calls `onExit` once, when the sidecar has shut down or the grace period has ended. */

@@ -4,6 +4,7 @@
  */
 import type { ErrorCode } from "../../../src/base/errors.ts";
 import { type Member, memberId, monotonicMs } from "../../../src/base/types.ts";
+import type { TenureNode } from "../../../src/node/node.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 import type { GroupLeaseStore, ReadOptions } from "../../../src/ports/group-lease.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
@@ -73,6 +74,16 @@ export class Sidecar implements TransportOwner {
     return this.#transport.handshakes;
   }
 
+  get probes(): number {
+    return this.#transport.probes;
+  }
+
+  /** The names of the voters, as far as this process knows. Available from 0.10.0 on. */
+  get voters(): readonly string[] {
+    const { replica } = this.services.node as TenureNode;
+    return replica?.core.configuration.voters.map(({ name }) => name) ?? [];
+  }
+
   end(): void {
     this.ended = true;
     this.#transport.end();
@@ -87,6 +98,7 @@ export class Sidecar implements TransportOwner {
 
   onSend(_to: Member, message: PeerMessage, { release }: Sidecar): PeerMessage | null {
     this.messages += 1;
+    this.#world.sent.messages += 1;
     // The main simulator checks that a version can decode its own messages.
     if (release === this.release) return { ...message };
     const downgraded = this.release.downgradeMessage(release.revision, message);
@@ -164,6 +176,7 @@ export class Sidecar implements TransportOwner {
   #request(handle: () => object | ErrorCode): Promise<unknown> {
     const { scheduler, prng, swarm, isFaultPhase, counters, apiDelayMs } = this.#world;
     this.apiRequests += 1;
+    this.#world.sent.apiRequests += 1;
     const isFaulty = isFaultPhase && prng.happens(swarm.apiFault);
     const fault = isFaulty ? prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const) : null;
     if (fault !== null) counters[fault] += 1;
