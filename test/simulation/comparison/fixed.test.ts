@@ -4,12 +4,12 @@
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { EVENTS, type Measures } from "../fleet/events.ts";
+import { EVENTS } from "../fleet/events.ts";
 import { outsideMicrotasks } from "../microtasks.ts";
 import { cellsOfPage, timeIn } from "../recovery-table.ts";
 import { CURRENT, type Release } from "../upgrade/releases.ts";
 import { allowanceOf } from "./accepted.ts";
-import { Plays } from "./plays.ts";
+import { type Play, Plays } from "./plays.ts";
 import { GRACE_MS, type Step } from "./steps.ts";
 import { LAST_RELEASE, MATURE_MS, play } from "./versions.ts";
 import { type Cost, type Shape, Workload } from "./workload.ts";
@@ -78,10 +78,10 @@ function limitOf(measure: string, baseline: number): number {
 }
 
 /** Fails if the source is worse. Resolves to the measures of the release's first play. */
-async function compare<M extends Measures>(
-  measure: (release: Release, seed: number) => Promise<M>,
-  allowance: (name: keyof M) => number = () => 0,
-): Promise<M> {
+async function compare<M extends string>(
+  measure: (release: Release, seed: number) => Promise<Play<M>>,
+  allowance: (name: M) => number = () => 0,
+): Promise<Play<M>> {
   const plays = new Plays<M>((name, baseline) => limitOf(name, baseline) + allowance(name));
   const first = await measure(LAST_RELEASE, 1);
   plays.add(first, await measure(CURRENT, 1));
@@ -94,7 +94,7 @@ async function compare<M extends Measures>(
 
 function compareEvent({ shape, ...step }: Event, ageMs = 0): Promise<Cost> {
   const schedule = { shape: { ...SHAPE, ...shape }, ageMs, steps: [{ ...STEP, ...step }] };
-  return compare(
+  return compare<keyof Cost>(
     (release, seed) => outsideMicrotasks(() => play(new Workload(schedule.shape, release, seed), schedule)),
     (measure) => allowanceOf(measure, schedule, LAST_RELEASE.version),
   );
@@ -126,7 +126,7 @@ describe("the source recovers no worse than the last release", () => {
 
 describe("a small fleet is no worse than in the last release", () => {
   it.for(Object.entries(EVENTS))("%s", async ([, event]) => {
-    const measures = await compare<Measures>((release, seed) => {
+    const measures = await compare<string>((release, seed) => {
       const template = { maxMembers: 6, ...(release !== CURRENT && { version: release.version }) };
       return event({ seed, pods: 12, template });
     });

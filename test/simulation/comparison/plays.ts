@@ -9,15 +9,17 @@
 const PLAYS = 12;
 
 /** In each measure, less is better. */
-export class Plays<Measures extends Readonly<Record<string, number>>> {
-  readonly #limitOf: (measure: keyof Measures & string, baseline: number) => number;
-  readonly #baseline: Measures[] = [];
-  readonly #candidate: Measures[] = [];
+export type Play<Measure extends string> = Readonly<Record<Measure, number>>;
+
+export class Plays<Measure extends string> {
+  readonly #limitOf: (measure: Measure, baseline: number) => number;
+  readonly #baseline: Play<Measure>[] = [];
+  readonly #candidate: Play<Measure>[] = [];
   /** The measures that have been worse so far, or null before the first play. */
-  #worse: readonly (keyof Measures & string)[] | null = null;
+  #worse: readonly Measure[] | null = null;
 
   /** @param limitOf returns the highest value that is not worse than the given one of the baseline */
-  constructor(limitOf: (measure: keyof Measures & string, baseline: number) => number) {
+  constructor(limitOf: (measure: Measure, baseline: number) => number) {
     this.#limitOf = limitOf;
   }
 
@@ -25,10 +27,10 @@ export class Plays<Measures extends Readonly<Record<string, number>>> {
     return this.#worse?.length !== 0 && this.#candidate.length < PLAYS;
   }
 
-  add(baseline: Measures, candidate: Measures): void {
+  add(baseline: Play<Measure>, candidate: Play<Measure>): void {
     this.#baseline.push(baseline);
     this.#candidate.push(candidate);
-    this.#worse = (this.#worse ?? Object.keys(baseline)).filter((measure) => {
+    this.#worse = (this.#worse ?? (Object.keys(baseline) as Measure[])).filter((measure) => {
       const limit = this.#limit(measure);
       return valuesOf(this.#candidate, measure).filter((value) => value > limit).length >= this.#candidate.length / 2;
     });
@@ -46,13 +48,13 @@ export class Plays<Measures extends Readonly<Record<string, number>>> {
     return lines.join("\n");
   }
 
-  #limit(measure: keyof Measures & string): number {
+  #limit(measure: Measure): number {
     return this.#limitOf(measure, Math.max(...valuesOf(this.#baseline, measure)));
   }
 }
 
-function valuesOf(plays: readonly Readonly<Record<string, number>>[], measure: string): readonly number[] {
-  return plays.map((play) => play[measure] ?? Infinity);
+function valuesOf<Measure extends string>(plays: readonly Play<Measure>[], measure: Measure): readonly number[] {
+  return plays.map((play) => play[measure]);
 }
 
 function rounded(value: number): string {

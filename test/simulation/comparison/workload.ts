@@ -38,7 +38,7 @@ export interface Shape extends Readonly<Record<Kind, number>> {
 }
 
 /** What the applications have experienced during some events, and until they had recovered. */
-export type Cost = {
+export interface Cost {
   /** The time in which the workload has had a pod that could lead, but no application has led. */
   readonly leaderlessMs: number;
   /** The time in which an application has lacked its own named lock, or no application has had the shared one. */
@@ -53,7 +53,7 @@ export type Cost = {
   readonly tenures: number;
   readonly messages: number;
   readonly apiRequests: number;
-};
+}
 
 export interface Instance {
   readonly kind: Kind;
