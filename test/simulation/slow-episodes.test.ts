@@ -11,19 +11,21 @@ import {
   type Condition,
   CONDITIONS,
   type Failure,
+  ONSET_LAPSE_MS,
   runDeathInPromotion,
   runSickFollower,
   runSlowEpisode,
+  runStallOnset,
 } from "./slow-episodes.ts";
 import { World } from "./world.ts";
 
 const PAGE = new URL("../../docs/reference/failures.md", import.meta.url);
 const conditions = Object.keys(CONDITIONS) as Condition[];
 
-function healthyGroup(pods: number): World {
+function healthyGroup(pods: number, seed = pods): World {
   const nodes = Array.from({ length: pods }, () => ({ timing: DEFAULT_TIMING, priority: 0 }));
   const intervals = { groupLeaseMs: 2_000, readEveryMs: 2_000, paceMs: 2_000 };
-  const world = new World(pods, (drawn) => ({ ...withSlowEpisodes(faultless(drawn, nodes, 0.5), 1), ...intervals }));
+  const world = new World(seed, (drawn) => ({ ...withSlowEpisodes(faultless(drawn, nodes, 0.5), 1), ...intervals }));
   world.env.isFaultPhase = false;
   world.begin();
   return world;
@@ -33,6 +35,18 @@ it.each(conditions)("the longest time without a leader is documented for this co
   const rows = [...Object.values(BOUNDS.larger), ...Object.values(BOUNDS.pair)];
   const seconds = Math.max(...rows.map((row) => row[conditions.indexOf(condition)] ?? 0));
   expect(readFileSync(PAGE, "utf8")).toContain(`| ${condition} | ${seconds} s |\n`);
+});
+
+describe("the allowance for a lapse while stalls build up", () => {
+  it("is the documented figure", () => {
+    const page = readFileSync(PAGE, "utf8").replaceAll("\n", " ");
+    expect(page).toMatch(new RegExp(`up to ${ONSET_LAPSE_MS / 1_000} s while the stalls buil`, "u"));
+  });
+
+  // Fewer than one seed in a hundred has a lapse. A change of the protocol's timing may call for another one.
+  it("is needed", async () => {
+    expect(await outsideMicrotasks(() => runStallOnset(healthyGroup(3, 409)))).toBeGreaterThan(ONSET_LAPSE_MS / 4);
+  });
 });
 
 describe.each([

@@ -15,7 +15,7 @@ const STEP_MS = 50;
 /** Stalls reach their full length after this time. A sudden one can end a lease that is not yet stretched. */
 const ONSET_MS = 10_000;
 /** Stalls that fall between heartbeats go unobserved, so the lease can also lapse briefly while they build up. */
-const ONSET_LAPSE_MS = 2_000;
+export const ONSET_LAPSE_MS = 1_000;
 /** A handover takes a few milliseconds, which the measurement can round up to a step. */
 const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
@@ -189,6 +189,18 @@ export function runSlowEpisode(world: World, condition: Condition, failure: Fail
   const withoutLeaderMs = observe(world, boundMs + OBSERVED_MS, boundMs, cause);
   const hasMajority = machines.length > 2 && failure !== "A majority dies";
   check(!hasMajority || groupOf() === groupId, "slow faults", () => `a live majority replaced its group (${cause})`);
+  recover(world, undos);
+  return withoutLeaderMs;
+}
+
+/** Lets stalls build up without a failure, and returns the total time without a leader. */
+export function runStallOnset(world: World): number {
+  const { env, scheduler } = world;
+  const condition = "All nodes stall for up to 1 s";
+  const undos = [slowDownApi(env, {})];
+  awaitCalm(world);
+  scheduler.after(0, () => undos.push(CONDITIONS[condition](env)));
+  const withoutLeaderMs = observe(world, 2 * ONSET_MS, ONSET_LAPSE_MS, condition);
   recover(world, undos);
   return withoutLeaderMs;
 }

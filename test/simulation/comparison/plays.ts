@@ -41,7 +41,7 @@ export class Plays<Measure extends string> {
     const row = (name: string, values: readonly number[]): string =>
       `  ${name.padEnd(8)}${values.map((value) => rounded(value).padStart(8)).join("")}`;
     const lines = (this.#worse ?? []).flatMap((measure) => [
-      `${measure} is worse than in ${baselineName}: it exceeds ${rounded(this.#limit(measure))} in at least half of the plays.`,
+      `${measure} exceeds its limit of ${rounded(this.#limit(measure))} in at least half of the plays:`,
       row(baselineName, valuesOf(this.#baseline, measure)),
       row(candidateName, valuesOf(this.#candidate, measure)),
     ]);
