@@ -32,6 +32,9 @@ metadata:
   name: app-peers
 spec:
   secretName: app-peers-tls
+  # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
+  secretTemplate:
+    annotations: { flagger.app/config-tracking: disabled }
   duration: 2160h
   renewBefore: 720h
   dnsNames:

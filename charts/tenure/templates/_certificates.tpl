@@ -144,6 +144,9 @@ metadata:
   {{- include "tenure.metadata" (list . (printf "%s-peers" $name)) | nindent 2 }}
 spec:
   secretName: {{ include "tenure.tlsSecretName" . | quote }}
+  # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
+  secretTemplate:
+    annotations: { flagger.app/config-tracking: disabled }
   duration: {{ .Values.tls.certManager.duration }}
   renewBefore: {{ .Values.tls.certManager.renewBefore }}
   dnsNames:

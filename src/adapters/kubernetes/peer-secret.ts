@@ -17,10 +17,14 @@ const Base64 = v.pipe(
   v.transform((text) => Buffer.from(text, "base64").toString()),
 );
 const SecretSchema = v.object({
-  metadata: v.object({ resourceVersion: v.string() }),
+  metadata: v.object({ resourceVersion: v.string(), annotations: v.optional(v.record(v.string(), v.string()), {}) }),
   data: v.object({ "ca.crt": Base64, "tls.crt": Base64 }),
 } satisfies Fields<V1Secret>);
 type Secret = v.InferOutput<typeof SecretSchema>;
+
+/** Without this annotation, Flagger gives the serving pods a copy of the Secret, which misses a rotation. */
+const FLAGGER_TRACKING = "flagger.app/config-tracking";
+const ANNOTATIONS = { [FLAGGER_TRACKING]: "disabled" };
 
 export interface PeerSecretOptions {
   readonly api: KubernetesApi;
@@ -52,6 +56,7 @@ export async function ensurePeerSecret(
     options.log(`Secret ${options.name} exists, but its certificate expires on ${current.validTo}`);
     return rotatePeerSecret(options, waitForPropagation);
   }
+  if (!isAnnotated(existing)) await write(options, existing, {});
   options.log(`Secret ${options.name} is up to date`);
 }
 
@@ -78,6 +83,8 @@ export async function rotatePeerSecret(
   options.log("done: old certificates are no longer accepted");
 }
 
+const isAnnotated = ({ metadata }: Secret): boolean => FLAGGER_TRACKING in metadata.annotations;
+
 const pathOf = ({ api }: PeerSecretOptions): string => `/api/v1/namespaces/${api.namespace}/secrets`;
 
 async function read(options: PeerSecretOptions): Promise<Secret | null> {
@@ -94,7 +101,7 @@ async function create(options: PeerSecretOptions): Promise<void> {
   await options.api.create<V1Secret>(pathOf(options), {
     apiVersion: "v1",
     kind: "Secret",
-    metadata: { name: options.name },
+    metadata: { name: options.name, annotations: ANNOTATIONS },
     type: "kubernetes.io/tls",
     data: encode({ "ca.crt": ca, "tls.crt": certificate, "tls.key": key }),
   });
@@ -104,7 +111,8 @@ async function create(options: PeerSecretOptions): Promise<void> {
 /** Fails with `kubernetes_conflict` if the Secret has changed since `existing` was read. */
 async function write(options: PeerSecretOptions, existing: Secret, data: Record<string, string>): Promise<Secret> {
   const { resourceVersion } = existing.metadata;
-  const patch = { metadata: { resourceVersion }, data: encode(data) } satisfies V1Secret;
+  const metadata = { resourceVersion, ...(!isAnnotated(existing) && { annotations: ANNOTATIONS }) };
+  const patch = { metadata, data: encode(data) } satisfies V1Secret;
   return v.parse(SecretSchema, await options.api.patch<V1Secret>(`${pathOf(options)}/${options.name}`, patch));
 }
 

@@ -14,6 +14,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from "../../../supp
 
 const SERVICE = "app-peers.test.svc.cluster.local";
 const PATH = "/api/v1/namespaces/test/secrets/app-peers-tls";
+const TRACKING = "flagger.app/config-tracking";
 const DAY_MS = 86_400_000;
 const noWait = (): Promise<void> => Promise.resolve();
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
@@ -79,6 +80,24 @@ describe("peer Secret", () => {
     expect(Object.keys(created?.["data"] ?? {})).toEqual(["ca.crt", "tls.crt", "tls.key"]);
     await ensurePeerSecret(options, noWait);
     expect(server.objects.get(PATH)).toBe(created);
+  });
+
+  it("is exempt from Flagger's copying when it is created", async () => {
+    await ensurePeerSecret(options, noWait);
+    expect(server.objects.get(PATH)).toMatchObject({ metadata: { annotations: { [TRACKING]: "disabled" } } });
+  });
+
+  it.each([
+    ["an earlier version created it", { [TRACKING]: null }, "disabled"],
+    ["a user has set the annotation", { [TRACKING]: "disabled-by-user" }, "disabled-by-user"],
+  ])("keeps its certificate and is exempt from Flagger's copying if %s", async (_, annotations, expected) => {
+    await ensurePeerSecret(options, noWait);
+    await options.api.patch(PATH, { metadata: { annotations } });
+    const data = server.objects.get(PATH)?.["data"];
+    await ensurePeerSecret(options, noWait);
+    expect(server.objects.get(PATH)).toMatchObject({ metadata: { annotations: { [TRACKING]: expected } }, data });
+    await rotatePeerSecret(options, noWait);
+    expect(server.objects.get(PATH)).toMatchObject({ metadata: { annotations: { [TRACKING]: expected } } });
   });
 
   it("gets a new certificate when the service name changes", async () => {
