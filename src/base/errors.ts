@@ -27,7 +27,7 @@ export const ERRORS = {
   frame_too_large: { status: 0, meaning: "A peer sent a message that exceeds the size limit. The connection is closed." },
   frame_malformed: { status: 0, meaning: "A peer sent data that is not a valid protocol message. The connection is closed." },
   peer_protocol: { status: 0, meaning: "The peer uses an incompatible version of the peer protocol. Run the same version of tenure in every pod." },
-  peer_group: { status: 0, meaning: "The peer belongs to a different group. Check TENURE_GROUP and TENURE_SERVICE. This error is expected briefly when an IP address is reused, or a new group has replaced the old one." },
+  peer_group: { status: 0, meaning: "The peer belongs to a different group. Check TENURE_GROUP, TENURE_SERVICE and TENURE_GROUP_LEASE. This error is expected briefly when an IP address is reused, or a new group has replaced the old one." },
   peer_name: { status: 0, meaning: "The peer is not the expected pod, because its IP address has been reused." },
   peer_incarnation: { status: 0, meaning: "The peer was replaced by a new pod with the same name." },
   peer_certificate: { status: 0, meaning: "The peer's certificate is missing, has expired, was issued by a different CA, or is not valid for this Service." },

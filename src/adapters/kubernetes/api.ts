@@ -15,6 +15,7 @@ import { exchange, type HttpResponse } from "../net/exchange.ts";
 import { BackgroundReads, shouldReconnect } from "./background-reads.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { isRefusal, sendHedged, type Send } from "./hedged-request.ts";
+import { SERVICE_ACCOUNT_DIRECTORY } from "./pod-files.ts";
 
 export type { V1Lease, V1LeaseSpec, V1ObjectMeta } from "@kubernetes/client-node";
 
@@ -47,7 +48,6 @@ interface Call {
   readonly isBackground?: boolean;
 }
 
-const SERVICE_ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
 const SERVICE_ACCOUNT_FILES = ["token", "ca.crt", "namespace"];
 
 /**

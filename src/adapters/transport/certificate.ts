@@ -4,6 +4,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import { TenureError } from "../../base/errors.ts";
+import { namespaceOf, withNamespace } from "../../base/service-name.ts";
 
 /**
  * Returns null if the certificate has one of these DNS names, and an error otherwise:
@@ -23,6 +24,18 @@ export function validateCertificate(
   return certificateError(
     `its names are ${certificate.subjectAltName ?? "missing"}; expected DNS:${podHost} or DNS:${zone}`,
   );
+}
+
+/**
+ * The name that the certificates of peers must have, given this pod's own. That is `service`, unless the certificate
+ * names that Service only in another namespace, because it was copied from there together with those of the peers.
+ */
+export function certifiedServiceOf({ subjectAltName = "" }: X509Certificate, service: string): string {
+  const hosts = subjectAltName.split(", ").map((entry) => entry.replace(/^DNS:/u, "").toLowerCase());
+  const named = hosts
+    .flatMap((host) => [host, host.slice(host.indexOf(".") + 1)])
+    .filter((name) => name === withNamespace(service, namespaceOf(name) ?? ""));
+  return named.includes(service) ? service : (named[0] ?? service);
 }
 
 /** TLS verifies a certificate only during the handshake, so a connection must be reopened once this returns true. */

@@ -23,6 +23,8 @@ export interface TlsMaterial {
   readonly options: SecureContextOptions & { readonly ca: string[] };
   /** For outbound connections. */
   readonly context: SecureContext;
+  /** This node's own certificate. */
+  readonly certificate: X509Certificate;
   /** The expiry of this node's certificate, as Unix time in milliseconds. */
   readonly notAfterMs: number;
 }
@@ -163,7 +165,7 @@ function parseMaterial(directory: string, { cert, key, ca }: Contents): TlsMater
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
   const context = attempt(certPath, "cannot be used", () => createSecureContext(options));
-  return { options, context, notAfterMs: leaf.validToDate.getTime() };
+  return { options, context, certificate: leaf, notAfterMs: leaf.validToDate.getTime() };
 }
 
 function parseCertificates(path: string, pem: string): readonly X509Certificate[] {

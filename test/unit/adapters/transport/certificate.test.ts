@@ -1,7 +1,7 @@
 /** Tests the name check on peer certificates. tls.test.ts covers the same rules over real connections. */
 import { X509Certificate } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
-import { validateCertificate } from "../../../../src/adapters/transport/certificate.ts";
+import { certifiedServiceOf, validateCertificate } from "../../../../src/adapters/transport/certificate.ts";
 import { issue, makeCa, type TestCa } from "../../../support/ca.ts";
 import { assertSafety } from "../../../support/violation.ts";
 
@@ -45,5 +45,20 @@ describe("validateCertificate", () => {
   it("ignores a trailing dot in the service name", async () => {
     expect(await isAccepted(["*.app.test.svc"], "app-1", `${SERVICE}.`)).toBe(true);
     expect(await isAccepted([SERVICE], "app-1", `${SERVICE}.`)).toBe(true);
+  });
+});
+
+describe("certifiedServiceOf", () => {
+  it.each([
+    [["app.prod.svc"], "app.prod.svc"],
+    [["*.app.prod.svc"], "app.prod.svc"],
+    [["app-0.app.prod.svc"], "app.prod.svc"],
+    [["app.prod.svc", "*.app.test.svc"], SERVICE],
+    [["other.prod.svc"], SERVICE],
+    [["app.prod.svc.example.org"], SERVICE],
+    [["*.prod.svc"], SERVICE],
+  ])("of a pod whose certificate has the names %j is %s", async (dnsNames, expected) => {
+    const { certPem } = await issue(ca, { dnsNames });
+    assertSafety(() => expect(certifiedServiceOf(new X509Certificate(certPem), SERVICE)).toBe(expected));
   });
 });
