@@ -143,7 +143,10 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
       - serviceAccountToken: { path: token, expirationSeconds: 3607 }
       {{- end }}
       - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
-      - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
+      - downwardAPI:
+          items:
+            - { path: namespace, fieldRef: { fieldPath: metadata.namespace } }
+            - { path: eligible, fieldRef: { fieldPath: "metadata.labels['tenure/eligible']" } }
 {{- if ne $t.Values.tls.mode "none" }}
 - name: tenure-tls
   secret: { secretName: {{ include "tenure.tlsSecretName" $t | quote }} }
