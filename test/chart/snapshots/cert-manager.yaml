@@ -282,7 +282,10 @@ spec:
             sources:
               - serviceAccountToken: { path: token, expirationSeconds: 3607 }
               - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
-              - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
+              - downwardAPI:
+                  items:
+                    - { path: namespace, fieldRef: { fieldPath: metadata.namespace } }
+                    - { path: eligible, fieldRef: { fieldPath: "metadata.labels['tenure/eligible']" } }
         - name: tenure-tls
           secret: { secretName: "app-peers-tls" }
         - name: worker
@@ -351,6 +354,9 @@ metadata:
     helm.sh/chart: tenure-0.13.0
 spec:
   secretName: "app-peers-tls"
+  # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
+  secretTemplate:
+    annotations: { flagger.app/config-tracking: disabled }
   duration: 2160h
   renewBefore: 720h
   dnsNames:

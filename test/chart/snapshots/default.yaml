@@ -328,7 +328,10 @@ spec:
             sources:
               - serviceAccountToken: { path: token, expirationSeconds: 3607 }
               - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
-              - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
+              - downwardAPI:
+                  items:
+                    - { path: namespace, fieldRef: { fieldPath: metadata.namespace } }
+                    - { path: eligible, fieldRef: { fieldPath: "metadata.labels['tenure/eligible']" } }
         - name: tenure-tls
           secret: { secretName: "app-peers-tls" }
         - name: worker

@@ -5,7 +5,11 @@ import { NamespaceDiscovery } from "../../../../src/adapters/discovery/namespace
 const [OWN, OTHER] = ["app.own.svc.cluster.local", "app.other.svc.cluster.local"];
 
 /** The pod has the host "self". Returns its discovery, and the names that it has looked up. */
-function create(listed: Readonly<Record<string, readonly string[]>>, service = OTHER, namespace: string | null = "own") {
+function create(
+  listed: Readonly<Record<string, readonly string[]>>,
+  service = OTHER,
+  namespace: string | null = "own",
+) {
   const lookups: string[] = [];
   const discovery = new NamespaceDiscovery({
     service,
