@@ -126,7 +126,7 @@ it.each([
   await untilMembers(await start("prod", "app-1", options), ["app-0", "app-1"]);
 });
 
-it("refuses a pod of its Service that uses another Lease, and forms no second group until that pod is gone", async () => {
+it("refuses a pod of its Service that uses another Lease, and forms no second group while that pod runs", async () => {
   const { start, publish } = await createCluster();
   const former = await start("prod", "app-0");
   await untilLeads(former);
