@@ -116,7 +116,7 @@ function holderLine(holder: Holder | null, self: string): string {
 function podStatusLine(cluster: ClusterResponse): string {
   if (cluster.waitingOutside === true) return "waiting outside the group, which is full";
   const { standing, leaseDurationMs, currentLeaseDurationMs, self } = cluster;
-  const { reason, remainingMs, client } = standing;
+  const { reason, remainingMs, client, excludedBy } = standing;
   const ofLease = currentLeaseDurationMs > leaseDurationMs ? "" : ` of the ${leaseDurationMs} ms lease`;
   const forClient = client === null ? "" : ` for client ${client}`;
   const texts: Readonly<Record<Reason, string>> = {
@@ -129,7 +129,9 @@ function podStatusLine(cluster: ClusterResponse): string {
     draining: "draining; holds the lock until its application has stopped",
     ineligible: isWitness(self, cluster)
       ? "a witness; never holds the lock"
-      : "ineligible; its application has opted out of leadership",
+      : excludedBy === undefined
+        ? "ineligible; its application has opted out of leadership"
+        : `ineligible; excluded by the label ${excludedBy}`,
     "locks-only": "uses only named locks, and never becomes the leader",
     joining: "waiting to join the group",
     starting: "starting; no contact with a Raft leader yet",

@@ -15,6 +15,7 @@
  */
 import { MAX_POD_REVISION_LENGTH } from "../base/limits.ts";
 import { type Location, LOCATION_NAME } from "../base/types.ts";
+import { TRUE_SPELLINGS } from "./setting-types.ts";
 import { KEYS, VARIABLES, type Key } from "./variables.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -66,6 +67,14 @@ export function podRevisionOf(env: Environment): string | null {
 export function locationOf(env: Environment): Location | undefined {
   const [node, zone] = [env["POD_NODE_NAME"] ?? "", env["POD_ZONE"] ?? ""];
   return LOCATION_NAME.test(node) ? { node, zone: LOCATION_NAME.test(zone) ? zone : null } : undefined;
+}
+
+/**
+ * Returns the label tenure/eligible with this value as `KEY=VALUE` if it excludes the pod, and otherwise null. A
+ * misspelled value excludes the pod too, so that a canary never works by mistake, and the status shows the value.
+ */
+export function exclusionOf(value: string): string | null {
+  return value === "" || TRUE_SPELLINGS.includes(value.toLowerCase()) ? null : `tenure/eligible=${value}`;
 }
 
 function isServiceLink(name: string, text: string): boolean {

@@ -42,7 +42,7 @@ export function choice<const T extends string>(choices: readonly T[]): SettingTy
   };
 }
 
-const TRUE_SPELLINGS = ["true", "yes", "on", "1"];
+export const TRUE_SPELLINGS = ["true", "yes", "on", "1"];
 const FALSE_SPELLINGS = ["false", "no", "off", "0"];
 
 export const booleanType: SettingType<boolean> = {

@@ -70,6 +70,12 @@ interface History {
   readonly warnings?: readonly string[];
 }
 
+const EXCLUDED: State = {
+  leads: false,
+  wants: false,
+  other: { tenure_eligible: 0, tenure_excluded_by_label: 1, tenure_eligible_voters_connected: 0 },
+};
+
 const IDLE = ["TenureLeaderIdle"];
 const GONE = ["TenureMetricsMissing"];
 
@@ -101,6 +107,8 @@ const HEALTHY: Readonly<Record<string, History>> = {
   },
   "long jobs within the application timeout": { pods: polling(duringLongJobs, 3, { wants: true }) },
   "a release with an application timeout of an hour": { pods: released(() => ({ wants: false })) },
+  "an excluded canary": { pods: [...polling(() => 0), ...group("canary", 1, CHANGE_S, Infinity, () => EXCLUDED)] },
+  "a preview whose pods are all excluded": { pods: polling(() => 0, 3, EXCLUDED), warnings: ["TenureAllPodsExcluded"] },
   "a group that only uses jobs or locks": { pods: [...polling((second) => second), ...JOB_PODS] },
   "restarting sidecars of a group that never polls": {
     pods: polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
@@ -134,6 +142,7 @@ describe("a broken group", () => {
   it.for<readonly [string, string, readonly Pod[]]>([
     ["TenureGroupLeaseEnding critical", "its group lease is running out", changing({ groupLeaseS: 4 })],
     ["TenureNoHolder critical", "stopping pods wait for a lost quorum", changing({ leads: false, drains: true })],
+    ["TenureNoHolder critical", "a release excludes every pod", released(() => EXCLUDED)],
     ["TenureLeaderIdle warning", "a release never polls", neverPolls],
     ["TenureLeaderIdle warning", "a release never polls, while Jobs come and go", [...neverPolls, ...JOB_PODS]],
     ["TenureLeaderIdle warning", "every application stops polling", polling((s) => Math.max(0, s - CHANGE_S))],

@@ -107,7 +107,7 @@ describe("monitoring in the chart", () => {
       "an unknown alert",
       { prometheusRule: { enabled: true, alerts: { TenureNoHolders: { for: "5m" } } } },
       {},
-      'unknown alert "TenureNoHolders": expected one of TenureNoHolder, TenureLeaderIdle',
+      'unknown alert "TenureNoHolders": expected one of TenureNoHolder, TenureAll',
     ],
     ["an unknown threshold", { prometheusRule: { thresholds: { tenures: 1 } } }, {}, "tenures"],
     ["a threshold of zero", { prometheusRule: { thresholds: { certificateDays: 0 } } }, {}, "certificateDays"],

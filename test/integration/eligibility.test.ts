@@ -2,9 +2,10 @@
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { D } from "../support/timing.ts";
+import { JobPods } from "./support/job-pods.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
 import { featuresOf } from "../simulation/features.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { FeatureWorld, type NodeWorld } from "../simulation/node-world.ts";
 
 describe("a pod that is shutting down", () => {
   it("keeps draining and exits although its application reports that it is eligible", async () => {
@@ -53,6 +54,48 @@ describe("a pod that is made ineligible", () => {
     await world.until("the drain times out", () => [lock().isLeader, share().locks.length === 2].every(Boolean), 6 * D);
     expect(lock().token).toBeGreaterThan(token);
     expect(share().locks[0]?.token).toBeGreaterThan(partitionToken);
+  });
+});
+
+describe("a pod that a label excludes", () => {
+  const LABEL = "tenure/eligible=false";
+  const addExcluded = (world: NodeWorld, pod: number): Promise<void> =>
+    world.add(pod, {}, (node) => void new NodeApplication(node).setExcludedBy(LABEL));
+
+  it("gets no lock or job and does not succeed the last other pod, until the label is removed", async () => {
+    const world = await FeatureWorld.formed(1);
+    const [locks, jobs] = [new LockPods(world), new JobPods(world)];
+    await addExcluded(world, 1);
+    await world.until("the pod has joined", () => world.isMember(1));
+    const application = new NodeApplication(world.node(1));
+    void application.setEligible(true);
+    await world.run(3 * D);
+    expect(locks.request(1, "report", "a")).toMatchObject({ isLeader: false, reason: "ineligible" });
+    const dueAt = jobs.now();
+    await jobs.run(1, { dueAt });
+    expect(jobs.records(0)).toEqual([]);
+    await world.stop(0);
+    expect(await world.maxHolders(20 * D)).toBe(0);
+    expect(application.leader("a")).toMatchObject({ reason: "ineligible", excludedBy: LABEL });
+    expect(application.ready()).toBe(true);
+
+    void application.setExcludedBy(null);
+    await world.until("the pod leads", () => application.leader("a").isLeader, D);
+    await locks.holdAll(1, ["mails"]);
+    await jobs.run(1, { dueAt });
+    expect(jobs.records(1)).toHaveLength(1);
+  });
+
+  it("hands over when it is labeled, and stays ineligible afterwards if its application has opted out", async () => {
+    const world = await FeatureWorld.formed(3);
+    const [holder = 0] = world.holders();
+    const application = new NodeApplication(world.node(holder));
+    void application.setExcludedBy(LABEL);
+    await world.until("another pod leads", () => world.holders().some((pod) => pod !== holder), D);
+    void application.setEligible(false);
+    void application.setExcludedBy(null);
+    expect(application.eligible()).toBe(false);
+    expect(application.leader()).not.toHaveProperty("excludedBy");
   });
 });
 

@@ -13,7 +13,7 @@ export function serviceAccountEnv(directory: string): Record<string, string> {
 const root = process.env["SERVICE_ACCOUNT_ROOT"];
 
 if (root !== undefined) {
-  for (const name of ["accessSync", "existsSync", "readFileSync"] as const) {
+  for (const name of ["accessSync", "existsSync", "readFileSync", "watch"] as const) {
     const original: (...args: never[]) => unknown = fs[name];
     Reflect.set(fs, name, (path: unknown, ...rest: readonly unknown[]): unknown => {
       const isRedirected = typeof path === "string" && path.startsWith("/var/run/secrets/");

@@ -123,13 +123,17 @@ function electedName(application: Application): string {
 }
 
 function addCandidacyRoutes(app: Express, application: Application): void {
+  const describe = (eligible: boolean): object => {
+    const { excludedBy } = application.status();
+    return excludedBy === undefined ? { eligible } : { eligible: false, excludedBy };
+  };
   route(app, "/eligibility", "GET, HEAD, PUT")
-    .get((_req, res) => sendJson(res, 200, { eligible: application.eligible() }))
+    .get((_req, res) => sendJson(res, 200, describe(application.eligible())))
     .put(async (req, res) => {
       const { body } = await readParameters(req, PARAMETERS.eligibility);
       const { eligible } = parse(Eligibility, body);
       await application.setEligible(eligible);
-      sendJson(res, 200, { eligible });
+      sendJson(res, 200, describe(eligible));
     });
   route(app, "/priority", "GET, HEAD, PUT")
     .get((_req, res) => sendJson(res, 200, { priority: application.priority() }))

@@ -1,11 +1,49 @@
 /** Reads what the kubelet publishes about this pod in the service account's volume. That needs no API request. */
-import { readFileSync } from "node:fs";
+import { type FSWatcher, readFileSync, watch } from "node:fs";
+import { POD_LABEL_RELOAD_INTERVAL_MS } from "../../base/limits.ts";
 
 export const SERVICE_ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /** Returns null if the volume is not mounted. */
 export function readPodNamespace(): string | null {
   return readText(`${SERVICE_ACCOUNT_DIRECTORY}/namespace`);
+}
+
+/**
+ * Calls `listener` with the value of the label tenure/eligible before it returns, and again after each change. The
+ * value is empty while the pod has no such label. Does nothing if the volume lacks the file. Returns a function that
+ * ends the calls.
+ *
+ * The kubelet replaces a symbolic link in the directory, so a watcher of the file itself would miss the change.
+ */
+export function watchEligibleLabel(
+  listener: (value: string) => void,
+  directory = SERVICE_ACCOUNT_DIRECTORY,
+): () => void {
+  let last: string | null = null;
+  const reload = (): void => {
+    const value = readText(`${directory}/eligible`);
+    if (value === null || value === last) return;
+    last = value;
+    listener(value);
+  };
+  if (readText(`${directory}/eligible`) === null) return () => undefined;
+  const watcher = tryToWatch(directory, reload);
+  const timer = setInterval(reload, POD_LABEL_RELOAD_INTERVAL_MS).unref();
+  reload();
+  return () => {
+    watcher?.close();
+    clearInterval(timer);
+  };
+}
+
+/** Returns null if the node has run out of inotify instances, for example. The timer then finds the change. */
+function tryToWatch(directory: string, listener: () => void): FSWatcher | null {
+  try {
+    return watch(directory, { persistent: false }, listener).on("error", listener);
+  } catch {
+    return null;
+  }
 }
 
 function readText(path: string): string | null {

@@ -30,6 +30,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "peer",
   ]);
   const eligible = gauge("eligible", "1 if this pod is eligible to hold locks, 0 if it was made ineligible.");
+  const excluded = gauge("excluded_by_label", "1 while the label tenure/eligible makes this pod ineligible.");
   const locksOnly = gauge("locks_only", "1 if this pod uses only named locks and never becomes the leader.");
   const wantsLeadership = gauge(
     "wants_leadership",
@@ -65,6 +66,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     connected.reset();
     for (const peer of sample.peers) connected.set({ peer: peer.name }, Number(peer.connected));
     eligible.set(Number(sample.eligible));
+    excluded.set(Number(sample.isExcludedByLabel));
     locksOnly.set(Number(sample.locksOnly));
     wantsLeadership.set(Number(sample.wantsLeadership));
     draining.set(Number(sample.draining));

@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { locationOf, podRevisionOf, readEnvironment } from "../../../src/config/environment.ts";
+import { exclusionOf, locationOf, podRevisionOf, readEnvironment } from "../../../src/config/environment.ts";
 
 it.each([
   [{ POD_TEMPLATE_HASH: "657cdd9d", POD_CONTROLLER_REVISION_HASH: "" }, "657cdd9d"],
@@ -91,5 +91,15 @@ describe("whitespace in a value", () => {
   it("is trimmed, and a blank value is treated as unset", () => {
     const { given } = readEnvironment({ TENURE_PRIORITY: " 5\n", TENURE_NAME: " \t" });
     expect([...given]).toEqual([["priority", "5"]]);
+  });
+});
+
+describe("the label tenure/eligible", () => {
+  it.each(["", "true", "True", "yes", "1"])("admits the pod with the value %j", (value) => {
+    expect(exclusionOf(value)).toBeNull();
+  });
+
+  it.each(["false", "False", "no", "0", "flase"])("excludes the pod with the value %j, and shows it", (value) => {
+    expect(exclusionOf(value)).toBe(`tenure/eligible=${value}`);
   });
 });
