@@ -38,6 +38,7 @@ export interface SchedulerExample {
 
 const GOCRON = "github.com/go-co-op/gocron/v2";
 const NODE_CRON = "node-cron@4.6.0";
+const NEST = ["@nestjs/common@12.6.3", "@nestjs/core@12.6.3", "@nestjs/schedule@12.0.4"];
 
 export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
   {
@@ -147,6 +148,10 @@ export const SCHEDULER_EXAMPLES: readonly SchedulerExample[] = [
     },
   },
 ];
+
+export function installNest(directory: string): Promise<string | null> {
+  return tryInstall("NestJS", "npm", ["install", "--silent", "--prefix=.", ...NEST], directory);
+}
 
 function edit(file: string, replacements: Edits): void {
   let text = readFileSync(file, "utf8");
