@@ -9,7 +9,7 @@ import type { FeatureMessage } from "../../ports/transport.ts";
 import { unixMs } from "../../ports/wall-clock.ts";
 import type { JobListResponse, JobSample } from "./api.ts";
 import { JobDriver } from "./driver.ts";
-import { countJobs, listJobs } from "./listing.ts";
+import { countJobs, labeledJobs, listJobs } from "./listing.ts";
 import { JobOperations } from "./operations.ts";
 
 /** Only tests lower these. */
@@ -66,8 +66,9 @@ export class NodeJobs implements Hooks {
   }
 
   sample(): JobSample {
-    const stuckJobs = this.operations.stuck.count(this.#records, unixMs(this.#node.options.clock));
-    return { jobs: countJobs(this.#records), jobRecords: this.#records.length, stuckJobs };
+    const records = this.#records;
+    const stuckJobs = this.operations.stuck.count(records, unixMs(this.#node.options.clock));
+    return { jobs: countJobs(records), jobRecords: records.length, stuckJobs, lastStarts: labeledJobs(records) };
   }
 
   get #records(): readonly JobRecord[] {
