@@ -123,13 +123,26 @@ describe.each(Object.entries(CALLERS))("a poller with %s", (_, caller) => {
       const pollers = world
         .ordinals()
         .map((pod) => new Poller(world, pod, caller, intervalMs, { delayMs: pod * stepMs }));
-      // The first request on a persistent connection counts as demand, and may move the lock.
+      // The first request on a persistent connection counts as demand after one lease, and may move the lock once.
       if (caller === PERSISTENT) await world.run(intervalMs + LEASE_MS, HEARTBEAT_MS);
       const { pauseRounds, workers } = await observe(world, pollers, intervalMs, roundsFor(intervalMs));
       expect(pauseRounds).toBeLessThan(ONE_ROUND);
       expect(workers, "leadership stays in one pod").toBe(1);
     },
   );
+
+  it.each([0, 20, 400, 1_900])("runs a timer's first ticks although the leader's is %i ms late", async (lateMs) => {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const leader = world.leader();
+    const pollers = world
+      .ordinals()
+      .map((pod) => new Poller(world, pod, caller, 60_000, { delayMs: pod === leader ? lateMs : 0 }));
+    const runs = (): number => pollers.flatMap(({ workedAtMs }) => workedAtMs).length;
+    await world.run(30_000, HEARTBEAT_MS);
+    expect(runs()).toBe(1);
+    await world.run(60_000, HEARTBEAT_MS);
+    expect(runs()).toBe(2);
+  });
 
   it.each([1_000, 1_500, 6_000, 30_000])(
     "takes over from an application that has stopped, at an interval of %i ms",
@@ -399,16 +412,17 @@ describe("an occasional poller with a client ID", () => {
   });
 });
 
-describe("a client that polls continuously", () => {
+describe("a new client in a group whose leader has no application", () => {
   it.each([
-    { kind: "its first request on an open connection", caller: PERSISTENT, intervalMs: 10_000 },
-    { kind: "its second request with curl", caller: CURL, intervalMs: 100 },
-  ])("takes over from an idle leader after $kind", async ({ caller, intervalMs }) => {
+    { kind: "curl", caller: CURL, intervalMs: 100, poll: 3 },
+    { kind: "an open connection", caller: PERSISTENT, intervalMs: 100, poll: 3 },
+    { kind: "an open connection", caller: PERSISTENT, intervalMs: 1_000, poll: 3 },
+    { kind: "an open connection", caller: PERSISTENT, intervalMs: 3_000, poll: 2 },
+    { kind: "an open connection", caller: PERSISTENT, intervalMs: 60_000, poll: 2 },
+  ])("works from poll $poll with $kind and an interval of $intervalMs ms", async ({ caller, intervalMs, poll }) => {
     const world = await NodeWorld.formed(3, DEFAULTS);
-    const pod = world.follower();
-    const poller = new Poller(world, pod, caller, intervalMs);
-    await world.until("the pod leads", () => world.holders()[0] === pod, 2 * HEARTBEAT_MS);
-    await world.run(intervalMs + REQUEST_MS);
+    const poller = new Poller(world, world.follower(), caller, intervalMs);
+    await world.run(Math.max((poll - 1) * (intervalMs + REQUEST_MS) + 1, 2 * HEARTBEAT_MS));
     expect(poller.workedAtMs).not.toEqual([]);
   });
 });
