@@ -299,6 +299,28 @@ describe("a last voter that has resigned", () => {
   });
 });
 
+it("a closed group that is still draining leaves a run to the next group, which starts it once", async () => {
+  const world = await FeatureWorld.formed(1, withDefaults());
+  startWorkers(world);
+  await world.add(1, { ...withDefaults(), locksOnly: true });
+  await world.run(15_000, 1_000);
+  const jobs = new JobPods(world);
+  world.isolate(1);
+  world.env.listeners[0]?.timeOut(1);
+  await world.run(50);
+  evict(world, 0, DRAIN_MS, 4_000);
+  await world.until("the group has given notice", () => hasNotice(world), 1_500);
+  world.heal();
+  await world.run(500);
+  const dueAt = jobs.now();
+  const first = jobs.call(1, { dueAt });
+  await world.run(1_500);
+  const firstResult = first.result;
+  await world.kill(1, "lost");
+  await replaceAll(world, 1);
+  expect([firstResult, await new JobPods(world).run(0, { dueAt })]).toEqual([null, "started"]);
+});
+
 describe("a pod that restarts after its notice", () => {
   it.each([
     { notice: "was written", timing: IMMEDIATE },

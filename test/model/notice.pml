@@ -2,7 +2,8 @@
  * The notice of a closed group (rule G9 of docs/internals/group-lease.md), for the model checker Spin. Pod 0 is the last
  * voter. Pod 1 may join its group, and pod 2 is a replacement that cannot reach either and has only the Lease.
  *
- * Checked: the replacement never starts a group while an application of the old one has a valid deadline.
+ * Checked: the replacement never starts a group while an application of the old one has a valid deadline, and a
+ * notice contains the record of every run that has started.
  *
  * Abstractions:
  * - Spans are stored as remaining ticks. The old group has the slowest clock and the replacement the fastest, which the
@@ -54,6 +55,8 @@ bool joined, closed, onDisk = true, stored, restarted;
 /* The writes in flight, and how long a restarted pod still waits before its release. */
 bool noticing, releasing;
 byte restartWait;
+/* Whether a job has started, and whether the stored notice has its record. */
+bool started, recorded;
 
 #ifdef MUTANT_CLOSED_ADMITS
 #define MAY_ADMIT true
@@ -64,6 +67,11 @@ byte restartWait;
 #define MAY_EXTEND true
 #else
 #define MAY_EXTEND !closed
+#endif
+#ifdef MUTANT_CLOSED_STARTS_JOB
+#define MAY_START true
+#else
+#define MAY_START !closed
 #endif
 #ifdef MUTANT_NOTICE_BEFORE_ERASING
 #define IS_ERASED true
@@ -91,6 +99,7 @@ proctype Group() {
   /* G2 */
   :: d_step { leader == 0 && joined && MAY_EXTEND && end[1] > end[0] -> printf("1 reports its expiry\n"); end[0] = end[1] }
   :: d_step { leader == 0 && joined && MAY_ADMIT -> printf("0 promotes 1, and hands over\n"); leader = 1 }
+  :: d_step { leader == 0 && joined && !started && MAY_START -> printf("1 starts a job\n"); started = true }
   /* G9 */
   :: d_step {
       leader == 0 && !closed && !restarted ->
@@ -99,7 +108,10 @@ proctype Group() {
       end[0] = MIN(end[0], NOTICE);
 #endif
       closed = true }
-  :: d_step { leader == 0 && closed && onDisk -> printf("0 stores its notice\n"); onDisk = false; stored = true }
+  :: d_step {
+      leader == 0 && closed && onDisk ->
+      printf("0 stores its notice\n");
+      onDisk = false; stored = true; recorded = started }
   :: d_step { leader == 0 && closed && IS_ERASED && lease == group -> printf("0 sends its notice\n"); noticing = true }
   :: d_step { noticing && lease == group -> printf("the notice is written\n"); lease = notice; wait = WRITTEN }
   /* G7 */
@@ -125,6 +137,7 @@ proctype Group() {
       assert(lease != notice || end[1] == 0);
 #endif
       assert(deadline[0] == 0 && deadline[1] == 0);
+      assert(lease != notice || !stored || recorded == started);
       lease = replaced }
   :: d_step {
       printf("time passes\n");

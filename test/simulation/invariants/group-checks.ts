@@ -4,7 +4,8 @@
  */
 import { type GroupRecord, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CoreView } from "../../../src/core/raft/view.ts";
-import type { CheckContext } from "./checks.ts";
+import type { NodeProcess } from "../node-process.ts";
+import type { CheckContext, ObservedStep } from "./checks.ts";
 import { check, ROUNDING_MS } from "../violation.ts";
 
 /** A new group starts at its predecessor's token ceiling, which is about this far above the predecessor's tokens. */
@@ -45,6 +46,17 @@ export class GroupChecks {
     this.#context.counters[
       previous.configuration.voters.length > 2 ? "recoveryOfLargerGroup" : "recoveryOfTwoVoters"
     ] += 1;
+  }
+
+  /** G9: a closed group decides no claim, because its notice would lack the run. */
+  onStep({ core, machine }: NodeProcess, { input, effects }: ObservedStep): void {
+    if (input.kind !== "recordJobs" || core?.isClosed !== true) return;
+    const isDecided = effects.events.some(({ kind }) => kind === "jobsDecided");
+    check(
+      !isDecided || input.operations.every(({ kind }) => kind !== "claim"),
+      "group end",
+      () => `n${machine.position} decides the claim of a job after closing its group`,
+    );
   }
 
   /** Called after each event with the current record of the Lease. */
