@@ -3,7 +3,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { stringify } from "yaml";
+import { parse, stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
 import { MAX_METRIC_PEERS } from "../../src/base/limits.ts";
 import { RUN_OUTCOMES } from "../../src/core/job-records/table.ts";
@@ -244,6 +244,76 @@ describe("the production checklist", () => {
       series[`tenure_members{${labels},group="app",kind="voter"}`] = voters;
     }
     const { status, output } = check("shared-node", series, node === null ? [] : [`{node="${node}"}`]);
+    expect(status, output).toBe(0);
+  });
+});
+
+describe("the guide's rule for a job that has not started", () => {
+  const STEP_S = 300;
+  const HOUR_S = 3_600;
+  const END_HOUR = 75;
+  /** A pod's name, the hours between which it is scraped, and the hours of the starts that it knows of. */
+  type Life = readonly [pod: string, fromHour: number, untilHour: number, starts: readonly number[]];
+  const NIGHTS = [2, 26, 50, 74];
+
+  const seriesOf = ([pod, fromHour, untilHour, starts]: Life, name = "report"): object => ({
+    series: `tenure_job_last_start_timestamp_seconds{namespace="default",group="app",pod="${pod}",name="${name}"}`,
+    values: Array.from({ length: (END_HOUR * HOUR_S) / STEP_S + 1 }, (_, step) => {
+      const hour = (step * STEP_S) / HOUR_S;
+      const start = starts.findLast((each) => each <= hour);
+      return start === undefined || hour < fromHour || hour >= untilHour ? "stale" : start * HOUR_S;
+    }).join(" "),
+  });
+
+  it.for<readonly [string, readonly Life[], readonly number[]]>([
+    [
+      "is silent during a failover at the due time",
+      [
+        ["a", 0, 26, NIGHTS],
+        ["b", 0, 99, [2, 26.1, 50, 74]],
+      ],
+      [],
+    ],
+    [
+      "is silent during a rollout, even one with a gap that loses the records",
+      [
+        ["a", 0, 10, NIGHTS],
+        ["b", 10, 30, NIGHTS],
+        ["c", 31, 99, [50, 74]],
+      ],
+      [],
+    ],
+    [
+      "fires from 25 hours after the last start until the next, across a failover and a rollout",
+      [
+        ["a", 0, 20, [2]],
+        ["b", 0, 30, [2]],
+        ["c", 30.5, 99, [2, 50, 74]],
+      ],
+      [27, 50],
+    ],
+    ["gives a job that has never run one day", [], [24, END_HOUR]],
+  ])("%s", ([, lives, [fromHour = 0, untilHour = 0]], context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const rules: unknown = parse(recipe("job-not-started", "docs/guides/scheduled-jobs.md"));
+    const firing = 'ALERTS{alertname="ReportNotStarted",alertstate="firing"}';
+    const expectValue = (expr: string, atS: number, value: number): object => ({
+      expr: `sum(${expr}) or vector(0)`,
+      eval_time: `${atS}s`,
+      exp_samples: [{ labels: "{}", value }],
+    });
+    const steps = ((untilHour - fromHour) * HOUR_S) / STEP_S;
+    const test = {
+      interval: `${STEP_S}s`,
+      input_series: [...lives.map((life) => seriesOf(life)), seriesOf(["a", 0, 99, NIGHTS], "another")],
+      promql_expr_test: [
+        expectValue(`count_over_time(${firing}[${END_HOUR}h])`, END_HOUR * HOUR_S - STEP_S, steps),
+        expectValue(firing, fromHour * HOUR_S, Math.sign(steps)),
+      ],
+    };
+    const document = { rule_files: ["guide.yaml"], evaluation_interval: `${STEP_S}s`, tests: [test] };
+    const files = { "guide.yaml": stringify({ groups: [{ name: "mine", rules }] }) };
+    const { status, output } = checkRules(document, "test", files);
     expect(status, output).toBe(0);
   });
 });
