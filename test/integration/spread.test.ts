@@ -1,5 +1,6 @@
 /** The votes of whole groups move across nodes and zones (docs/internals/membership.md#spreading-the-votes). */
 import { describe, expect, it } from "vitest";
+import { SEAT_RETENTION_MS } from "../../src/base/limits.ts";
 import { diagnose } from "../../src/cli/diagnose.ts";
 import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
@@ -117,6 +118,15 @@ describe("a full group", () => {
     expect(cluster.world.core(3)).toBeNull();
     await cluster.add("3", BOUND);
     expect(cluster.voters).toContain(4);
+  });
+
+  it("exchanges idle learners for candidates on their nodes", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 1 1 1 1", { maxMembers: 7 });
+    await cluster.add("2 2", { maxMembers: 7 }, { polls: false });
+    await cluster.add("2 2", { maxMembers: 7 });
+    await cluster.world.run(SEAT_RETENTION_MS - SPREAD_MS, 100);
+    expect(cluster.votes()).toEqual([3, 2]);
   });
 
   it("admits no ineligible pod for its location", async () => {

@@ -110,7 +110,7 @@ export class PeerSearch {
 
   /** Whether the Service lists this pod, and every other listed pod has responded that it is in no group. */
   get isEveryPodWaiting(): boolean {
-    return this.#foundNoGroup && this.#hasEveryPodResponded;
+    return this.#foundNoGroup && this.#hasEveryPodResponded && !this.#mayHaveMissedGroup;
   }
 
   /** Whether the Service listed no other pod in the last round, whose first result is that of the leader's address. */
@@ -277,7 +277,7 @@ export class PeerSearch {
     }
     const isTruncated = listed.length >= MAX_DNS_RECORDS;
     const isSample = isTruncated && this.#options.maySample();
-    const chosen = listed.filter((each, at) => !isSample || at < SAMPLE_SIZE || hostPort(each) === transport.address);
+    const chosen = isSample ? listed.slice(0, SAMPLE_SIZE) : listed;
     const results = await this.#probe(chosen, RELEASED_PROBE_TIMEOUT_MS);
     this.#probedAllAt = clock.monotonic();
     this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, groupLease.isReleased || isSample, isTruncated);

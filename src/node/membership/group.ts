@@ -32,8 +32,6 @@ export interface MembershipInput {
   /** The members that exceed their TENURE_MAX_MEMBERS, and hold no named lock. */
   readonly surplus?: readonly MemberId[];
   readonly locations?: ReadonlyMap<MemberId, Location>;
-  /** The voter that the latest promotion was meant to replace. */
-  readonly replaced?: MemberId | undefined;
   /** The leader is the last voter, and can no longer admit or promote a member (G9). */
   readonly isClosed?: boolean;
   /** The leader is a witness that releases the group as soon as it is the only voter (G10). */
@@ -73,10 +71,12 @@ export interface Group extends MembershipInput {
 export function groupOf(input: MembershipInput): Group {
   const { view, self } = input;
   const peers = new Map(view.peers.map((peer) => [peer.member.id, peer]));
-  const staying = view.configuration.voters.filter(({ id }) => !(peers.get(id) ?? view).leaving);
+  const seats = view.configuration.voters
+    .filter(({ id }) => !(peers.get(id) ?? view).leaving)
+    .map(({ id }) => input.locations?.get(id));
   const others = allMembers(view.configuration).flatMap(({ id }) => {
     const peer = peers.get(id);
-    return peer === undefined ? [] : [peerStateOf(input, peer, staying)];
+    return peer === undefined ? [] : [peerStateOf(input, peer, seats)];
   });
   const voters = others.filter(({ isVoter }) => isVoter);
   const hasVoter = (name: string): boolean => name === self.name || voters.some(({ member }) => member.name === name);
@@ -92,7 +92,8 @@ export function groupOf(input: MembershipInput): Group {
   return { ...input, others, voters, standbys, newestLearners, bySeat };
 }
 
-function peerStateOf(input: MembershipInput, peer: PeerView, stayingVoters: readonly Member[]): PeerState {
+/** @param seats The locations of the voters that stay. */
+function peerStateOf(input: MembershipInput, peer: PeerView, seats: readonly (Location | undefined)[]): PeerState {
   const { view, timing, now, addedAt, bids, locations } = input;
   const { member, lastContactAt, ackedRoundSentAt, matchIndex } = peer;
   // For a member that has never responded, count from the election or from its addition, whichever is later.
@@ -104,10 +105,8 @@ function peerStateOf(input: MembershipInput, peer: PeerView, stayingVoters: read
   const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || isKeepingUp(peer.lagMs, timing));
   const [isRequested, recentDemand] = [bids.requested === member.id, bids.recentDemandOf(member.id)];
   const location = locations?.get(member.id);
-  const crowding = stayingVoters.reduce(
-    (sum, { id }) => sum + (id === member.id ? 0 : closeness(location, locations?.get(id))),
-    0,
-  );
+  const own = isVoter && !peer.leaving ? closeness(location, location) : 0;
+  const crowding = seats.reduce((sum, seat) => sum + closeness(location, seat), 0) - own;
   return {
     ...peer,
     isVoter,

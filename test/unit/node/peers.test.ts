@@ -7,8 +7,8 @@ it("does not follow a redirect loop between two members that name each other as 
   const transport = { setPeers: () => undefined, connectedId: () => null, hostOf: () => null };
   const peers = new Peers("app-9", transport, () => null);
   const [one, two, three] = [memberAt(0), memberAt(1), memberAt(2)];
-  expect([peers.recordRedirect(one, two), peers.shouldFollowRedirect(two, one)]).toEqual([true, false]);
-  expect([peers.recordRedirect(one, two), peers.shouldFollowRedirect(two, three)], "the next search round").toEqual([
+  expect([peers.recordRedirect(one, two), peers.recordRedirect(two, one)]).toEqual([true, false]);
+  expect([peers.recordRedirect(one, two), peers.recordRedirect(two, three)], "the next search round").toEqual([
     true,
     true,
   ]);

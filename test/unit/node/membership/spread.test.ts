@@ -57,6 +57,11 @@ describe("the votes", () => {
       { ...CROWDED, peers: { d: { sinceContactMs: MINUTE / 2 }, e: { sinceContactMs: MINUTE / 2 } } },
       "",
     ],
+    [
+      "finish the swap of an earlier leader",
+      { voters: "a b c d e f", places: CROWDED.places, peers: { d: WITNESS, e: WITNESS } },
+      "demote b",
+    ],
     ["wait for the ticket of the new voter", { ...CROWDED, published: "a b c d e" }, "promote f"],
     [
       "go to the farthest standby",

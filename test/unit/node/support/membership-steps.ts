@@ -7,7 +7,6 @@ import {
   holderMs,
   logIndex,
   type Member,
-  type MemberId,
   memberId,
   type MonotonicMs,
   monotonicMs,
@@ -75,8 +74,6 @@ export interface Scenario {
   readonly votersStableMs?: number;
   /** The location of each pod, as in "a:1x b:2": a digit for the node, and optionally a letter for the zone. */
   readonly places?: string;
-  /** The voter that the last promotion was meant to replace. */
-  readonly replaced?: MemberId | undefined;
   /** The time since the leader was elected. */
   readonly leaderForMs?: number;
 }
@@ -166,7 +163,6 @@ export function inputOf(scenario: Scenario): MembershipInput {
     },
     publishedTickets: ticketsOf(scenario.published),
     locations: locationsOf(scenario.places),
-    replaced: scenario.replaced,
     now: nowOf(NOW),
   };
 }
@@ -204,7 +200,6 @@ export function stepsOf(scenario: Scenario): readonly Step[] {
       voters: voters.map(idOf).join(" "),
       learners: learners.map(idOf).join(" "),
       joiners: joiners.map(idOf).join(" "),
-      replaced: change.kind === "promote" || change.kind === "demote" ? change.replaces : current.replaced,
       votersStableMs: voters.length === before.view.configuration.voters.length ? (current.votersStableMs ?? 0) : 0,
     };
     steps.push({ label: `${change.kind === "addLearner" ? "add" : change.kind} ${idOf(member)}`, scenario: current });
