@@ -426,3 +426,11 @@ describe("a new client in a group whose leader has no application", () => {
     expect(poller.workedAtMs).not.toEqual([]);
   });
 });
+
+it("a leader whose new application polls is not reported as idle, however long the application timeout is", async () => {
+  const world = await NodeWorld.formed(2, { ...DEFAULTS, applicationTimeoutMs: 3_600_000 });
+  const poller = new Poller(world, world.leader(), CALLERS["no client ID"], 500);
+  await world.run(5_000, HEARTBEAT_MS);
+  expect(poller.workedAtMs).not.toEqual([]);
+  expect(overviewOf(world, world.leader()).sample().wantsLeadership).toBe(true);
+});
