@@ -10,7 +10,7 @@ import { D } from "../support/timing.ts";
 
 const SPREAD_MS = 10_000;
 
-/** Pods whose applications request leadership. A place is a digit for the node, and optionally a letter for the zone. */
+/** Pods whose applications request leadership. A place is a digit for the node, and maybe a letter for the zone. */
 class Cluster {
   readonly world = new NodeWorld();
   readonly #places: string[] = [];

@@ -81,7 +81,7 @@ function firstReadingOf(tree: Tree): readonly string[] {
   return ["README.md", "CONTRIBUTING.md", ...pages];
 }
 
-/** Syntax that works in a script, but not at the prompt of zsh or Bash. Each rule first blanks the text that is exempt. */
+/** Syntax that works in a script, but not at the prompt of zsh or Bash. Each rule first blanks the exempt text. */
 const INTERACTIVE_RULES: readonly (readonly [problem: string, exempt: RegExp, pattern: RegExp])[] = [
   ["zsh passes a comment as arguments", /\\.|'[^']*'|"[^"]*"/gu, /(?<!\S)#/gu],
   ["zsh expands this character unless it is quoted", /\\.|'[^']*'|"[^"]*"|\$\?/gu, /[*?^]|(?<=\w)\[|(?<= )=(?=\w)/gu],

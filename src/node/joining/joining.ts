@@ -62,7 +62,7 @@ export class Joining {
     return core.lockView(at).role === "leader" ? witness?.isHidden(at) === true : lock.isLeaderless(at);
   }
 
-  /** Voters must find each other's new addresses, `recover` needs the survivors, and without a Lease, any member counts. */
+  /** Voters must find each other, `recover` needs all survivors, and without a Lease, any member counts. */
   #maySample(): boolean {
     const { node, replicas, groupLease } = this.#options;
     const isVoter = replicas.current?.core.configuration.voters.some(({ id }) => id === replicas.self?.id) === true;

@@ -47,7 +47,7 @@ export interface PeerSearchOptions extends Pick<NodeParts, "groupLease" | "lifec
   readonly isNeeded: () => boolean;
   /** Whether this pod wants a free place in a running group, and so probes only the leader's address. */
   readonly needsOnlyLeader: () => boolean;
-  /** Whether a few probes suffice in a workload that is too large for one lookup, where most pods would find nothing. */
+  /** Whether a few probes suffice in a workload that is too large for one lookup. */
   readonly maySample: () => boolean;
   /** Whether a bootstrap is far enough away that this pod does not yet need to probe every address. */
   readonly canDeferFullProbe: () => boolean;
