@@ -1,6 +1,6 @@
 /**
  * Shortens the metrics of a pod that waits outside its group. Empty histograms and the counters of errors that have not
- * occurred are two thirds of its series, and a thousand pods may be waiting.
+ * occurred are over half of its series, and a thousand pods may be waiting.
  *
  * Prometheus takes the first sample of a series as its baseline, so `increase` would miss the events before it.
  * An omitted series therefore returns to each scraper as zero, and has its real value from the next scrape on.

@@ -33,6 +33,8 @@ describe("a waiting pod's metrics", () => {
 
   it("are fewer than 100 series, and lack only empty histograms and errors that have not occurred", async () => {
     fail();
+    // A pod stores its identity before it waits.
+    metrics.observe({ kind: "storageSynced", durationMs: 1 });
     const waiting = await scrape();
     expect(Object.keys(waiting).length).toBeLessThan(100);
     expect(waiting).toMatchObject({ [FAULTS]: 1, tenure_tenures_total: 0, tenure_lease_lapses_total: 0 });
