@@ -86,6 +86,23 @@ describe("a pod that a label excludes", () => {
     expect(jobs.records(1)).toHaveLength(1);
   });
 
+  it.each([
+    [1, 0],
+    [2, D / 4],
+    [5, 10 * D],
+  ])("leads at once after a promotion, if all %i stable pods began to stop %i ms before", async (size, delayMs) => {
+    const world = await FeatureWorld.formed(size);
+    const stable = world.ordinals();
+    const canaries = stable.map((pod) => pod + size);
+    for (const pod of canaries) await addExcluded(world, pod);
+    await world.until("the canaries have joined", () => canaries.every((pod) => world.isMember(pod)));
+    await world.run(5 * D);
+    for (const pod of stable) void world.leave(pod).then(() => world.after(0, () => world.machine(pod).deletePod()));
+    await world.run(delayMs);
+    for (const pod of canaries) void new NodeApplication(world.node(pod)).setExcludedBy(null);
+    await world.until("a promoted pod leads", () => world.holders().some((pod) => canaries.includes(pod)), D / 4);
+  });
+
   it("hands over when it is labeled, and stays ineligible afterwards if its application has opted out", async () => {
     const world = await FeatureWorld.formed(3);
     const [holder = 0] = world.holders();
