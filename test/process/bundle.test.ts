@@ -29,10 +29,11 @@ describe("dist/main.js", () => {
   });
 
   it("stays below its size limit, because every pod keeps the source text in memory", async () => {
-    expect((await readFile(MAIN)).length).toBeLessThan(2_650_000);
+    expect((await readFile(MAIN)).length).toBeLessThan(1_800_000);
   });
 
-  it("runs from a directory without node_modules", async () => {
+  // A recorded release has only this file.
+  it("runs from a directory without node_modules and deferred.js", async () => {
     const directory = await createTemporaryDirectory();
     onTestFinished(() => directory.remove());
     const copy = join(directory.path, "main.js");
@@ -68,6 +69,10 @@ describe("dist/main.js", () => {
       expect((await holder.request("GET", path)).status).toBe(200);
     }
     for (const path of ["/metrics", "/healthz", "/readyz"]) expect((await holder.ops(path)).status).toBe(200);
+    const headers = { "content-type": "application/json; charset=iso-8859-1", accept: "text/html" };
+    expect((await holder.request("PUT", "/eligibility", { body: { eligible: true }, headers })).status).toBe(200);
+    expect((await holder.request("POST", "/transfer?a[b]=c", { body: "{", headers })).status).toBe(400);
+    expect((await holder.request("GET", "/missing.html", { headers })).status).toBe(404);
     expect((await holder.request("POST", "/resign")).status).toBe(200);
     holder.kill("SIGTERM");
     expect(await holder.exited).toStrictEqual({ code: 0, signal: null });
