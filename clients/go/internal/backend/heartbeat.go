@@ -13,8 +13,9 @@ const (
 	// The interval between beats bounds the error in the length of a pause. Each beat wakes several threads.
 	defaultBeatInterval = 100 * time.Millisecond
 	minBeatInterval     = 25 * time.Millisecond
-	maxBeatInterval     = 200 * time.Millisecond
-	beatsPerLease       = 10
+	maxBeatInterval     = 250 * time.Millisecond
+	// A renewal counts as a beat, and at the default heartbeat interval only one more falls between two renewals.
+	beatsPerLease = 7
 	// A beat that is later than pauseThreshold indicates a pause rather than ordinary scheduling delay.
 	pauseThreshold = 100 * time.Millisecond
 	// MaxResponseWait is the longest wait for the sidecar after a pause.
