@@ -14,14 +14,17 @@ export interface GroupOptions {
   readonly delayMs?: number;
   /** The bundle to run instead of dist/main.js. */
   readonly main?: string;
+  /** A wrapper for each sidecar. */
+  readonly command?: readonly string[];
 }
 
 export async function withGroup<T>(
   run: (group: LocalGroup) => Promise<T>,
-  { size = 3, env = {}, delayMs = 0, main = MAIN }: GroupOptions = {},
+  { size = 3, env = {}, delayMs = 0, main = MAIN, command = [] }: GroupOptions = {},
 ): Promise<T> {
   const start = async (envOf: (name: string) => Readonly<Record<string, string>>): Promise<T> => {
-    const group = await LocalGroup.start({ size, secure: true, defaultTiming: true, env: envOf, main: () => main });
+    const program = { main: () => main, command: () => command };
+    const group = await LocalGroup.start({ size, secure: true, defaultTiming: true, env: envOf, ...program });
     try {
       return await run(group);
     } finally {

@@ -2,7 +2,7 @@
  * Measures what an idle pod costs, with each client library and with a plain poller. A floor (bench/floor) runs beside
  * each group with the same probes and scrapes, because the ratio depends far less on the machine than either figure.
  */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,9 +10,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { build } from "esbuild";
 import { Driver } from "../test/clients/driver.ts";
 import { LANGUAGES } from "../test/clients/languages.ts";
+import { childOf } from "../test/support/child-of.ts";
 import { missingProgram } from "../test/support/example-worker.ts";
 import type { LocalGroup } from "../test/support/local-group.ts";
-import { MAIN, Sidecar } from "../test/support/sidecar.ts";
+import { checkoutOf, entrypointOf, MAIN, Sidecar } from "../test/support/sidecar.ts";
 import { anonymousMiB, cpuMs, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
 import type { Log } from "./load-program.ts";
@@ -28,6 +29,8 @@ const MEMORY_SAMPLES = 12;
 /** Larger groups run only the Go client, because the cost of a library does not depend on the size. */
 const MAX_PODS_FOR_ALL_CLIENTS = 5;
 const GO_GOALS = { millicores: "3 x", wakeups: "2 x", memoryMiB: "2 x" };
+/** The image's launcher stays beside Node.js only if it is PID 1. */
+const CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"];
 
 interface Client {
   readonly name: string;
@@ -45,7 +48,7 @@ interface Setup {
   readonly measureMs: number;
 }
 
-/** The mean over all pods. Memory is that of the sidecar alone, because an application's runtime is not our cost. */
+/** The mean over all pods. Memory is that of the sidecar's container, because an application's runtime is not our cost. */
 type Cost = Readonly<Record<keyof typeof GO_GOALS, number>>;
 
 /** The sidecars of one group, with their applications and monitoring. */
@@ -66,16 +69,16 @@ class Pods {
   }
 
   async measure(durationMs: number): Promise<Cost> {
-    const sidecarPids = this.#sidecars.map(({ child }) => pidOf(child));
+    const sidecarPids = this.#sidecars.flatMap(processesOf);
     const pids = [...sidecarPids, ...this.#applications.map(({ pid }) => pid)];
     const before = { atMs: performance.now(), cpuMs: sum(pids, cpuMs), wakeups: sum(pids, wakeups) };
     // Memory rises and falls with garbage collection.
     let memoryMiB = 0;
     for (let sample = 0; sample < MEMORY_SAMPLES; sample += 1) {
       await delay(durationMs / MEMORY_SAMPLES);
-      memoryMiB += sum(sidecarPids, anonymousMiB) / sidecarPids.length / MEMORY_SAMPLES;
+      memoryMiB += sum(sidecarPids, anonymousMiB) / this.#sidecars.length / MEMORY_SAMPLES;
     }
-    const podSeconds = ((performance.now() - before.atMs) / 1_000) * sidecarPids.length;
+    const podSeconds = ((performance.now() - before.atMs) / 1_000) * this.#sidecars.length;
     const millicores = (sum(pids, cpuMs) - before.cpuMs) / podSeconds;
     return { millicores, wakeups: (sum(pids, wakeups) - before.wakeups) / podSeconds, memoryMiB };
   }
@@ -89,6 +92,20 @@ class Pods {
   #repeat(request: () => Promise<unknown>, intervalMs: number): void {
     this.#timers.push(setInterval(() => void request().catch(() => null), intervalMs));
   }
+}
+
+/** The words before `node` in the entrypoint of the bundle's image, run as in a container. */
+function launcherOf(main: string): readonly string[] {
+  const entrypoint = entrypointOf(main);
+  const launcher = entrypoint.slice(0, entrypoint.indexOf("node"));
+  return launcher.length === 0 ? [] : [...CONTAINER, ...launcher];
+}
+
+/** The processes that the sidecar's container would have. */
+function processesOf({ child }: Sidecar): readonly number[] {
+  if (child.spawnfile !== CONTAINER[0]) return [pidOf(child)];
+  const launcher = childOf(child.pid);
+  return [launcher, childOf(launcher)];
 }
 
 function sum(pids: readonly number[], read: (pid: number) => number): number {
@@ -131,7 +148,7 @@ async function compare(group: LocalGroup, client: Client, setup: Setup): Promise
     const [cost, floorCost] = await Promise.all([real.measure(setup.measureMs), floor.measure(setup.measureMs)]);
     const note = (await tenureOf(group, client)) === tenure ? "" : " (invalid: the leader changed)";
     const row = (subject: string, key: keyof Cost, unit: string): Row => {
-      const ratio = (cost[key] / floorCost[key]).toFixed(1);
+      const ratio = (cost[key] / floorCost[key]).toFixed(2);
       const value = `${ratio} x (${cost[key].toFixed(1)} / ${floorCost[key].toFixed(1)} ${unit})${note}`;
       const goal = client.name === "go" ? GO_GOALS[key] : "";
       return scalarRow(`idle pod of ${group.names.length}, ${client.name} / floor: ${subject}`, value, goal);
@@ -156,9 +173,24 @@ async function compareAll(
   formed: readonly (readonly [LocalGroup, Client])[] = [],
 ): Promise<readonly Row[]> {
   if (client === undefined) return (await Promise.all(formed.map((each) => compare(...each, setup)))).flat();
-  const next = (group: LocalGroup): Promise<readonly Row[]> =>
-    compareAll(others, size, setup, [...formed, [group, client]]);
-  return withGroup(next, { size, main: client.main ?? MAIN });
+  const next = async (group: LocalGroup): Promise<readonly Row[]> => {
+    const startMs = sum(group.members.flatMap(processesOf), cpuMs) / size;
+    const start = scalarRow(
+      `pod of ${size}, ${client.name}: CPU until the group has formed`,
+      `${startMs.toFixed(0)} ms`,
+      "",
+    );
+    return [start, ...(await compareAll(others, size, setup, [...formed, [group, client]]))];
+  };
+  const { main = MAIN } = client;
+  return withGroup(next, { size, main, command: launcherOf(main) });
+}
+
+/** The Go client of another version, with its sidecar. */
+function baselineOf(main: string, directory: string): readonly Client[] {
+  const own = mkdtempSync(join(directory, "baseline-"));
+  const go = LANGUAGES.filter(({ name }) => name === "go");
+  return go.map(({ command }) => ({ name: "go, baseline", command: command(own, checkoutOf(main)), main }));
 }
 
 async function prepare(directory: string, quick: boolean): Promise<Setup> {
@@ -175,8 +207,8 @@ export async function measureIdle(
   log: Log,
   baseline?: string,
 ): Promise<readonly Row[]> {
-  if (missingProgram(["go"]) !== null) {
-    log("skipping the idle cost, whose floor needs Go");
+  if (missingProgram(["go"]) !== null || spawnSync("unshare", [...CONTAINER.slice(1), "true"]).status !== 0) {
+    log("skipping the idle cost, which needs Go and the permission to create namespaces");
     return [];
   }
   const directory = mkdtempSync(join(tmpdir(), "tenure-bench-"));
@@ -190,7 +222,7 @@ export async function measureIdle(
       { name: "plain poller", command: null },
     ];
     const go = clients.filter(({ name }) => name === "go");
-    const older = baseline === undefined ? [] : go.map((each) => ({ ...each, name: "go, baseline", main: baseline }));
+    const older = baseline === undefined ? [] : baselineOf(baseline, directory);
     const rows: Row[] = [];
     for (const size of sizes) {
       const batch = [...(size <= MAX_PODS_FOR_ALL_CLIENTS ? clients : go), ...older];

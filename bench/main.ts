@@ -49,7 +49,8 @@ installed.
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30)
   --baseline FILE
-                the dist/main.js of another version, which is then also measured in "leader", "idle" and "locks"
+                the dist/main.js of another version, which is then also measured in "leader", "idle" and "locks".
+                It runs with the flags of its own Dockerfile, and in "idle" with its own Go client
   --help        print this help
 `;
 

@@ -3,10 +3,10 @@
  * killed when this process exits. The demo and the benchmarks use this file too, so it must not import Vitest.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { request, Agent } from "node:http";
-import { dirname, join } from "node:path";
+import { join, resolve as resolvePath } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterResponse } from "../../src/ports/application.ts";
@@ -14,12 +14,9 @@ import { WAIT_TIMEOUT_MS } from "./timeout.ts";
 
 export const MAIN = join(import.meta.dirname, "..", "..", "dist", "main.js");
 const DOCKERFILE = readFileSync(join(import.meta.dirname, "..", "..", "Dockerfile"), "utf8");
-/** The image's entrypoint, with the paths of this checkout. */
-export const ENTRYPOINT = (JSON.parse(/^ENTRYPOINT (.*)/mu.exec(DOCKERFILE)?.[1] ?? "") as readonly string[]).map(
-  (word) => word.replace("/app/dist", dirname(MAIN)),
-);
+export const ENTRYPOINT = entrypointOf(MAIN);
 /** The Node.js flags and the environment of the container image, except for its PATH. */
-export const FLAGS = ENTRYPOINT.filter((word) => /^--\w/u.test(word));
+export const FLAGS = flagsOf(MAIN);
 const IMAGE_ENV = Object.fromEntries<string>(
   (DOCKERFILE.match(/^ENV .*/gmu) ?? [])
     .flatMap((line) => [...line.matchAll(/(\w+)=(\S+)/gu)])
@@ -29,10 +26,27 @@ const IMAGE_ENV = Object.fromEntries<string>(
 const NOT_INHERITED = /^(?:TENURE_|NODE_COMPILE_CACHE|NODE_EXTRA_CA_CERTS)/u;
 /** Starts sidecars when SIDECAR_CODE_CACHE names a directory. It sets the late flags itself. */
 const CACHED_START = join(import.meta.dirname, "cached-start.mjs");
-const LATE_FLAGS = FLAGS.filter((flag) => /turbofan|optimize-for-size/u.test(flag));
+const LATE_FLAGS = FLAGS.filter((flag) => /turbofan|maglev|optimize-for-size/u.test(flag));
 const EARLY_FLAGS = FLAGS.filter((flag) => !LATE_FLAGS.includes(flag));
 /** The environment for a sidecar whose memory usage is measured, and which must start exactly as in the image. */
 export const UNCACHED = { SIDECAR_CODE_CACHE: "" };
+
+/** Returns the checkout in which a bundle was built, or this one if the bundle lies outside any checkout. */
+export function checkoutOf(main: string): string {
+  const isInCheckout = main.endsWith("/dist/main.js") && existsSync(join(main, "..", "..", "Dockerfile"));
+  return resolvePath(isInCheckout ? main : MAIN, "..", "..");
+}
+
+/** The entrypoint of the bundle's image, with the paths of its checkout. */
+export function entrypointOf(main: string): readonly string[] {
+  const root = checkoutOf(main);
+  const [, words = ""] = /^ENTRYPOINT (.*)/mu.exec(readFileSync(join(root, "Dockerfile"), "utf8")) ?? [];
+  return (JSON.parse(words) as readonly string[]).map((word) => word.replace(/^\/app(?=\/)/u, root));
+}
+
+function flagsOf(main: string): readonly string[] {
+  return entrypointOf(main).filter((word) => /^--\w/u.test(word));
+}
 
 export interface Leader {
   readonly isLeader: boolean;
@@ -114,7 +128,7 @@ export class Sidecar {
     const variables = { ...Object.fromEntries(inherited), ...IMAGE_ENV, ...env };
     // A wrapper may trace or restrict the access to files, and only a bundle can be cached.
     const cache = command.length === 0 && !main.endsWith(".ts") ? (variables["SIDECAR_CODE_CACHE"] ?? "") : "";
-    const args = cache === "" ? [...FLAGS, main] : [...EARLY_FLAGS, CACHED_START, cache, main, ...LATE_FLAGS];
+    const args = cache === "" ? [...flagsOf(main), main] : [...EARLY_FLAGS, CACHED_START, cache, main, ...LATE_FLAGS];
     const [program, ...rest] = [...command, process.execPath];
     // Node's own cache holds the TypeScript modules that some tests preload.
     const compiled = cache === "" ? {} : { NODE_COMPILE_CACHE: cache };
