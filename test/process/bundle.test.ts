@@ -47,7 +47,7 @@ describe("dist/main.js", () => {
     await exerciseRoutes(await startGroup({ ...SINGLE_POD, command: () => command }));
   });
 
-  it("opens no file of the Kubernetes client while serving every route", async (context) => {
+  it("opens neither the Kubernetes client nor deferred.js while serving every route", async (context) => {
     const probe = spawnSync("strace", ["-D", "-f", "-qq", "-e", "trace=openat", "-o", "/dev/null", "true"]);
     context.skip(probe.status !== 0, "needs strace");
     const directory = await createTemporaryDirectory();
@@ -59,7 +59,7 @@ describe("dist/main.js", () => {
     const opened = [...(await readFile(trace, "utf8")).matchAll(/open\w*\(.*?"(?<path>[^"]+)"/gu)];
     const paths = opened.map(({ groups }) => groups?.["path"] ?? "");
     expect(paths).toContain(MAIN);
-    expect(paths.filter((path) => path.includes("kubernetes"))).toStrictEqual([]);
+    expect(paths.filter((path) => /@kubernetes|deferred\.js/u.test(path))).toStrictEqual([]);
   });
 
   /** Requests the routes of both ports, and then shuts the sidecar down gracefully. */
