@@ -129,6 +129,20 @@ describe("a full group", () => {
     expect(cluster.votes()).toEqual([3, 2]);
   });
 
+  it("does not wait for a pod that fails during its admission", async () => {
+    const cluster = new Cluster();
+    const { world } = cluster;
+    await cluster.add("1 1 2", BOUND);
+    const failOnceAdded = (): void => {
+      if (world.members().length > 3) world.pause(3);
+      else world.after(0.1, failOnceAdded);
+    };
+    world.after(0, failOnceAdded);
+    await cluster.add("3", BOUND);
+    await cluster.add("3", BOUND);
+    expect(cluster.voters).toContain(4);
+  });
+
   it("admits no ineligible pod for its location", async () => {
     const cluster = new Cluster();
     await cluster.add("1 1 2", BOUND, { polls: false });
@@ -163,4 +177,25 @@ it("the status shows each voter's location in every member, and a node that has 
     expect(status).toMatch(/NODE +ZONE\n.* node-1 +zone-a\n.* node-2 +zone-b\n.* node-3 +zone-c\n/u);
     expect(notes(pod)).toEqual([]);
   }
+});
+
+it("a pod gets no vote for its location while its disk is slow, and gets one afterward", async () => {
+  const cluster = new Cluster();
+  const { world } = cluster;
+  await cluster.add("1 1 1");
+  world.syncMs = (pod) => (pod === 3 ? 9_000 : 0);
+  await cluster.add("2");
+  await world.run(50_000, 100);
+  const voters = () =>
+    world
+      .core(0)
+      ?.committedConfiguration.voters.map(({ name }) => name)
+      .toSorted();
+  for (let step = 0; step < 100; step += 1) {
+    expect(voters()).toEqual([0, 1, 2].map(nameOf));
+    await world.run(1_000, 100);
+  }
+  world.syncMs = () => 0;
+  await world.run(SEAT_RETENTION_MS + SPREAD_MS, 100);
+  expect(cluster.votes()).toEqual([2, 1]);
 });

@@ -13,6 +13,8 @@ export interface SeatBids {
   readonly requested: MemberId | null;
   /** The highest `demandRank` that the member has reported lately. */
   readonly recentDemandOf: (id: MemberId) => number;
+  /** Whether a sync of the member has lately been too slow for a voter. */
+  readonly isSlow: (id: MemberId) => boolean;
 }
 
 export interface MembershipInput {

@@ -23,6 +23,8 @@ export class SeatRequests {
   readonly #options: SeatRequestsOptions;
   /** The highest demand of each member within SEAT_RETENTION_MS, and when it was last seen. */
   #peaks = new Map<MemberId, { readonly demand: number; readonly at: MonotonicMs }>();
+  /** The latest slow sync of each member within SEAT_RETENTION_MS. The core forgets it after one fast sync. */
+  #slowSyncs = new Map<MemberId, MonotonicMs>();
   #requested: { readonly id: MemberId; readonly at: MonotonicMs } | null = null;
 
   constructor(options: SeatRequestsOptions) {
@@ -45,8 +47,18 @@ export class SeatRequests {
         return [peer.member.id, peak !== undefined && peak.demand > demand && isRecent(peak) ? peak : { demand, at }];
       }),
     );
+    this.#slowSyncs = new Map(
+      peers.flatMap(({ member: { id }, slowSyncAt }) => {
+        const slowAt = slowSyncAt ?? this.#slowSyncs.get(id);
+        return slowAt !== undefined && isRecent({ at: slowAt }) ? [[id, slowAt]] : [];
+      }),
+    );
     const requested = this.#requested !== null && isRecent(this.#requested) ? this.#requested.id : null;
-    return { requested, recentDemandOf: (id) => this.#peaks.get(id)?.demand ?? 0 };
+    return { requested, recentDemandOf: (id) => this.#peaks.get(id)?.demand ?? 0, isSlow: (id) => this.isSlow(id) };
+  }
+
+  isSlow(id: MemberId): boolean {
+    return this.#slowSyncs.has(id);
   }
 
   /** Has the pod promoted, in exchange for another voter if necessary. A voter keeps its seat meanwhile. */

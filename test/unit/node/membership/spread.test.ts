@@ -62,6 +62,8 @@ describe("the votes", () => {
       { voters: "a b c d e f", places: CROWDED.places, peers: { d: WITNESS, e: WITNESS } },
       "demote b",
     ],
+    ["do not move to a slow disk", { ...CROWDED, slow: "f" }, ""],
+    ["return from a disk that proves slow", { voters: "a b c d e f", places: CROWDED.places, slow: "f" }, "demote f"],
     ["wait for the ticket of the new voter", { ...CROWDED, published: "a b c d e" }, "promote f"],
     [
       "go to the farthest standby",

@@ -74,6 +74,8 @@ export interface Scenario {
   readonly votersStableMs?: number;
   /** The location of each pod, as in "a:1x b:2": a digit for the node, and optionally a letter for the zone. */
   readonly places?: string;
+  /** The pods whose disks have been slow lately. */
+  readonly slow?: string;
   /** The time since the leader was elected. */
   readonly leaderForMs?: number;
 }
@@ -156,6 +158,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
     votersSince: ago(votersStableMs),
     bids: {
       requested: scenario.requested === undefined ? null : pod(scenario.requested).id,
+      isSlow: (id) => podsOf(scenario.slow ?? "").some((each) => each.id === id),
       recentDemandOf: (id) => {
         const peer = view.peers.find(({ member }) => member.id === id);
         return peer === undefined ? 0 : (peers[idOf(peer.member)]?.recentDemand ?? demandRank(peer));
