@@ -4,6 +4,7 @@
  */
 import { unreachable } from "../../src/base/assert.ts";
 import { LinkFaults } from "./link-faults.ts";
+import { sharing } from "./locations.ts";
 import type { Machine } from "./machine.ts";
 import { Operators } from "./operators.ts";
 import { ticketOwners } from "./liveness.ts";
@@ -182,6 +183,9 @@ export class FaultInjector {
         return this.#isolate(target);
       case "quorumLoss":
         return this.#loseQuorum();
+      case "nodeLoss":
+      case "zoneLoss":
+        return this.#loseTogether(sharing(fault, target, this.#env.machines));
       case "slowDisks":
       case "slowApi":
       case "starvation":
@@ -252,6 +256,18 @@ export class FaultInjector {
       undoLater(() => api.cutOff.delete(position));
     }
     return new LinkFaults({ ...this.#env, undoLater }).cut(this.#links.isolation(survivor), 0);
+  }
+
+  /** A node or zone falls silent. Its pods keep running without a network, or restart, or are replaced elsewhere. */
+  #loseTogether(pods: readonly Machine[]): boolean {
+    const fate = this.#env.prng.pick(["running", "restarted", "replaced"]);
+    this.#links.cut(this.#links.boundary(pods), 3);
+    for (const pod of pods) {
+      if (fate === "running") this.cutFromApi(pod);
+      else if (fate === "replaced") this.#operators.forceDelete([pod]);
+      else if (pod.running) this.#crash(pod);
+    }
+    return true;
   }
 
   /** The duration that the Lease currently specifies, in units. */
@@ -421,6 +437,8 @@ function endsIncarnations(fault: FaultKind): boolean {
     "shutdown",
     "reinstall",
     "quorumLoss",
+    "nodeLoss",
+    "zoneLoss",
   ].includes(fault);
 }
 

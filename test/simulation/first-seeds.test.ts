@@ -4,7 +4,7 @@ import { outsideMicrotasks } from "./microtasks.ts";
 import { PROFILES } from "./profiles.ts";
 import { simulate } from "./simulate.ts";
 
-it.each([1, 4, 5])("seed %i violates no invariant", async (seed) => {
+it.each([4, 5, 18, 25])("seed %i violates no invariant", async (seed) => {
   const { violation, transcript } = await outsideMicrotasks(() => simulate(seed, PROFILES.swarm));
   expect(violation, `${violation?.message}\n${transcript}`).toBeNull();
 });

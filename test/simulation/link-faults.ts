@@ -70,6 +70,12 @@ export class LinkFaults {
     return links;
   }
 
+  /** All links between these machines and the others. */
+  boundary(inside: readonly Endpoint[]): Links {
+    const isInside = (position: number): boolean => inside.some((each) => each.position === position);
+    return inside.flatMap((each) => this.isolation(each)).filter(([from, to]) => isInside(from) !== isInside(to));
+  }
+
   /** All links to and from the target. */
   isolation(target: Endpoint): Links {
     return [...this.#env.machines.keys()].flatMap((other): Links => [

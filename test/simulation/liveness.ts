@@ -159,11 +159,12 @@ interface Wait {
 }
 
 /** Runs until the condition holds. On timeout it violates `rule`, or returns if that rule is not being checked. */
-export function waitUntil(world: World, condition: () => boolean, { untilMs, stepMs, rule, missing }: Wait): void {
+export function waitUntil(world: World, condition: () => boolean, wait: Wait): void {
+  const { untilMs, stepMs, rule } = wait;
   const { scheduler } = world;
   while (!condition()) {
     if (scheduler.nowMs > untilMs) {
-      check(false, rule, () => `timed out waiting for ${missing} after the fault phase; ${describeNodes(world)}`);
+      check(false, rule, () => `timed out waiting for ${wait.missing} after the fault phase; ${describeNodes(world)}`);
       return;
     }
     world.runUntil(scheduler.nowMs + stepMs);

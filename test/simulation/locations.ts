@@ -1,9 +1,6 @@
 /** The nodes and zones of a simulated cluster, and what the downward API tells a sidecar about them. */
-
-export interface Location {
-  readonly node: string;
-  readonly zone: string | null;
-}
+import type { Location } from "../../src/base/types.ts";
+import type { Prng } from "./prng.ts";
 
 /**
  * What the pods know: their node and zone, only their node, or nothing. In a mixed cluster, that differs between the
@@ -31,6 +28,16 @@ export function createNodes(count: number, zones: number, labels: Labels): Clust
   });
 }
 
-export function locationOption(location: Location | null): { readonly location?: Location } {
-  return location === null ? {} : { location };
+/** The pods that fail together with the target. */
+export function sharing<Pod extends { readonly node: ClusterNode }>(
+  fault: "nodeLoss" | "zoneLoss",
+  { node }: Pod,
+  pods: readonly Pod[],
+): readonly Pod[] {
+  return pods.filter((pod) => (fault === "nodeLoss" ? pod.node === node : pod.node.zone === node.zone));
+}
+
+/** A random node or, if the seed has no cluster, one that the pod has to itself and knows nothing about. */
+export function drawNode(nodes: readonly ClusterNode[], position: number, prng: Prng): ClusterNode {
+  return nodes.length === 0 ? { zone: position, location: null, readyAtMs: 0 } : prng.pick(nodes);
 }

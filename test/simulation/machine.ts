@@ -10,6 +10,7 @@ import type { Application } from "./application.ts";
 import type { MachineClock } from "./clocks.ts";
 import { deadlineOnHolderClock, requestExtension } from "./deadlines.ts";
 import { addressAt } from "./dns.ts";
+import { type ClusterNode, drawNode } from "./locations.ts";
 import { NodeProcess } from "./node-process.ts";
 import { ApplicationProcesses } from "./processes.ts";
 import type { RequestTiming } from "./ports/memory-group-lease.ts";
@@ -41,6 +42,8 @@ export class Machine {
   readonly requests: Requests;
   disk = new Disk();
   role: PodRole = "worker";
+  /** The Kubernetes node of the current pod. */
+  node: ClusterNode;
   /** TENURE_MAX_MEMBERS of the next sidecar process. */
   maxMembers: number | null = null;
   settings: NodeSettings;
@@ -83,6 +86,7 @@ export class Machine {
     this.clock = clock;
     this.settings = settings;
     this.present = position < env.swarm.replicas;
+    this.node = drawNode(env.swarm.clusterNodes, position, env.prng);
     this.#env = env;
     this.requests = new Requests(this, env);
     this.#processes = new ApplicationProcesses(env.swarm.processes);
@@ -215,6 +219,7 @@ export class Machine {
     this.#log(9, () => "is deleted with its disk");
     this.isGone = true;
     this.#pods += 1;
+    this.node = drawNode(this.#env.swarm.clusterNodes, this.position, prng);
     this.addresses += 1;
     this.settings = this.nextSettings ?? this.settings;
     scheduler.after(prng.between(0, MAX_SURVIVAL_MS), this.#processes.replace());

@@ -10,6 +10,7 @@ import type { Machine } from "./machine.ts";
 import type { Prng } from "./prng.ts";
 import { withNodes } from "./profiles.ts";
 import { longestGroupLeaseMs } from "./scenario.ts";
+import { checkSpread } from "./spread.ts";
 import type { Swarm } from "./swarm.ts";
 import type { World } from "./world.ts";
 
@@ -63,6 +64,7 @@ export function checkMemberBound(world: World): void {
   env.counters.waitedOutside += machines.filter(
     ({ sidecar }) => sidecar?.node.joining.refusal === "waitingOutside",
   ).length;
+  if (isDemandKnown(swarm)) checkSpread(world, 2 * REFILL_MS);
   checkTakeover(world, recoveryMs + REFILL_MS);
   scheduler.after(0, () => {
     for (const machine of bounded) {
@@ -73,13 +75,16 @@ export function checkMemberBound(world: World): void {
   world.runUntil(scheduler.nowMs);
 }
 
+/** Without a client ID or a timeout, a sidecar cannot tell that its application is polling. */
+function isDemandKnown({ processes, applicationTimeoutMs }: Swarm): boolean {
+  return processes > 0 || applicationTimeoutMs > 0;
+}
+
 function checkTakeover(world: World, withinMs: number): void {
   const { machines, scheduler, swarm } = world;
   const waiting = machines.filter(({ sidecar }) => sidecar?.node.joining.refusal === "waitingOutside");
   const members = machines.filter((machine) => !waiting.includes(machine));
-  // Without a client ID or a timeout, a sidecar cannot tell that its application is polling.
-  const isDemandKnown = swarm.processes > 0 || swarm.applicationTimeoutMs > 0;
-  if (!isDemandKnown || waiting.length === 0 || members.length >= 2 * swarm.maxMembers) return;
+  if (!isDemandKnown(swarm) || waiting.length === 0 || members.length >= 2 * swarm.maxMembers) return;
   const setEligible = (isEligible: boolean): void => {
     scheduler.after(0, () => {
       for (const { requests } of members) requests.setEligible(isEligible);

@@ -99,6 +99,7 @@ export class NodeProcess {
       handoverOnApiLoss: swarm.handoverOnApiLoss,
       locksOnly: machine.role === "job",
       maxMembers: machine.maxMembers,
+      location: machine.node.location ?? undefined,
       drainTimeoutMs: swarm.drainTimeoutMs,
       hasGracePeriod: true,
       applicationTimeoutMs: swarm.applicationTimeoutMs,

@@ -15,6 +15,7 @@ import { checkProgramReports, scheduleProgramReports } from "./programs.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { checkRoles, scheduleRoleChanges } from "./roles.ts";
 import { checkSlowEpisodes } from "./slow-episodes.ts";
+import { checkSpread } from "./spread.ts";
 import { checkTakeovers, schedulePriorityChanges } from "./takeovers.ts";
 import { isChecked, Violation } from "./violation.ts";
 import type { World } from "./world.ts";
@@ -72,6 +73,7 @@ function runLivenessPhase(
   awaitOperatorCommands(world);
   checkProgramReports(world);
   checkRoles(world);
+  checkSpread(world);
   checkFailedLeaders(world);
   checkTakeovers(world);
   checkSlowEpisodes(world);

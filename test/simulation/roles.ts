@@ -94,7 +94,7 @@ function checkTransferToLearner(world: World, act: (action: () => void) => void)
   awaitSeats(world);
 }
 
-function votersOf({ machines }: World): readonly Machine[] {
+export function votersOf({ machines }: World): readonly Machine[] {
   const voters = machines.find(({ leads }) => leads)?.sidecar?.core?.configuration.voters ?? [];
   return machines.filter(({ disk }) => voters.some(({ id }) => id === disk.identity?.id));
 }

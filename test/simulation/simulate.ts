@@ -8,6 +8,7 @@ import { play } from "./play.ts";
 import { Prng } from "./prng.ts";
 import { withRoles } from "./roles.ts";
 import { withDeployment, withScenario } from "./scenario.ts";
+import { withLocations } from "./spread.ts";
 import type { Swarm, Counters } from "./swarm.ts";
 import { Violation } from "./violation.ts";
 import { injectWitnessFaults } from "./witness-faults.ts";
@@ -15,6 +16,7 @@ import { World } from "./world.ts";
 
 /** Selects a second random sequence, so that drawing the scenario does not affect the one that drives the world. */
 const SCENARIO_STREAM = 2 ** 48;
+const LAYERS = [withScenario, withRoles, withDeployment, withMemberBound, withLocations];
 
 export interface Outcome {
   readonly seed: number;
@@ -48,8 +50,7 @@ function checkWitnesses(seed: number, counters: Counters): void {
 export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) => swarm): Outcome {
   assertOutsideMicrotasks();
   const prng = new Prng(seed + SCENARIO_STREAM);
-  const configure = (drawn: Swarm): Swarm =>
-    alter(withMemberBound(withDeployment(withRoles(withScenario(drawn, prng), prng), prng), prng));
+  const configure = (drawn: Swarm): Swarm => alter(LAYERS.reduce((swarm, layer) => layer(swarm, prng), drawn));
   const world = new World(seed, configure, WIRE_CHECKS);
   let violation: Violation | null = null;
   let liveness: LivenessResult | null = null;

@@ -8,7 +8,7 @@ import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import { faultless } from "../faultless.ts";
 import { LinkFaults } from "../link-faults.ts";
-import { type ClusterNode, createNodes, type Labels, locationOption } from "../locations.ts";
+import { type ClusterNode, createNodes, type Labels } from "../locations.ts";
 import { CONNECTION_TIMEOUT_MS } from "../ports/transport-port.ts";
 import { Prng } from "../prng.ts";
 import { DEFAULT_TIMING, LONGEST_DEFAULT_GROUP_LEASE_MS, scaledTiming } from "../scenario.ts";
@@ -161,8 +161,8 @@ export class Workload {
     );
     pod.name = `${kind.toLowerCase()}-${this.#instances.length}`;
     const node = present(this.#nodes[this.#instances.length % this.#nodes.length], "a node must exist");
+    pod.node = node;
     pod.options = {
-      ...locationOption(node.location),
       maxMembers: kind === "pods" ? (this.#shape.maxMembers ?? null) : null,
       witness: kind === "witnesses",
       locksOnly: kind === "locksOnly",

@@ -9,7 +9,7 @@ import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
 import type { SidecarOptions } from "../features.ts";
-import { type ClusterNode, locationOption } from "../locations.ts";
+import type { ClusterNode } from "../locations.ts";
 import { Prng } from "../prng.ts";
 import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
 import type { Pod } from "../upgrade/pod.ts";
@@ -132,10 +132,10 @@ export class FleetPod {
       template.version === undefined ? CURRENT : RELEASES.find((each) => each.version === template.version);
     const observe = (event: NodeEvent): void => void (KEPT_EVENTS.has(event.kind) && this.events.push(event));
     machine.name = name;
+    machine.node = this.node;
     machine.image = present(release, "the release must be recorded");
     machine.options = {
       ...DEFAULTS,
-      ...locationOption(this.node.location),
       addresses: () => this.#owner.addresses(),
       observer: { observe },
       storage: this.#createStorage(),

@@ -1,5 +1,6 @@
 /** The faults of the upgrade simulation. Each seed enables a subset, and every fault is undone after a random time. */
 import { LinkFaults } from "../link-faults.ts";
+import { sharing } from "../locations.ts";
 import type { FaultKind } from "../swarm.ts";
 import type { Pod } from "./pod.ts";
 import type { UpgradeWorld } from "./world.ts";
@@ -14,6 +15,8 @@ export const UPGRADE_FAULTS = [
   "quorumLoss",
   "apiCut",
   "apiAway",
+  "nodeLoss",
+  "zoneLoss",
 ] as const satisfies readonly FaultKind[];
 type Fault = (typeof UPGRADE_FAULTS)[number];
 
@@ -82,6 +85,12 @@ export class UpgradeFaults {
         if (prng.happens(0.4)) return others.map((pod) => this.#inject(prng.pick(["crash", "rebirth"]), pod));
         this.#links.cut(this.#links.isolation(target), 0);
         return others.map((pod) => this.#inject("apiCut", pod));
+      case "nodeLoss":
+      case "zoneLoss": {
+        const [lost, fate] = [sharing(fault, target, machines), prng.pick(["apiCut", "crash", "rebirth"] as const)];
+        this.#links.cut(this.#links.boundary(lost), 0);
+        return lost.map((pod) => this.#inject(fate, pod));
+      }
       case "apiCut":
         target.apiCuts += 1;
         return this.#undoLater(() => (target.apiCuts -= 1));

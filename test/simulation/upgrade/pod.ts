@@ -8,6 +8,7 @@ import type { LockResponse } from "../../../src/features/locks/api.ts";
 import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
 import type { MachineClock } from "../clocks.ts";
 import { addressAt } from "../dns.ts";
+import { type ClusterNode, drawNode } from "../locations.ts";
 import { CONNECTION_TIMEOUT_MS, type TransportOwner } from "../ports/transport-port.ts";
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
 import type { Release } from "./current.ts";
@@ -32,6 +33,7 @@ export class Pod {
   generation = 1;
   /** Whether the pod has been deleted, and its successor has not started. Its address is silent meanwhile. */
   isGone = false;
+  node: ClusterNode;
   disk = new CrashDisk();
   sidecar: Sidecar | null = null;
   /** The number of active faults that disconnect the pod from the API server. */
@@ -51,6 +53,7 @@ export class Pod {
     this.clock = clock;
     this.#world = world;
     this.image = world.previous;
+    this.node = drawNode(world.swarm.clusterNodes, position, world.prng);
     this.#pollLater();
   }
 
@@ -85,6 +88,7 @@ export class Pod {
     if (pod === "kept") return;
     this.isGone = true;
     this.generation += 1;
+    this.node = drawNode(this.#world.swarm.clusterNodes, this.position, this.#world.prng);
     this.#holds.clear();
   }
 

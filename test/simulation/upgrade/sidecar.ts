@@ -53,6 +53,7 @@ export class Sidecar implements TransportOwner {
       drainTimeoutMs: swarm.drainTimeoutMs,
       groupLeaseDurationMs: swarm.groupLeaseMs,
       fastRecovery: swarm.fastRecovery,
+      location: pod.node.location ?? undefined,
       version: release.version,
       clock: this.clock,
       storage: this.#createStorage(),
