@@ -427,7 +427,7 @@ describe("a new client in a group whose leader has no application", () => {
   });
 });
 
-it("a leader whose new application polls is not reported as idle, however long the application timeout is", async () => {
+it("a leader whose new application polls is not reported as idle, whatever the application timeout", async () => {
   const world = await NodeWorld.formed(2, { ...DEFAULTS, applicationTimeoutMs: 3_600_000 });
   const poller = new Poller(world, world.leader(), CALLERS["no client ID"], 500);
   await world.run(5_000, HEARTBEAT_MS);
