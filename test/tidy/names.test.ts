@@ -7,6 +7,8 @@ const PAGES = /\.md$|^examples\//u;
 const OWN_VARIABLES = new Set([
   "TENURE_URL",
   "TENURE_TOKEN",
+  "TENURE_DUE",
+  "TENURE_ATTEMPT",
   "TENURE_POD_IP",
   "TENURE_WORKLOAD",
   "TENURE_GRACE_PERIOD",
