@@ -1,6 +1,6 @@
 /**
- * Process metrics, sampled at each scrape. prom-client's default metrics are not used because they run between scrapes:
- * observing the garbage collector alone would cost more CPU than an idle sidecar uses.
+ * Process metrics, sampled at each scrape. prom-client's default metrics are not used because they add about 50 series
+ * to every pod, and their event loop monitor would by default raise the CPU usage of an idle sidecar by more than half.
  */
 import { readdirSync } from "node:fs";
 import type { MetricFactory } from "./metric-factory.ts";
