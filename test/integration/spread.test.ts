@@ -143,6 +143,19 @@ describe("a full group", () => {
     expect(cluster.voters).toContain(4);
   });
 
+  it("does not keep readmitting a pod whose disk is slow", async () => {
+    const cluster = new Cluster();
+    const { world } = cluster;
+    await cluster.add("1 1 2", BOUND);
+    world.syncMs = (pod) => (pod === 3 ? 3_500 : 0);
+    await cluster.add("3", BOUND);
+    await world.run(60_000, 100);
+    expect(
+      world.events.filter(({ event }) => event.kind === "removed").filter(({ name }) => name === nameOf(3)),
+    ).toEqual([]);
+    expect(world.isMember(3)).toBe(true);
+  });
+
   it("admits no ineligible pod for its location", async () => {
     const cluster = new Cluster();
     await cluster.add("1 1 2", BOUND, { polls: false });

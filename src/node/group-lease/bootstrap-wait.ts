@@ -27,6 +27,15 @@ export function bootstrapWaitOf(
   };
 }
 
+/**
+ * Whether a response has shown that the group missed a renewal. A waiting pod must then not pause after a failed read,
+ * because each long gap between responses restarts the bootstrap wait (G6).
+ */
+export function isReadUrgent(observed: ObservedLease | null): boolean {
+  if (observed === null || observed.record === null) return false;
+  return observed.lastRequestAt - observed.firstSeenAt > observed.record.durationMs * MAX_RENEWAL_GAP;
+}
+
 export function leftMsUntil(at: number, { monotonicMs }: Now): number {
   return Math.max(0, Math.ceil(at - monotonicMs));
 }

@@ -64,6 +64,11 @@ describe("the votes", () => {
     ],
     ["do not move to a slow disk", { ...CROWDED, slow: "f" }, ""],
     ["return from a disk that proves slow", { voters: "a b c d e f", places: CROWDED.places, slow: "f" }, "demote f"],
+    [
+      "stay with a slow disk that would bid for them again",
+      { voters: "a b c d e f", places: CROWDED.places, slow: "f", peers: { c: WITNESS, d: IDLE, e: IDLE } },
+      "demote b, promote b, demote c",
+    ],
     ["wait for the ticket of the new voter", { ...CROWDED, published: "a b c d e" }, "promote f"],
     [
       "go to the farthest standby",
