@@ -35,6 +35,7 @@ export function renderConfiguration(): string {
     "| 0 | The sidecar shut down gracefully. |",
     "| 1 | A fatal error occurred. The log gives the cause. |",
     "| 2 | The configuration is invalid. |",
+    "| 143 | SIGTERM ended the sidecar while it was still loading. |",
   ].join("\n")}\n`;
 }
 
