@@ -9,8 +9,9 @@ import { LocalGroup } from "../support/local-group.ts";
 import { unpackProgram } from "../support/released.ts";
 import type { Singleton } from "../support/singletons.ts";
 import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
-import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
+import { NEEDS, startTenureRun, TENURE_RUN, urlOf, waitForOutput } from "./support/tenure-run.ts";
 
+const ROOT = join(import.meta.dirname, "../..");
 const DUE = String(Math.floor(Date.now() / 1_000));
 
 /** @param line a shell command, in which `job` is tenure-run. The short period reduces the pauses to 10 s. */
@@ -39,6 +40,8 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
   });
   const write = (file: string, text: string): void => writeFileSync(join(group.directory, file), text);
   const read = (file: string): string => readFileSync(join(group.directory, file), "utf8");
+  const run = (args: readonly string[], env = {}, within: readonly string[] = []): Singleton =>
+    startTenureRun(urlOf(group.member("app-0")), args, env, within);
 
   async function startRunnerAndStandby(name: string): Promise<readonly [Singleton, Singleton]> {
     const runner = call(group, name, 1, waitingFor(name));
@@ -100,12 +103,58 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
     await untilOutcome(group, name, "failed");
   });
 
-  it("leaves the only attempt to a later caller that has the program", async () => {
-    const broken = call(group, "rollout", 1, "job ./missing");
-    await waitForOutput(broken, "for a pod that has the program");
-    const healthy = call(group, "rollout", 1, "job echo done");
+  it.each([
+    { name: "absent", script: null, problem: "no such file" },
+    { name: "interpreter", script: "#!/bin/bash5\n", problem: 'its interpreter "/bin/bash5"' },
+  ])("leaves the only attempt to a later caller that can run the program: $name", async ({ name, script, problem }) => {
+    if (script !== null) writeFileSync(join(group.directory, name), script, { mode: 0o755 });
+    // A caller that sat out its whole wait would get the status 124 from timeout.
+    const options = ["--lock", name, "--try", "--attempts", "1", "--due", DUE, "--"];
+    const broken = run([...options, join(group.directory, name)], {}, ["timeout", "55"]);
+    await waitForOutput(broken, problem);
+    await waitForOutput(broken, "for a pod that can run the program");
+    const healthy = run([...options, "echo", "done"]);
     expect([await healthy.exited, await broken.exited]).toEqual([0, 0]);
     expect(healthy.output).toContain("done\n");
+  });
+
+  it("names a missing interpreter, and exits with 126, without --attempts", async () => {
+    const script = join(group.directory, "plain");
+    writeFileSync(script, "#!/bin/bash5\n", { mode: 0o755 });
+    const caller = run(["--lock", "plain", "--try", "--", script]);
+    expect(await caller.exited).toBe(126);
+    expect(caller.output).toContain(`cannot run ${script}: its interpreter "/bin/bash5"`);
+  });
+
+  it("lets the example report on the local day with --period 24h", async () => {
+    // This zone's day began within the last hour. After 01:00 UTC, the period therefore began on its previous day.
+    const now = new Date();
+    const TZ = `LOC${now.getUTCHours()}`;
+    const options = ["--lock", "day", "--try", "--attempts", "3", "--period", "24h", "--"];
+    const caller = run([...options, join(ROOT, "examples/work/report.sh")], { TZ });
+    await waitForOutput(caller, "writing the report");
+    // A call that is up to 5 s early belongs to the next minute, and so possibly to the next day.
+    const days = [now.getTime(), Date.now() + 5_000].map((time) => new Date(time).toISOString().slice(0, 10));
+    expect(days).toContain(/report for (?<day>\S+)/u.exec(caller.output)?.groups?.["day"]);
+  });
+
+  it("gives a nested job only its own token, due time and attempt", async () => {
+    const inner = [TENURE_RUN, "--lock", "inner", "--try", "--due", String(Number(DUE) - 60), "--", "env"];
+    const caller = run(["--lock", "outer", "--try", "--attempts", "1", "--due", DUE, "--", ...inner]);
+    expect(await caller.exited).toBe(0);
+    const token = /token (?<token>\d+) and started \S+\/env$/mu.exec(caller.output)?.groups?.["token"];
+    expect(caller.output.match(/^TENURE_(?:TOKEN|DUE|ATTEMPT)=.*/gmu)?.toSorted()).toEqual([
+      `TENURE_DUE=${Number(DUE) - 60}`,
+      `TENURE_TOKEN=${token}`,
+    ]);
+  });
+
+  it("runs a job soon after its failure with the guide's manual command", async () => {
+    const guide = readFileSync(join(ROOT, "docs/guides/scheduled-jobs.md"), "utf8");
+    const [, options = ""] = /^tenure-run --lock report (.*) \/app\/report\.sh$/mu.exec(guide) ?? [];
+    const failing = run(["--lock", "manual", "--try", "--attempts", "1", "--", "sh", "-c", "sleep 1; exit 3"]);
+    expect(await failing.exited).toBe(3);
+    expect(await run(["--lock", "manual", ...options.split(" "), "sh", "-c", "exit 7"]).exited).toBe(7);
   });
 
   it("warns only if a caller that has not run the job feeds a pipeline", async () => {
