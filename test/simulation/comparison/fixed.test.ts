@@ -1,6 +1,6 @@
 /**
- * Compares the source with the last release in the events for which the manual states a figure. Each schedule has one
- * event, whose cost varies little, so the tolerance is much tighter than that of the random schedules.
+ * Compares the source with the last release in the events for which the manual states a figure. The cost of each
+ * schedule varies little, so the tolerance is much tighter than that of the random schedules.
  */
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
@@ -11,10 +11,12 @@ import { CURRENT, type Release } from "../upgrade/releases.ts";
 import { allowanceOf } from "./accepted.ts";
 import { type Play, Plays } from "./plays.ts";
 import { GRACE_MS, type Step } from "./steps.ts";
-import { LAST_RELEASE, MATURE_MS, play } from "./versions.ts";
+import { LAST_RELEASE, MATURE_MS, play, type Schedule } from "./versions.ts";
 import { type Cost, type Shape, Workload } from "./workload.ts";
 
 const TOLERANCE_MS = 300;
+/** Election jitter can hide a slower failover in a single play, but not in the mean of this many. */
+const MEAN = { plays: 12, toleranceMs: 200 };
 /** Messages, requests and connections may grow by a tenth, and by a few more. No other count may grow. */
 const TRAFFIC = /messages|requests|handshakes|queries|probes/iu;
 const TRAFFIC_TOLERANCE = { factor: 1.1, added: 3 };
@@ -38,13 +40,16 @@ const STEP = {
   pods: 0,
 } as const;
 
-type Event = Pick<Step, "fault"> & Partial<Step> & { readonly shape?: Partial<Shape> };
+type Change = Pick<Step, "fault"> & Partial<Schedule["steps"][number]>;
+type Event = Change & { readonly shape?: Partial<Shape>; readonly followedBy?: readonly Change[] };
+
+const LEADER_DIES: Change = { fault: "replaceNode", durationMs: 10_000 };
 
 /** Keyed by the beginning of a row in the table of recovery times. */
 const ROWS: Readonly<Record<string, Event>> = {
   "The leader's pod shuts down gracefully": { fault: "recreate", shape: { onDeletion: "drains" } },
   "The same, but a poller does not resign": { fault: "recreate", shape: { onDeletion: "lingers" } },
-  "The leader's pod or node dies": { fault: "replaceNode", durationMs: 10_000 },
+  "The leader's pod or node dies": LEADER_DIES,
   "A follower's pod dies": { fault: "replaceNode", target: "other", durationMs: 10_000 },
   "The leader's sidecar crashes": { fault: "crash", durationMs: 500 },
   "A majority of the voters is lost": { fault: "replaceNode", target: "majority", durationMs: 15_000 },
@@ -70,6 +75,16 @@ const OTHER_EVENTS: Readonly<Record<string, Event>> = {
     fault: "recreate",
     shape: { pods: 1, witnesses: 1, locksOnly: 1 },
   },
+  "The only pod is killed 2 s into its drain": {
+    fault: "recreate",
+    graceMs: GRACE_MS.short,
+    shape: { pods: 1, onDeletion: "ignoresDrain" },
+  },
+  "The leader dies 17 s after a follower has been replaced under its own name": {
+    fault: "replaceUnderSameName",
+    target: "other",
+    followedBy: [{ ...LEADER_DIES, atMs: STEP.durationMs + 17_000 }],
+  },
 };
 
 function limitOf(measure: string, baseline: number): number {
@@ -92,10 +107,24 @@ async function compare<M extends string>(
   return first;
 }
 
-function compareEvent({ shape, ...step }: Event, ageMs = 0): Promise<Cost> {
-  const schedule = { shape: { ...SHAPE, ...shape }, ageMs, steps: [{ ...STEP, ...step }] };
+function scheduleOf({ shape, followedBy = [], ...first }: Event, ageMs = 0): Schedule {
+  return { shape: { ...SHAPE, ...shape }, ageMs, steps: [first, ...followedBy].map((step) => ({ ...STEP, ...step })) };
+}
+
+function costOf(schedule: Schedule, release: Release, seed: number): Promise<Cost> {
+  return outsideMicrotasks(() => play(new Workload(schedule.shape, release, seed), schedule));
+}
+
+async function meanLeaderlessMs(schedule: Schedule, release: Release): Promise<number> {
+  let totalMs = 0;
+  for (let seed = 1; seed <= MEAN.plays; seed += 1) totalMs += (await costOf(schedule, release, seed)).leaderlessMs;
+  return totalMs / MEAN.plays;
+}
+
+function compareEvent(event: Event, ageMs = 0): Promise<Cost> {
+  const schedule = scheduleOf(event, ageMs);
   return compare<keyof Cost>(
-    (release, seed) => outsideMicrotasks(() => play(new Workload(schedule.shape, release, seed), schedule)),
+    (release, seed) => costOf(schedule, release, seed),
     (measure) => allowanceOf(measure, schedule, LAST_RELEASE.version),
   );
 }
@@ -121,6 +150,14 @@ describe("the source recovers no worse than the last release", () => {
   it.for(Object.entries(OTHER_EVENTS))("%s", async ([, event]) => {
     const { unreadyMs, locklessMs } = await compareEvent(event);
     expect(unreadyMs + locklessMs).toBeGreaterThan(0);
+  });
+
+  it("The mean failover time after the leader dies", async () => {
+    const schedule = scheduleOf({ ...LEADER_DIES, shape: { hasLocks: false } });
+    const baselineMs = await meanLeaderlessMs(schedule, LAST_RELEASE);
+    const limitMs = baselineMs + MEAN.toleranceMs + allowanceOf("leaderlessMs", schedule, LAST_RELEASE.version);
+    expect(baselineMs).toBeGreaterThan(SHAPE.leaseMs / 2);
+    expect(await meanLeaderlessMs(schedule, CURRENT)).toBeLessThanOrEqual(limitMs);
   });
 });
 

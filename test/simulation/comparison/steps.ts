@@ -73,6 +73,7 @@ const FAULTS = {
     workload.lose(targets);
     workload.after(step.durationMs, () => workload.fill(step.kind, ...targets.map(({ kind }) => kind)));
   },
+  replaceUnderSameName: (workload, step) => workload.replaceUnderSameName(targetsOf(workload, step), step.durationMs),
   loseWitnessesForGood: (workload, step) => workload.lose(targetsOf(workload, { ...step, kind: "witnesses" })),
   crash(workload, step) {
     for (const target of targetsOf(workload, step)) workload.crash(target, step.durationMs);

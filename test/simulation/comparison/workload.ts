@@ -32,9 +32,9 @@ export interface Shape extends Readonly<Record<Kind, number>> {
   readonly hasLocks: boolean;
   /**
    * What the application of a deleted pod does. It exits before its native sidecar gets SIGTERM, or works until it is
-   * killed, or releases its locks when a plain sidecar drains them.
+   * killed, or releases its locks when a plain sidecar drains them, or ignores that drain.
    */
-  readonly onDeletion: "exits" | "lingers" | "drains";
+  readonly onDeletion: "exits" | "lingers" | "drains" | "ignoresDrain";
 }
 
 /** What the applications have experienced during some events, and until they had recovered. */
@@ -151,7 +151,7 @@ export class Workload {
     scheduler.after(delayMs, action);
   }
 
-  add(kind: Kind): void {
+  add(kind: Kind, name = `${kind.toLowerCase()}-${this.#instances.length}`): void {
     const { machines, timing } = this.world;
     const isFree = (pod: Pod): boolean =>
       !pod.paused && this.#instances.every((each) => each.pod !== pod || each.isGone);
@@ -159,7 +159,7 @@ export class Workload {
       machines.find((each) => SLOTS[kind].includes(each.position) && isFree(each)),
       "a slot must be free",
     );
-    pod.name = `${kind.toLowerCase()}-${this.#instances.length}`;
+    pod.name = name;
     const node = present(this.#nodes[this.#instances.length % this.#nodes.length], "a node must exist");
     pod.node = node;
     pod.options = {
@@ -190,6 +190,7 @@ export class Workload {
   delete(instances: readonly Instance[], graceMs: number): void {
     const { scheduler } = this.world;
     const { onDeletion } = this.#shape;
+    const drainMs = onDeletion === "drains" || onDeletion === "ignoresDrain" ? DRAIN_TIMEOUT_MS : 0;
     for (const instance of this.#forget(instances)) {
       const { pod, application } = instance;
       const remove = (): void => this.#remove(instance);
@@ -197,7 +198,7 @@ export class Workload {
       if (onDeletion === "exits") application?.exit();
       if (onDeletion === "drains") scheduler.after(2 * SIGNAL_DELAY_MS, () => application?.exit());
       scheduler.after(onDeletion === "exits" ? SIGNAL_DELAY_MS : 0, () => {
-        if (!instance.isGone) pod.terminate(remove, onDeletion === "drains" ? DRAIN_TIMEOUT_MS : 0);
+        if (!instance.isGone) pod.terminate(remove, drainMs);
       });
       scheduler.after(graceMs, remove);
     }
@@ -209,6 +210,15 @@ export class Workload {
       this.#end(instance, LISTED_MS.lost);
       instance.pod.lose();
       this.after(CONNECTION_TIMEOUT_MS, () => undefined);
+    }
+  }
+
+  /** Kills the pods. As in a StatefulSet, each replacement has the same name, but a new address and an empty disk. */
+  replaceUnderSameName(instances: readonly Instance[], delayMs: number): void {
+    for (const instance of this.#forget(instances)) {
+      const { name } = instance.pod;
+      this.#remove(instance);
+      this.after(delayMs, () => this.add(instance.kind, name));
     }
   }
 
