@@ -48,7 +48,7 @@ interface Setup {
   readonly measureMs: number;
 }
 
-/** The mean over all pods. Memory is that of the sidecar's container, because an application's runtime is not our cost. */
+/** The mean over all pods. Memory is that of the sidecar's container, without the application's runtime. */
 type Cost = Readonly<Record<keyof typeof GO_GOALS, number>>;
 
 /** The sidecars of one group, with their applications and monitoring. */
