@@ -95,7 +95,7 @@ describe.each(["the leader's pod", "another pod"])("a transfer that is requested
   });
 
   it.each([
-    [1_500, "is a learner and could not be promoted"],
+    [1_300, "is a learner and could not be promoted"],
     [3_000, "is not responding to the leader"],
   ])("fails for a learner that has been paused for %i ms, and does not happen later", async (pausedMs, cause) => {
     const { world, target, transfer, holders, drains } = await start("learners", 0);
