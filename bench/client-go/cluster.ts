@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 
 export const PROJECT = join(import.meta.dirname, "../..");
+export const FORCE = ["--force", "--grace-period=0"];
 const POLL_INTERVAL_MS = 500;
 const MAX_OUTPUT_BYTES = 2 ** 28;
 
@@ -13,6 +14,7 @@ export interface Pod {
   readonly metadata: { readonly name: string; readonly uid: string; readonly deletionTimestamp?: string };
   readonly spec: { readonly nodeName?: string };
   readonly status: {
+    readonly podIP?: string;
     readonly conditions?: readonly { readonly type: string; readonly status: string }[];
     readonly containerStatuses?: readonly ContainerStatus[];
     readonly initContainerStatuses?: readonly ContainerStatus[];
@@ -63,7 +65,7 @@ export function workingSetMiB(pod: Pod): number {
 }
 
 /** The processes in the given containers of a pod, by their IDs on this machine. */
-export function processesOf(pod: Pod, containers: readonly string[]): readonly number[] {
+export function processesOf(pod: Pod, containers: readonly string[] = ["app", "tenure"]): readonly number[] {
   const [{ status }, cgroup] = [pod, cgroupOf(pod)];
   return [...(status.containerStatuses ?? []), ...(status.initContainerStatuses ?? [])]
     .filter(({ name }) => containers.includes(name))

@@ -15,6 +15,7 @@ const TUNED_ARGUMENTS = ["-lease=2s", "-renew=1500ms", "-retry=300ms"];
 const START_TIMEOUT_MS = 240_000;
 /** The chart's default. client-go's pods get the same, so that elections stopped in turns also end in turns. */
 const GRACE_PERIOD_SECONDS = 39;
+const OPS_PORT = 9464;
 const RBAC = "rbac.authorization.k8s.io";
 /** Every node mounts this directory at /tmp/beats. */
 const BEATS = join(dirname(process.env["KUBECONFIG"] ?? ""), "volumes/beats");
@@ -32,8 +33,8 @@ export interface InstallOptions {
   readonly args?: readonly string[];
   /** The worker's resource limits. */
   readonly limits?: Readonly<Record<string, string>>;
-  /** Adds tenure's witness on this node. */
-  readonly witnessNode?: string;
+  /** Adds tenure's witnesses, with these chart values. */
+  readonly witness?: object;
 }
 
 function environmentFor(apiServer: URL | undefined): readonly object[] {
@@ -44,8 +45,15 @@ function environmentFor(apiServer: URL | undefined): readonly object[] {
   ];
 }
 
-function kubectl(args: readonly string[], input?: object): Promise<string> {
+export function kubectl(args: readonly string[], input?: object): Promise<string> {
   return run("kubectl", ["--namespace", NAMESPACE, ...args], input);
+}
+
+async function hasNormalLease({ status }: Pod): Promise<boolean> {
+  const response = await fetch(`http://${status.podIP}:${OPS_PORT}/metrics`).catch(() => null);
+  const lines = (await response?.text())?.split("\n") ?? [];
+  const read = (metric: string): number => Number(lines.find((line) => line.startsWith(metric))?.split(" ")[1]);
+  return read("tenure_lease_current_duration_seconds") <= read("tenure_lease_duration_seconds");
 }
 
 export class Election {
@@ -65,7 +73,7 @@ export class Election {
   }
 
   async install(options: InstallOptions = {}): Promise<void> {
-    const { nodes, apiServer, replicas = 3, nodeSelector = {}, args = [], limits = {}, witnessNode } = options;
+    const { nodes, apiServer, replicas = 3, nodeSelector = {}, args = [], limits = {}, witness } = options;
     mkdirSync(BEATS, { recursive: true });
     writeFileSync(this.#file, "");
     chmodSync(this.#file, 0o666);
@@ -85,17 +93,20 @@ export class Election {
       const preset = this.system === "spot" ? ["-f", join(CHART, "values-spot.yaml")] : [];
       const command = ["install", this.name, CHART, "--namespace", NAMESPACE, ...preset, "-f", "-"];
       const values = { replicas: 0, image: { tag: "test" }, sidecar: { env }, workload };
-      if (witnessNode === undefined) await run(pathOf("helm"), command, values);
+      if (witness === undefined) await run(pathOf("helm"), command, values);
       else {
         // The number of witnesses depends on the number of replicas.
-        const witness = { enabled: true, nodeSelector: { "kubernetes.io/hostname": witnessNode } };
-        await run(pathOf("helm"), [...command, "--wait"], { ...values, replicas, witness });
+        await run(pathOf("helm"), [...command, "--wait"], {
+          ...values,
+          replicas,
+          witness: { ...witness, enabled: true },
+        });
       }
     }
     const template = { spec: { schedulerName: nodes === undefined ? "default-scheduler" : "manual" } };
     await kubectl(["patch", "statefulset", this.name, "-p", JSON.stringify({ spec: { replicas, template } })]);
     for (const [index, node] of (nodes ?? []).entries()) await this.#bind(`${this.name}-${index}`, node);
-    await this.waitUntilHealthy();
+    await this.#waitUntilHealthy();
   }
 
   async pods(): Promise<readonly Pod[]> {
@@ -123,7 +134,17 @@ export class Election {
     return last !== undefined && nowMs() - last.atMs < STALL_MS ? last.pod : null;
   }
 
-  async waitUntilHealthy(): Promise<void> {
+  /** A dozen starting pods or an earlier fault can stretch tenure's lease, which would affect the next measurement. */
+  async waitUntilSteady(): Promise<void> {
+    await this.#waitUntilHealthy();
+    if (!this.#usesTenure) return;
+    for (const pod of await this.pods()) {
+      const isSteady = await waitUntil(() => hasNormalLease(pod), START_TIMEOUT_MS);
+      if (!isSteady) throw new Error(`${pod.metadata.name}: the lease stays stretched; is the machine busy?`);
+    }
+  }
+
+  async #waitUntilHealthy(): Promise<void> {
     await kubectl(["rollout", "status", "statefulset", this.name, `--timeout=${START_TIMEOUT_MS}ms`]);
     await this.#waitForLeader();
   }
