@@ -83,7 +83,7 @@ const TABLE = {
   },
   "bench-etcd": {
     path: "go.etcd.io/etcd/server/v3",
-    version: "v3.7.4",
+    version: "v3.7.5",
     module: "go.etcd.io/etcd/server/v3",
     slow: true,
   },
