@@ -80,7 +80,9 @@ func (h *Heartbeat) SetLease(lease time.Duration) {
 	interval := min(max(lease/beatsPerLease, minBeatInterval), maxBeatInterval)
 	if h.users > 0 {
 		h.observe()
-		h.timer.Reset(interval)
+		// After Reset, the runtime would still wake its threads at the time for which the timer was set before.
+		h.timer.Stop()
+		h.timer = time.AfterFunc(interval, h.beat)
 	}
 	h.leaseInterval = interval
 }
