@@ -17,13 +17,10 @@ import { checkoutOf, entrypointOf, MAIN, Sidecar } from "../test/support/sidecar
 import { anonymousMiB, cpuMs, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
 import type { Log } from "./load-program.ts";
+import { probeAndScrape, repeatRequest } from "./probes.ts";
 import { type Row, scalarRow } from "./statistics.ts";
 
 const FLOOR = join(import.meta.dirname, "floor");
-/** The chart's probes, and a typical scrape interval. The kubelet opens a connection for each probe. */
-const PROBES_MS = { "/readyz?recovering": 5_000, "/healthz": 10_000 };
-const PROBE = { headers: { connection: "close" } };
-const SCRAPE_MS = 15_000;
 const PLAIN_POLL_MS = 100;
 const MEMORY_SAMPLES = 12;
 /** Larger groups run only the Go client, because the cost of a library does not depend on the size. */
@@ -55,14 +52,12 @@ type Cost = Readonly<Record<keyof typeof GO_GOALS, number>>;
 class Pods {
   readonly #sidecars: readonly Sidecar[];
   readonly #applications: Driver[] = [];
-  readonly #timers: NodeJS.Timeout[] = [];
 
   constructor(sidecars: readonly Sidecar[], command: readonly string[] | null) {
     this.#sidecars = sidecars;
     for (const sidecar of sidecars) {
-      for (const [path, ms] of Object.entries(PROBES_MS)) this.#repeat(() => sidecar.ops(path, PROBE), ms);
-      this.#repeat(() => sidecar.ops("/metrics"), SCRAPE_MS);
-      if (command === null) this.#repeat(() => sidecar.leader(), PLAIN_POLL_MS);
+      probeAndScrape(sidecar);
+      if (command === null) repeatRequest(sidecar, () => sidecar.leader(), PLAIN_POLL_MS);
       else this.#applications.push(new Driver(command, `http://127.0.0.1:${sidecar.ports.api}`));
     }
     for (const application of this.#applications) application.send("elects");
@@ -84,13 +79,7 @@ class Pods {
   }
 
   stop(): void {
-    for (const timer of this.#timers) clearInterval(timer);
     for (const application of this.#applications) application.kill("SIGKILL");
-  }
-
-  /** A sidecar that has exited fails the measurement, which reads its files in /proc. */
-  #repeat(request: () => Promise<unknown>, intervalMs: number): void {
-    this.#timers.push(setInterval(() => void request().catch(() => null), intervalMs));
   }
 }
 

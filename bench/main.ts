@@ -13,7 +13,7 @@ import { measureIdle } from "./idle.ts";
 import { measureLeaderCost } from "./leader-throughput.ts";
 import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
-import { type LargeGroupCost, measureLargeGroup, measureRollingRestart } from "./members.ts";
+import { measureRollingRestart } from "./members.ts";
 import { measureKilledProcesses, measureIdleHandover } from "./processes.ts";
 import { compareRelay } from "./relay.ts";
 import { measureScale } from "./scale.ts";
@@ -38,7 +38,7 @@ const NAMES = [
 
 const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--pods N] [--baseline FILE]
 
-Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart, a group of 50,
+Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
 \`npm run tools -- bench-etcd\`, or set BENCH_ETCD to the path of an etcd binary. Redis is included if redis-server is
 installed.
@@ -150,26 +150,12 @@ async function members(): Promise<readonly Row[]> {
   const gapsOf = (held: boolean, confirmed: boolean): readonly number[] =>
     replacements.filter((each) => each.held === held && each.confirmed === confirmed).map((each) => each.gapMs);
   const votes = replacements.map(({ voterAfterMs }) => voterAfterMs);
-  const replicas = quick ? 10 : 50;
-  log(`a group of ${replicas} replicas …`);
-  const largeGroup = await measureLargeGroup(replicas, quick ? 10_000 : 60_000);
   return [
     rowOf("longest leadership gap, leader replaced after resigning", gapsOf(true, true), "ms", "50 ms"),
     rowOf("longest leadership gap, leader resigns during the drain", gapsOf(true, false), "ms", "50 ms"),
     rowOf("longest leadership gap, follower replaced", gapsOf(false, false), "ms", ""),
     rowOf("replacement pod, start to voter", votes, "ms", "1 s"),
-    scalarRow(`${replicas} replicas: leader memory and CPU`, formatLeaderCost(largeGroup), ""),
-    scalarRow(
-      `${replicas} replicas: leader write rate`,
-      `${(largeGroup.sentBytesPerSecond / 1_024).toFixed(0)} KiB/s`,
-      "",
-    ),
-    scalarRow(`${replicas} replicas: learner memory`, `${largeGroup.learnerMiB.toFixed(1)} MiB`, ""),
   ];
-}
-
-function formatLeaderCost({ leaderMiB, leaderCpu }: LargeGroupCost): string {
-  return `${leaderMiB.toFixed(1)} MiB, ${leaderCpu.toFixed(1)} %`;
 }
 
 /** The default value of TENURE_APPLICATION_TIMEOUT. */

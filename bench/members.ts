@@ -1,16 +1,13 @@
 /**
- * Measures membership changes: the leadership gap during a rolling restart without volumes, the time until a new pod
- * becomes a voter, and the cost of leading 50 replicas. Pod scheduling and container startup are not included.
+ * Measures membership changes: the leadership gap during a rolling restart without volumes, and the time until a new
+ * pod becomes a voter. Pod scheduling and container startup are not included.
  */
-import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterResponse } from "../src/ports/application.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
 import type { Leader, Sidecar } from "../test/support/sidecar.ts";
-import { cpuMs, pidOf } from "./footprint.ts";
 
 const SETTINGS = { secure: true, defaultTiming: true } as const;
-const MIB = 1_048_576;
 
 export interface PodReplacement {
   /** The longest time without a leader while this pod was replaced. */
@@ -110,48 +107,4 @@ export async function measureRollingRestart(rounds: number): Promise<readonly Po
     await monitor.stop();
     await group.stop();
   }
-}
-
-export interface LargeGroupCost {
-  readonly replicas: number;
-  readonly formedMs: number;
-  readonly leaderMiB: number;
-  readonly leaderCpu: number;
-  readonly sentBytesPerSecond: number;
-  readonly learnerMiB: number;
-}
-
-/** Measures the leader of an idle group over `quietMs`. Five of the replicas are voters. */
-export async function measureLargeGroup(replicas: number, quietMs: number): Promise<LargeGroupCost> {
-  const group = await LocalGroup.create({ size: replicas, ...SETTINGS });
-  try {
-    const startedAt = performance.now();
-    for (const name of group.names) await group.startMember(name);
-    await group.until("all replicas to join", async () => {
-      const members = await membersOf(group);
-      return members.length === replicas && members.every(({ connected }) => connected) ? true : null;
-    });
-    const formedMs = performance.now() - startedAt;
-    await delay(5_000);
-    const leader = await group.holder();
-    const learner = group.member(`app-${replicas - 1}`);
-    const [cpuBefore, sentBefore] = [cpuMs(pidOf(leader.child)), await sentBytes(leader)];
-    await delay(quietMs);
-    const sent = (await sentBytes(leader)) - sentBefore;
-    return {
-      replicas,
-      formedMs,
-      leaderMiB: (await leader.residentBytes()) / MIB,
-      leaderCpu: ((cpuMs(pidOf(leader.child)) - cpuBefore) / quietMs) * 100,
-      sentBytesPerSecond: sent / (quietMs / 1_000),
-      learnerMiB: (await learner.residentBytes()) / MIB,
-    };
-  } finally {
-    await group.stop();
-  }
-}
-
-/** The kernel's count of bytes that the process has written, which go mostly to sockets. */
-async function sentBytes({ child: { pid } }: Sidecar): Promise<number> {
-  return Number(/^wchar: (\d+)$/mu.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
 }

@@ -1,14 +1,20 @@
 /**
  * Measures the same number of real sidecars with and without TENURE_MAX_MEMBERS, one group after the other. Each has a
- * client that long-polls for leadership. The group lease is a file, so requests to the API server are not included.
+ * client that long-polls for leadership, is probed and scraped, and uses a mock API server over TLS. `--main` selects
+ * another build of the sidecar, for comparison.
  *
- *     node bench/waiting-pods.ts [--pods 50] [--max-members 16] [--seconds 60]
+ *     node bench/waiting-pods.ts [--pods 50] [--max-members 16] [--seconds 60] [--main dist/main.js]
  */
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { build } from "esbuild";
+import { startKubernetesServer } from "../test/support/kubernetes-server.ts";
 import { LocalGroup } from "../test/support/local-group.ts";
-import { type Leader, type Sidecar, UNCACHED } from "../test/support/sidecar.ts";
-import { cpuMs, pidOf, residentMiB } from "./footprint.ts";
+import { type Leader, MAIN, type Sidecar, UNCACHED } from "../test/support/sidecar.ts";
+import { createTemporaryDirectory } from "../test/support/temporary-directory.ts";
+import { anonymousMiB, cpuMs, pidOf } from "./footprint.ts";
+import { probeAndScrape } from "./probes.ts";
 import { median } from "./statistics.ts";
 
 const { values } = parseArgs({
@@ -16,9 +22,18 @@ const { values } = parseArgs({
     pods: { type: "string", default: "50" },
     "max-members": { type: "string", default: "16" },
     seconds: { type: "string", default: "60" },
+    main: { type: "string", default: MAIN },
   },
 });
 const [pods, durationMs] = [Number(values.pods), 1_000 * Number(values.seconds)];
+const NODES = 12;
+const ZONES = 3;
+
+/** The leader considers the locations of all members when it assigns the votes. */
+function locationOf(name: string): Readonly<Record<string, string>> {
+  const index = Number(name.split("-").at(-1));
+  return { POD_NODE_NAME: `node-${index % NODES}`, POD_ZONE: `zone-${index % ZONES}` };
+}
 
 /** As a client library does, the leader's client renews with each heartbeat, and the others wait for a change. */
 async function requestLeadership(sidecar: Sidecar): Promise<void> {
@@ -31,11 +46,36 @@ async function requestLeadership(sidecar: Sidecar): Promise<void> {
   }
 }
 
+/** Compiles the module that redirects the service account. Stripping its types at run time would cost memory. */
+async function serviceAccountEnv(root: string): Promise<Readonly<Record<string, string>>> {
+  const outfile = join(root, "service-account.mjs");
+  await build({ entryPoints: [join(import.meta.dirname, "../test/support/service-account.ts")], outfile });
+  return { NODE_OPTIONS: `--import=${outfile}`, SERVICE_ACCOUNT_ROOT: root };
+}
+
 async function measure(maxMembers: string | null): Promise<void> {
-  const env = { ...UNCACHED, ...(maxMembers !== null && { TENURE_MAX_MEMBERS: maxMembers }) };
-  const group = await LocalGroup.create({ size: pods, secure: true, defaultTiming: true, env });
+  const directory = await createTemporaryDirectory();
+  const server = await startKubernetesServer(directory.path);
+  const env = {
+    ...UNCACHED,
+    ...server.env,
+    ...(await serviceAccountEnv(directory.path)),
+    TENURE_GROUP_LEASE: "app",
+    ...(maxMembers !== null && { TENURE_MAX_MEMBERS: maxMembers }),
+  };
+  const group = await LocalGroup.create({
+    size: pods,
+    secure: true,
+    defaultTiming: true,
+    main: () => values.main,
+    env: (name) => ({ ...env, ...locationOf(name) }),
+  });
   try {
-    for (const name of group.names) void requestLeadership(await group.startMember(name));
+    for (const name of group.names) {
+      const sidecar = await group.startMember(name);
+      probeAndScrape(sidecar);
+      void requestLeadership(sidecar);
+    }
     for (const sidecar of group.members)
       await group.until(
         `${sidecar.name} to be ready`,
@@ -52,17 +92,19 @@ async function measure(maxMembers: string | null): Promise<void> {
     const roleOf = (sidecar: Sidecar): string =>
       sidecar === leader ? "leader" : members.has(sidecar.name) ? "other member" : "waiting pod";
     for (const [role, sidecars] of Map.groupBy(group.members, roleOf)) {
-      const memory = sidecars.map(({ child }) => residentMiB(pidOf(child)));
+      const memory = sidecars.map(({ child }) => anonymousMiB(pidOf(child)));
       const cpu = sidecars.reduce((sum, each) => sum + millicores(each), 0) / sidecars.length;
       const cells = [maxMembers ?? "none", role, sidecars.length, cpu.toFixed(1), median(memory).toFixed(0)];
       console.log(`| ${cells.join(" | ")} |`);
     }
   } finally {
     await group.stop();
+    await server.close();
+    await directory.remove();
   }
 }
 
-console.log("| TENURE_MAX_MEMBERS | Role | Pods | Mean millicores | Median resident MiB |");
+console.log("| TENURE_MAX_MEMBERS | Role | Pods | Mean millicores | Median anonymous MiB |");
 console.log("| --- | --- | --- | --- | --- |");
 await measure(null);
 await measure(values["max-members"]);
