@@ -1,8 +1,8 @@
-/** Provides the elections of a row. The cluster runs only one row's pods at a time, so that rows do not disturb each other. */
+/** Provides the elections of a row. The cluster runs only one row's pods at a time. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Election, type InstallOptions, kubectl, type System, SYSTEMS } from "./election.ts";
 
-/** Long enough for a new group to settle, for a deleted leader to stop, and for a thawed one to notice its successor. */
+/** Long enough for a new group to settle, for a deleted leader to stop, and for a thawed one to step down. */
 export const SETTLE_MS = 13_000;
 /** tenure adopts the group lease duration for three voters after one minute. */
 export const WARM_UP_MS = 60_000;
