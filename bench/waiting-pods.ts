@@ -47,7 +47,7 @@ async function requestLeadership(sidecar: Sidecar): Promise<void> {
 }
 
 /** Compiles the module that redirects the service account. Stripping its types at run time would cost memory. */
-async function serviceAccountEnv(root: string): Promise<Readonly<Record<string, string>>> {
+async function compiledServiceAccountEnv(root: string): Promise<Readonly<Record<string, string>>> {
   const outfile = join(root, "service-account.mjs");
   await build({ entryPoints: [join(import.meta.dirname, "../test/support/service-account.ts")], outfile });
   return { NODE_OPTIONS: `--import=${outfile}`, SERVICE_ACCOUNT_ROOT: root };
@@ -59,7 +59,7 @@ async function measure(maxMembers: string | null): Promise<void> {
   const env = {
     ...UNCACHED,
     ...server.env,
-    ...(await serviceAccountEnv(directory.path)),
+    ...(await compiledServiceAccountEnv(directory.path)),
     TENURE_GROUP_LEASE: "app",
     ...(maxMembers !== null && { TENURE_MAX_MEMBERS: maxMembers }),
   };

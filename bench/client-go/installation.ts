@@ -18,6 +18,13 @@ async function removeAll(): Promise<void> {
   await kubectl(["delete", "pods", "--all", "--grace-period=1"]);
 }
 
+async function add(system: System, options?: InstallOptions): Promise<Election> {
+  installed += 1;
+  const election = new Election(system, String(installed));
+  await election.install(options);
+  return election;
+}
+
 /** Replaces all elections with one for each system, followed by the variants. */
 export async function install(
   options: InstallOptions = {},
@@ -25,12 +32,7 @@ export async function install(
 ): Promise<readonly Election[]> {
   await removeAll();
   const elections = await Promise.all(
-    [...SYSTEMS.map((system) => [system, options] as const), ...variants].map(async ([system, own]) => {
-      installed += 1;
-      const election = new Election(system, String(installed));
-      await election.install(own);
-      return election;
-    }),
+    [...SYSTEMS.map((system) => [system, options] as const), ...variants].map((each) => add(...each)),
   );
   await delay(SETTLE_MS);
   await Promise.all(elections.map((election) => election.waitUntilSteady()));
@@ -50,8 +52,5 @@ export async function sharedElections(): Promise<readonly Election[]> {
 /** Replaces all elections with a single one of tenure, and returns as soon as it has a leader. */
 export async function installTenure(): Promise<Election> {
   await removeAll();
-  installed += 1;
-  const election = new Election("tenure", String(installed));
-  await election.install();
-  return election;
+  return add("tenure");
 }

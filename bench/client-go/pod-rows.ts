@@ -12,6 +12,8 @@ type PodFault = (leader: Pod, pods: readonly Pod[], election: Election) => Promi
 const FREEZE_MS = 20_000;
 /** Faults that replace all pods take turns, because a dozen starting pods would measure the machine. */
 const TURN_MS = 10_000;
+/** Also covers the wait for client-go's Lease, which killed pods cannot release. */
+const REPLACEMENT_TURN_MS = 30_000;
 const SLOW_SYNC_MS = 900;
 const SLOW_API_MS = 3_000;
 /** How long a slow fault lasts before the leader is killed. */
@@ -92,7 +94,7 @@ async function killAndReplace(_leader: Pod, pods: readonly Pod[], election: Elec
 async function replaceAll(): Promise<Lines> {
   const elections = await install({}, ["tenure", { witness: {} }]);
   await delay(WARM_UP_MS);
-  return splitOffWitness(await applyFault(elections, killAndReplace, 3 * TURN_MS));
+  return splitOffWitness(await applyFault(elections, killAndReplace, REPLACEMENT_TURN_MS));
 }
 
 /** Writes to the worker's standard output, which counts as ephemeral storage, so that the kubelet evicts the pod. */
