@@ -5,8 +5,11 @@
  * one version. A worse play is therefore only a reason to play both versions again.
  */
 
-/** A measure fails if, throughout this many plays, at least half are worse than every play of the baseline. */
-const PLAYS = 12;
+/**
+ * A measure fails if, throughout this many plays, at least half are worse than every play of the baseline. If a measure
+ * has two outcomes, equal versions then fail by chance in at most one of 140,000 schedules.
+ */
+const PLAYS = 20;
 
 /** In each measure, less is better. */
 export type Play<Measure extends string> = Readonly<Record<Measure, number>>;
