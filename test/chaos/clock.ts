@@ -63,8 +63,7 @@ export function underClock(clock: ClockProfile, frozenUptime: string | null): re
   const faked = ["env", library, `FAKETIME=+0 x${clock.rate}`];
   if (clock.rate >= 1 || frozenUptime === null) return faked;
   const mount = `mount --bind ${frozenUptime} /proc/uptime && exec "$@"`;
-  // With slave propagation, a volume that the test bed unmounts is also unmounted in this namespace.
-  return ["unshare", "--mount", "--propagation", "slave", "sh", "-c", mount, "sh", ...faked];
+  return ["unshare", "--mount", "sh", "-c", mount, "sh", ...faked];
 }
 
 /** Steps the wall clock of the pods that read this file. */

@@ -240,10 +240,8 @@ export class Testbed {
     const below = join(this.directory, "volumes");
     mkdirSync(below);
     if (this.missing.has("loop")) return Promise.all(this.names.map((name) => Volume.plain(join(below, name))));
-    // Use tmpfs, because the machine's shared disk is not under test. The mount is shared, so that unmounting a volume
-    // propagates to the mount namespaces of slow pods.
+    // Use tmpfs, because the machine's shared disk is not under test.
     await run(["mount", "-t", "tmpfs", "none", below]);
-    await run(["mount", "--make-shared", below]);
     return Promise.all(this.names.map((name) => Volume.loop(join(below, name), join(below, `${name}.image`))));
   }
 

@@ -5,7 +5,7 @@
  * after the next mount, the synced marker must be present and the unsynced marker must be gone.
  */
 import { closeSync, fsyncSync, openSync, rmSync, statfsSync, writeFileSync, writeSync } from "node:fs";
-import { mkdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, rmdir, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "./shell.ts";
 
@@ -71,6 +71,10 @@ export class Volume {
    */
   async powerOn(): Promise<boolean> {
     await run(["umount", this.#mountPoint]);
+    // A mount namespace that was created meanwhile has a copy of the mount, so the kernel would reuse the file system
+    // that was shut down. Removing the directory detaches every copy.
+    await rmdir(this.#mountPoint);
+    await mkdir(this.#mountPoint);
     await this.#mount();
     const kept = await readFile(join(this.#mountPoint, SYNCED), "utf8");
     if (kept !== String(this.#marker)) throw new Error(`${this.#mountPoint}: the synced marker was lost`);
