@@ -44,7 +44,7 @@ describe("the hook that waits for DNS", () => {
     { version: "0.1.0-cf04f66", name: "app-tenure", ageSeconds: 150, waits: false },
     { version: "0.1.0-dfe0d0e", name: "app", ageSeconds: 0, waits: false },
     { version: "0.12.0", name: "app", ageSeconds: 0, waits: false },
-  ])("runs $ageSeconds s after the start of $version: $waits", async ({ version, name, ageSeconds, waits }) => {
+  ])("runs only for new pods of cf04f66 ($version, $ageSeconds s)", async ({ version, name, ageSeconds, waits }) => {
     const namespace = `from-${version.replaceAll(".", "-")}-${ageSeconds}`;
     const released = join(RELEASED, version, "chart.tar.gz");
     server.helm(namespace, "install", "app", released, "--create-namespace", "--no-hooks");

@@ -90,6 +90,8 @@ describe.skipIf(reason !== null).each([
       const last = await group.nextHolder(null);
       await group.namespace.helm("rollback", "app", "1", ...(keepsGroup ? ["--wait", TIMEOUT_FLAG] : []));
       if (!keepsGroup) await kubectl("delete", "pods", pods);
+      // A handover between two of the deleted pods does not show that the old version runs.
+      await kubectl("rollout", "status", `statefulset/${name}`, TIMEOUT_FLAG);
       await group.nextHolder(last, CLUSTER_TIMEOUT_MS);
     });
 
