@@ -10,7 +10,10 @@ type Locations = readonly (Location | undefined)[];
 /** A shared zone weighs more than a shared node, because voters that survive any zone's loss survive any node's too. */
 export function closeness(a: Location | undefined, b: Location | undefined): number {
   if (a === undefined || b === undefined) return 0;
-  return 2 * Number(a.zone !== null && a.zone === b.zone) + Number(a.node === b.node);
+  const sharesNode = a.node === b.node;
+  // Pods on one node are in the same zone, even if they do not know its name.
+  const sharesZone = sharesNode || (a.zone !== null && a.zone === b.zone);
+  return 2 * Number(sharesZone) + Number(sharesNode);
 }
 
 /** Whether the group would lose its quorum with the node or the zone of this location. */

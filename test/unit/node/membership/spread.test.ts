@@ -28,6 +28,8 @@ describe("the votes", () => {
   it.for<readonly [string, Scenario, string]>([
     ["leave a node that has a majority", CROWDED, "promote f, demote b"],
     ["leave a zone that has a majority", { ...FIVE, places: "a:1x b:2x c:3x d:4y e:5z f:4y" }, "promote f, demote b"],
+    ["leave a node whose zone is unknown", { ...FIVE, places: "a:1 b:1 c:1 d:2x e:3y f:2x" }, "promote f, demote b"],
+    ["do not crowd a node whose zone is unknown", { ...FIVE, places: "a:1x b:2x c:3x d:4 e:4 f:4" }, ""],
     ["stay if no node has a majority", { ...FIVE, places: "a:1 b:1 c:2 d:2 e:3 f:4" }, ""],
     ["stay on the only node", { ...FIVE, places: "a:1 b:1 c:1 d:1 e:1 f:1" }, ""],
     ["stay if two nodes share them evenly", { ...FIVE, places: "a:1 b:1 c:1 d:2 e:2 f:2" }, ""],
@@ -86,7 +88,7 @@ describe("the votes", () => {
 
   it("end without a majority in one node or zone whenever some choice of voters has none", () => {
     const nodes = fc.array(fc.integer({ min: 0, max: 5 }), { minLength: 6, maxLength: 12 });
-    const zones = fc.array(fc.constantFrom("x", "y", "z"), { minLength: 6, maxLength: 6 });
+    const zones = fc.array(fc.constantFrom("x", "y", "z", ""), { minLength: 6, maxLength: 6 });
     const property = fc.property(nodes, zones, (nodeOf, zoneOf) => {
       const pods = nodeOf.map((node, at) => ({ id: String.fromCodePoint(97 + at), node, zone: zoneOf[node] }));
       const ids = pods.map(({ id }) => id);
@@ -94,8 +96,9 @@ describe("the votes", () => {
       const { voters } = settle({ voters: ids.slice(0, 5).join(" "), learners: ids.slice(5).join(" "), places });
       expect(voters).toHaveLength(5);
       for (const level of ["node", "zone"] as const) {
+        // A node without a zone counts as a zone of its own.
         const sizes = (among: typeof pods) =>
-          [...Map.groupBy(among, (each) => each[level]).values()].map(({ length }) => length);
+          [...Map.groupBy(among, (each) => each[level] || each.node).values()].map(({ length }) => length);
         const isAvoidable = sizes(pods).reduce((sum, size) => sum + Math.min(size, 2), 0) >= 5;
         expect(Math.max(...sizes(pods.filter(({ id }) => voters.includes(id)))) <= 2, level).toBe(isAvoidable);
       }
