@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
+import { usableLeaseMs } from "../../src/core/lease/timing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NOTICE_GROUP_ID } from "../../src/ports/group-lease.ts";
 import { outsideMicrotasks } from "../simulation/microtasks.ts";
@@ -24,6 +25,20 @@ async function working(leaseMs = 2_000) {
   const application = new NodeApplication(world.node(0));
   const { token, remainingMs } = application.leader();
   return { world, application, token: present(token, "the pod leads"), deadlineMs: world.clock.nowMs + remainingMs };
+}
+
+/** The simulation forbids shortening the Lease, so only the pod sees the shorter one, from its next read on. */
+async function withShortenedLease() {
+  const { world } = await working(5_000);
+  startWorkers(world);
+  await world.run(20_000, 1_000);
+  const store = world.node(0).options.groupLease;
+  const read = store.read.bind(store);
+  vi.spyOn(store, "read").mockImplementation(async () => {
+    const object = present(await read(), "the Lease exists");
+    return { ...object, record: object.record && { ...object.record, durationMs: 30_000 } };
+  });
+  return { world, store };
 }
 
 describe("the notice", () => {
@@ -129,20 +144,25 @@ describe("the notice", () => {
   });
 
   it("outlasts the drain although the Lease was shortened just before", async () => {
-    const { world } = await working(5_000);
-    startWorkers(world);
-    await world.run(20_000, 1_000);
-    // The simulation forbids shortening the Lease, so only the pod sees the shorter one, after a write conflict.
-    const store = world.node(0).options.groupLease;
-    const read = store.read.bind(store);
+    const { world, store } = await withShortenedLease();
     vi.spyOn(store, "write").mockResolvedValueOnce(null);
-    vi.spyOn(store, "read").mockImplementation(async () => {
-      const object = present(await read(), "the Lease exists");
-      return { ...object, record: object.record && { ...object.record, durationMs: 30_000 } };
-    });
     void world.leave(0, 60_000);
     await world.until("the group has given notice", () => hasNotice(world), 1_000);
     expect(recordOf(world)?.durationMs).toBe(74_000);
+  });
+
+  it("covers only the rest of the drain if it replaces a shortened Lease after an outage", async () => {
+    const { world, store } = await withShortenedLease();
+    const write = vi.spyOn(store, "write").mockRejectedValue(new TenureError("group_lease_unavailable", "timed out"));
+    const drainEndMs = world.clock.nowMs + 60_000;
+    void world.leave(0, 60_000);
+    await world.run(20_000, 1_000);
+    write.mockRestore();
+    await world.until("the group has given notice", () => hasNotice(world), 10_000);
+    const { durationMs } = present(recordOf(world), "the Lease has the notice");
+    const spareMs = world.clock.nowMs + usableLeaseMs(durationMs, 0.1) - drainEndMs;
+    expect(spareMs).toBeGreaterThanOrEqual(0);
+    expect(spareMs).toBeLessThan(2_000);
   });
 
   it("is written, and followed by the release, although the disk is full", async () => {

@@ -31,8 +31,8 @@ export type Ending = Release | Notice;
 export interface NoticeBounds {
   /** See `noticeDurationMs`. */
   readonly locksMs: number;
-  /** What remains of this pod's group lease. It exceeds the Lease's duration only if that was restored or edited. */
-  readonly groupLeaseMs: number;
+  /** What remains of this pod's group lease now. Only a restored or edited Lease can have a shorter duration. */
+  readonly groupLeaseMs: () => number;
 }
 
 /**
@@ -80,7 +80,7 @@ export function noticeOver(record: GroupRecord, notice: Notice, bounds: NoticeBo
   if (record.isReleased || record.groupId !== notice.groupId) return null;
   const { tickets: _, ...withoutTickets } = record;
   const { jobs } = notice.inheritance;
-  const durationMs = Math.min(bounds.locksMs, Math.max(record.durationMs, wholeSecondsMs(bounds.groupLeaseMs)));
+  const durationMs = Math.min(bounds.locksMs, Math.max(record.durationMs, wholeSecondsMs(bounds.groupLeaseMs())));
   const ended = { groupId: NOTICE_GROUP_ID, tokenBase: record.tokenBase + 1, leader: null, holder: null, pair: null };
   return { ...withoutTickets, ...ended, ...(jobs !== undefined && { jobs }), durationMs };
 }

@@ -131,8 +131,9 @@ class Departure {
     if (replica.hasLeft) return;
     const notice = noticeOf(finalTermsOf(replica, this.#options), longestLeaseMs);
     await replica.detachFromDisk(() => replicas.storeEnding(notice));
-    const groupLeaseMs = (replica.groupLeaseLeftMs(node.clock.now()) ?? 0) / usableLeaseMs(1, clockDrift);
-    groupLease.giveNotice(notice, { locksMs, groupLeaseMs: Math.floor(groupLeaseMs) });
+    const groupLeaseMs = (): number =>
+      Math.floor((replica.groupLeaseLeftMs(node.clock.now()) ?? 0) / usableLeaseMs(1, clockDrift));
+    groupLease.giveNotice(notice, { locksMs, groupLeaseMs });
   }
 
   /**
