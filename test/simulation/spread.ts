@@ -62,20 +62,19 @@ export function checkSpread(world: World, admissionMs = 0): void {
   world.counters.spreadChecked += 1;
 }
 
-/** Tries every choice of as many voters that keeps the leader and the priorities, and adds only pods with locations. */
+/**
+ * Tries every choice of as many voters that keeps the leader, and adds only pods with locations. Priority ranks above
+ * location, so the pods that gain or lose a vote must all have the same priority.
+ */
 function avoidableMajority(voters: readonly Machine[], machines: readonly Machine[]): string | null {
   const exposed = exposedLevels(voters);
-  const ranksOf = (pods: readonly Machine[]): string =>
-    pods
-      .map(({ sidecar }) => sidecar?.application.priority() ?? 0)
-      .toSorted((a, b) => a - b)
-      .join();
   const knowsEnough = (pod: Machine): boolean => exposed.every((level) => domainOf(pod, level) !== null);
   const candidates = machines.filter((pod) => voters.includes(pod) || knowsEnough(pod));
   const better = subsetsOf(candidates, voters.length).find((choice) => {
     const remaining = exposedLevels(choice);
     const isSafer = remaining.length < exposed.length && remaining.every((level) => exposed.includes(level));
-    return isSafer && choice.some(({ leads }) => leads) && ranksOf(choice) === ranksOf(voters);
+    const exchanged = machines.filter((pod) => choice.includes(pod) !== voters.includes(pod));
+    return isSafer && choice.some(({ leads }) => leads) && new Set(exchanged.map(priorityOf)).size === 1;
   });
   const describe = (pods: readonly Machine[]): string =>
     pods.map((pod) => `n${pod.position}@${LEVELS.map((level) => domainOf(pod, level)).join("/")}`).join(" ");
@@ -88,6 +87,10 @@ function exposedLevels(voters: readonly Machine[]): readonly (keyof Location)[] 
     const domains = Map.groupBy(voters, (voter) => domainOf(voter, level));
     return [...domains].some(([name, { length }]) => name !== null && length > voters.length / 2);
   });
+}
+
+function priorityOf({ sidecar }: Machine): number {
+  return sidecar?.application.priority() ?? 0;
 }
 
 function domainOf({ node }: Machine, level: keyof Location): string | null {
