@@ -4,7 +4,10 @@ import { outsideMicrotasks } from "./microtasks.ts";
 import { PROFILES } from "./profiles.ts";
 import { simulate } from "./simulate.ts";
 
-it.each([4, 5, 18, 25])("seed %i violates no invariant", async (seed) => {
+/** An eviction during a longer lease (L11), a full group with unequal priorities, and a delayed notice (G9). */
+const RARE_SEEDS = [94_000_008, 96_000_114, 96_000_273];
+
+it.each([4, 5, 18, 25, ...RARE_SEEDS])("seed %i violates no invariant", async (seed) => {
   const { violation, transcript } = await outsideMicrotasks(() => simulate(seed, PROFILES.swarm));
   expect(violation, `${violation?.message}\n${transcript}`).toBeNull();
 });

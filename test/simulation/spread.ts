@@ -1,6 +1,6 @@
 /**
  * Pods that share nodes and zones. Whole nodes and zones fail in the fault phase. Afterward no node or zone may keep a
- * majority of the votes if pods of the same rank allow a better choice.
+ * majority of the votes if pods of at least the same rank allow a better choice.
  */
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import type { Location } from "../../src/base/types.ts";
@@ -64,17 +64,21 @@ export function checkSpread(world: World, admissionMs = 0): void {
 
 /**
  * Tries every choice of as many voters that keeps the leader, and adds only pods with locations. Priority ranks above
- * location, so the pods that gain or lose a vote must all have the same priority.
+ * location, so no pod that gains a vote may rank below one that loses its own.
  */
 function avoidableMajority(voters: readonly Machine[], machines: readonly Machine[]): string | null {
   const exposed = exposedLevels(voters);
   const knowsEnough = (pod: Machine): boolean => exposed.every((level) => domainOf(pod, level) !== null);
-  const candidates = machines.filter((pod) => voters.includes(pod) || knowsEnough(pod));
+  const others = machines.filter((pod) => !voters.includes(pod));
+  const learners = others.filter(({ sidecar }) => sidecar?.groupId === voters[0]?.sidecar?.groupId);
+  // The census has no priorities, so a learner that ranks too low for a swap can keep a waiting pod out.
+  const candidates = [...voters, ...(mayReplace(learners, voters) ? others : learners).filter(knowsEnough)];
   const better = subsetsOf(candidates, voters.length).find((choice) => {
     const remaining = exposedLevels(choice);
     const isSafer = remaining.length < exposed.length && remaining.every((level) => exposed.includes(level));
-    const exchanged = machines.filter((pod) => choice.includes(pod) !== voters.includes(pod));
-    return isSafer && choice.some(({ leads }) => leads) && new Set(exchanged.map(priorityOf)).size === 1;
+    const promoted = choice.filter((pod) => !voters.includes(pod));
+    const demoted = voters.filter((pod) => !choice.includes(pod));
+    return isSafer && choice.some(({ leads }) => leads) && mayReplace(promoted, demoted);
   });
   const describe = (pods: readonly Machine[]): string =>
     pods.map((pod) => `n${pod.position}@${LEVELS.map((level) => domainOf(pod, level)).join("/")}`).join(" ");
@@ -87,6 +91,10 @@ function exposedLevels(voters: readonly Machine[]): readonly (keyof Location)[] 
     const domains = Map.groupBy(voters, (voter) => domainOf(voter, level));
     return [...domains].some(([name, { length }]) => name !== null && length > voters.length / 2);
   });
+}
+
+function mayReplace(pods: readonly Machine[], voters: readonly Machine[]): boolean {
+  return Math.min(...pods.map(priorityOf)) >= Math.max(...voters.map(priorityOf));
 }
 
 function priorityOf({ sidecar }: Machine): number {
