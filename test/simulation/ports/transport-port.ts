@@ -62,6 +62,8 @@ interface Connection {
   readonly to: SimulatedTransport;
   readonly toEpoch: number;
   readonly queue: SendQueue;
+  /** Lost messages that are sent only once per connection. As with TCP, they arrive before any later message does. */
+  readonly retransmissions: PeerMessage[];
 }
 
 export class SimulatedTransport implements Transport {
@@ -301,7 +303,7 @@ export class SimulatedTransport implements Transport {
     const groupId = other.groupId === local.groupId ? other.groupId : null;
     const peer = { ...other.self, address: to.address };
     const queue = new SendQueue(this.#position, to.#position, this.#env);
-    this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch, queue });
+    this.#connections.set(name, { peer, groupId, to, toEpoch: to.#epoch, queue, retransmissions: [] });
     handlers.connected(peer, groupId, other.version, to.sidecar.revision);
     to.#afterLatency(() => to.#onInbound(this));
     return true;
@@ -340,8 +342,11 @@ export class SimulatedTransport implements Transport {
     const to = connection.to.#position;
     const send = (): void => {
       const arrivalMs = this.#env.network.send(this.#position, to, () => {
-        this.#env.listeners[to]?.receive(from, copy, revision, connection);
+        for (const each of [...connection.retransmissions.splice(0), copy])
+          this.#env.listeners[to]?.receive(from, each, revision, connection);
       });
+      if (arrivalMs === null && (copy.kind === "memberBound" || copy.kind === "memberLocation"))
+        connection.retransmissions.push(copy);
       this.#env.spectator.onSend(this.#position, to, message, arrivalMs);
     };
     // A process that was paused between two messages sends the second one when it resumes.
