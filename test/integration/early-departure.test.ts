@@ -27,11 +27,11 @@ async function working(others: PodOptions = LONG, own = LONG) {
   return { world, application, token, deadlineMs: world.clock.nowMs + remainingMs };
 }
 
-async function expectHolderAfter(world: NodeWorld, deadlineMs: number, handovers = 1): Promise<void> {
+async function expectHolderAfter(world: NodeWorld, deadlineMs: number): Promise<void> {
   await world.until("another pod holds the lock", () => world.holders().length === 1);
-  // Each handover adds the drift margin to the 3 s that are left.
-  expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs + handovers * 600);
-  expect(world.clock.nowMs).toBeLessThanOrEqual(deadlineMs + handovers * 800);
+  // Only the first handover adds the drift margin to the 3 s that are left.
+  expect(world.clock.nowMs).toBeGreaterThanOrEqual(deadlineMs + 600);
+  expect(world.clock.nowMs).toBeLessThanOrEqual(deadlineMs + 800);
 }
 
 describe("a leader whose application has a distant deadline", () => {
@@ -51,7 +51,7 @@ describe("a leader whose application has a distant deadline", () => {
     evict(world, second);
     await world.run(200);
     expect(world.roles()).toBe(nameOf(third));
-    await expectHolderAfter(world, deadlineMs, 2);
+    await expectHolderAfter(world, deadlineMs);
   });
 
   it("is outlasted by the release of a successor that stops too", async () => {

@@ -20,12 +20,12 @@ import { becomeFollower } from "./step-down.ts";
 /**
  * Hands over if the member has the whole log and all of it is committed.
  *
- * @param actsForMs if positive, for how long the application of this or an earlier leader may still act (L11)
+ * @param waitMs if positive, for how long, on any clock, the application of this or an earlier leader may act (L11)
  */
 export function handOver(
   state: CoreState,
   { member, match, origin, originReceivedAt }: Progress,
-  actsForMs: number,
+  waitMs: number,
   now: Now,
   out: Outbox,
 ): void {
@@ -38,8 +38,6 @@ export function handOver(
   const leaseLeftMs = Math.max(0, Math.min(leftMs, usableLeaseMs(state.leaderLeaseMs, state.timing.clockDrift)));
   const cause = state.leadership?.resignation?.cause ?? null;
   const why = { ...(cause === "transfer" && { isManual: true as const }), ...(cause !== null && { cause }) };
-  // The successor's clock may be faster than this one.
-  const waitMs = actsForMs / usableLeaseMs(1, state.timing.clockDrift);
   if (waitMs > MAX_LEASE_DURATION_MS) return;
   const wait = waitMs > 0 && { waitMs };
   out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, ...wait, origin, ...why });

@@ -7,6 +7,7 @@
  */
 import { type Member, monotonicMs, type Now } from "../../base/types.ts";
 import { majoritySize } from "../lease/majority.ts";
+import { usableLeaseMs } from "../lease/timing.ts";
 import { appendRelease } from "./claim.ts";
 import type { ResignRequest } from "./effect.ts";
 import { handOver } from "./handover.ts";
@@ -52,8 +53,10 @@ export function handOverWhenDue(
   out: Outbox,
 ): void {
   const { claim, to, issuedDeadline, startedAt, stepsDownAt } = resignation;
-  const { heartbeatIntervalMs } = state.timing;
-  const leftMs = Math.max(issuedDeadline ?? 0, waitEnd(leadership)) - now.monotonicMs;
+  const { heartbeatIntervalMs, clockDrift } = state.timing;
+  // The successor's clock may be faster than this one. A wait for earlier leaders already includes that margin.
+  const actsForMs = ((issuedDeadline ?? 0) - now.monotonicMs) / usableLeaseMs(1, clockDrift);
+  const leftMs = Math.max(actsForMs, waitEnd(leadership) - now.monotonicMs);
   const haveTenuresEnded = leftMs <= 0;
   const mayPassWait = state.leaving && now.monotonicMs >= leadership.waitUntil;
   // The preferred successor may have just failed. Any voter that is ready is then better than an election.
