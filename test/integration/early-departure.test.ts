@@ -54,6 +54,23 @@ describe("a leader whose application has a distant deadline", () => {
     await expectHolderAfter(world, deadlineMs);
   });
 
+  it.each([0.9, 1.1])("is outlasted on the fastest clock, after a successor whose clock rate is %d", async (rate) => {
+    const { world, deadlineMs } = await working();
+    const setRate = (pod: number, to: number) => world.machine(pod).clock.setRate(to, world.clock.nowMs);
+    const actsUntilMs = world.clock.nowMs + (deadlineMs - world.clock.nowMs) / 0.9;
+    for (const pod of [0, 1, 2]) setRate(pod, pod === 0 ? 0.9 : rate);
+    evict(world, 0);
+    await world.run(1_400);
+    const [second, third] = [world.leader(), world.follower()];
+    setRate(third, 1.1);
+    evict(world, second);
+    await world.run(200);
+    expect([world.roles(), world.holders()]).toEqual([nameOf(third), []]);
+    await world.until("another pod holds the lock", () => world.holders().length === 1);
+    expect(world.clock.nowMs).toBeGreaterThanOrEqual(actsUntilMs);
+    expect(world.clock.nowMs).toBeLessThan(actsUntilMs + 100);
+  });
+
   it("is outlasted by the release of a successor that stops too", async () => {
     const { world, deadlineMs } = await working();
     evict(world, 0);
