@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: v1
@@ -45,8 +45,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -63,8 +63,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -78,8 +78,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -95,8 +95,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -119,8 +119,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -135,8 +135,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -157,8 +157,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -184,8 +184,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -219,7 +219,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.13.0"
+          image: "tenure:0.14.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -306,7 +306,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.13.0"
+          image: "tenure:0.14.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -374,8 +374,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
     argocd.argoproj.io/compare-options: IgnoreExtraneous
@@ -394,7 +394,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.13.0"
+          image: "tenure:0.14.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -428,8 +428,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -451,7 +451,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.13.0"
+              image: "tenure:0.14.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -486,8 +486,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -505,8 +505,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.13.0
-    helm.sh/chart: tenure-0.13.0
+    app.kubernetes.io/version: 0.14.0
+    helm.sh/chart: tenure-0.14.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -520,7 +520,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.13.0"
+      image: "tenure:0.14.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:
