@@ -4,7 +4,7 @@
 #   docker build --build-arg VERSION=0.14.0 --build-arg REVISION="$(git rev-parse HEAD)" -t tenure:0.14.0 .
 #
 # RUNTIME_IMAGE can be any image with Node 24 on its PATH or in /nodejs/bin, as in distroless images. BUILD_IMAGE needs
-# Node 24 with npm, and GO_IMAGE needs Go 1.21 or later. A release needs a digest for all three, which
+# Node 24 with npm, and GO_IMAGE needs Go 1.22 or later. A release needs a digest for all three, which
 # `npm run base-images -- --write` adds or updates.
 ARG BUILD_IMAGE=node:24-bookworm-slim
 ARG GO_IMAGE=golang:1.26-bookworm
@@ -32,7 +32,7 @@ RUN npm ci --no-audit --no-fund
 COPY tsconfig.json LICENSE ./
 COPY scripts ./scripts
 COPY src ./src
-RUN npm run build
+RUN npm run build -- --no-go
 # Adds Node.js and the Go programs to the license notices and the bill of materials.
 COPY --from=run /toolchain /toolchain
 RUN --mount=type=bind,from=runtime,target=/runtime node scripts/licenses.ts dist /runtime /toolchain
@@ -51,10 +51,11 @@ ENV NODE_ENV=production PATH=/nodejs/bin:/app/dist:$PATH
 ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
 # The Go runtime of the entrypoint would otherwise allocate memory for each core, about 1 MiB on a node with 64.
 ENV GOMAXPROCS=1
+# Root owns /app, so that the process cannot replace its own code. If WORKDIR created the directory, BuildKit would give
+# it to the base image's user.
+COPY --from=build /src/dist /app/dist
+COPY --from=run /programs /app/dist
 WORKDIR /app
-# The files are owned by root, so that the process cannot modify its own code.
-COPY --from=build /src/dist ./dist
-COPY --from=run /programs ./dist
 # Kubernetes can verify runAsNonRoot only for a numeric user.
 USER 65532:65532
 # The peer port, the lock API (loopback only, so reachable only within the pod), and the port for metrics and probes.
@@ -69,5 +70,4 @@ HEALTHCHECK --interval=10s --timeout=3s --start-period=5s --retries=3 \
 # - --no-concurrent-recompilation: with background threads, that compiler would cost 14 MiB.
 # - --optimize-for-size: without it, that cost would reach 40 MiB after heavy load.
 # - --max-semi-space-size=1: otherwise the young generation grows to 40 MiB after 1,000 connections and never shrinks.
-# - --use-openssl-ca skips Node's 140 bundled public CAs (2 MiB). Peers and the API server have their own CAs.
-ENTRYPOINT ["/app/dist/tenure", "--", "node", "--no-turbofan", "--max-maglev-inlined-bytecode-size=100", "--min-maglev-inlining-frequency=1", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "--use-openssl-ca", "/app/dist/main.js"]
+ENTRYPOINT ["/app/dist/tenure", "--", "node", "--no-turbofan", "--max-maglev-inlined-bytecode-size=100", "--min-maglev-inlining-frequency=1", "--no-concurrent-recompilation", "--optimize-for-size", "--max-semi-space-size=1", "/app/dist/main.js"]

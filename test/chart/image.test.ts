@@ -1,4 +1,5 @@
 /** Checks that the Dockerfile is consistent with the chart and with .dockerignore. */
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -35,6 +36,18 @@ describe("the image", () => {
     const versions = instructions("ARG").flatMap((argument) => /\bnode(?::|js)(\d+)/u.exec(argument)?.[1] ?? []);
     const [major] = process.versions.node.split(".");
     expect(versions).toEqual([major, major]);
+  });
+
+  it("asks for the Go version that the module requires", () => {
+    const required = /^go (\d+\.\d+)/mu.exec(readFileSync(join(ROOT, "clients", "go", "go.mod"), "utf8"))?.[1];
+    expect(DOCKERFILE).toContain(`needs Go ${required} or later`);
+  });
+
+  it("starts Node.js even if the environment selects the system's CAs", () => {
+    const flags = instructions("ENTRYPOINT")[0]?.match(/--[^"]+/gu) ?? [];
+    const options = { env: { NODE_USE_SYSTEM_CA: "1" }, encoding: "utf8" } as const;
+    expect(flags).not.toEqual([]);
+    expect(spawnSync(process.execPath, [...flags, "--eval=0"], options)).toMatchObject({ status: 0, stderr: "" });
   });
 
   // The cluster tests run the image's commands, but Kubernetes ignores this one.

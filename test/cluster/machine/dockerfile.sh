@@ -3,7 +3,7 @@
 # `dockerfile.sh NAME FILE`. Needs root, buildah, busybox-static, Go and npm, but no container engine or image registry.
 #
 # The three base images are stand-ins that are assembled from this machine's Node.js, npm and Go. Like the real one, the
-# runtime image has no shell and does not have Node.js on its PATH.
+# runtime image has Debian's CA bundle and no shell, and does not have Node.js on its PATH.
 #
 # The last few images are cached by their inputs, so that the cluster tests and the release rehearsal share one build.
 set -euo pipefail
@@ -60,6 +60,7 @@ fill_go() { # root
 
 fill_runtime() { # root
   add_node "$1" /nodejs/bin
+  install -D -m 644 "$certificates" "$1$certificates"
 }
 
 base_image() { # name, options of `buildah config`
@@ -76,7 +77,7 @@ base_image() { # name, options of `buildah config`
 
 base_image build --env HOME=/cache --env "NODE_EXTRA_CA_CERTS=$certificates"
 base_image go --env GOCACHE=/cache/go --env GOTOOLCHAIN=local
-base_image runtime --user 65532 --entrypoint '["/nodejs/bin/node"]'
+base_image runtime --user 65532 --env "SSL_CERT_FILE=$certificates" --entrypoint '["/nodejs/bin/node"]'
 
 # Go and npm have thousands of files. They are mounted, because buildah would copy an image's files several times.
 mkdir "$work/go"
