@@ -1,0 +1,219 @@
+/**
+ * A session's request for one run of a scheduled job. Once the pod holds the lock, the request claims the run from the
+ * Raft leader, and the client is granted the lock only after that claim has been committed (J1).
+ *
+ * This class collects the facts for policy.ts, and executes its decisions.
+ */
+import type { TenureError } from "../../../base/errors.ts";
+import type { FencingToken, MonotonicMs, Now } from "../../../base/types.ts";
+import type { JobClaim } from "../../../core/job-records/operation.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { DrainCause } from "../../../ports/hooks.ts";
+import type { NodeEvent } from "../../../ports/observer.ts";
+import { unixMs } from "../../../ports/wall-clock.ts";
+import type { JobGrant, JobRequestOutcome, JobRun, JobSkip, Obstacle } from "../api.ts";
+import type { JobOperations } from "../operations.ts";
+import {
+  denialOfCall,
+  type DeniedCall,
+  duplicateIn,
+  endOfRun,
+  grantOf,
+  type JobRelease,
+  mayBeClaimed,
+  patienceMs,
+  type Refusal,
+  refusalOfCall,
+  stepWithLock,
+} from "./policy.ts";
+import { claimOf, validate } from "./request.ts";
+import { afterReply, type CallFacts, type CallState, hasClaimed } from "./state.ts";
+
+interface JobHold {
+  readonly token: FencingToken;
+  readonly isDraining: boolean;
+}
+
+/** The pod's named locks, under which its jobs run. */
+export interface JobLocks {
+  readonly drainCause: DrainCause | null;
+  holdOf(name: string): JobHold | null;
+  release(hold: JobHold, keepMs: number): void;
+}
+
+export interface JobHost {
+  readonly podName: string;
+  readonly clock: Clock;
+  readonly jobs: JobOperations;
+  readonly requests: JobLocks;
+  readonly jobWaitMs: number;
+  observe(event: NodeEvent): void;
+  park(lock: string, token: FencingToken, job: PendingJob): void;
+}
+
+export class PendingJob {
+  readonly #host: JobHost;
+  readonly #lock: string;
+  readonly #jobClaim: JobClaim;
+  readonly #receivedAt: MonotonicMs;
+  readonly #unwatch: () => void;
+  /** Null once the request is no longer waiting. */
+  #onChange: (() => void) | null;
+  #state: CallState;
+  #grantedAt = 0;
+  /** The longest `jobWaitMs` so far, because a lock keeps its TTL when the lease shrinks again. */
+  #longestWaitMs = 0;
+  /** The pod that holds the lock, and since when this request has known that. */
+  #blocked: { readonly by: string | null; readonly since: MonotonicMs } | null = null;
+
+  /** @param onChange called when `mayStart` or `refusal` may have changed, but never from within a method. */
+  constructor(host: JobHost, lock: string, run: JobRun, now: Now, onChange: () => void) {
+    this.#host = host;
+    this.#lock = lock;
+    this.#jobClaim = claimOf(lock, run);
+    this.#receivedAt = now.monotonicMs;
+    this.#onChange = onChange;
+
+    const error = validate(this.#jobClaim);
+    const kind = run.watch === true ? "watching" : "unclaimed";
+    this.#state = error === null ? { kind } : { kind: "invalid", error };
+
+    this.#unwatch = host.jobs.watch(this.#jobClaim.name, () => {
+      if (hasClaimed(this.#state)) this.#state = { ...this.#state, isOutdated: true };
+      this.#onChange?.();
+    });
+  }
+
+  /** The fields that the job adds to its grant. */
+  get grant(): JobGrant {
+    return grantOf(this.#facts());
+  }
+
+  /** Returns true if the job may start under this token. Otherwise claims the run, unless that has been done. */
+  mayStart(token: FencingToken): boolean {
+    const step = stepWithLock(this.#facts(), token);
+    if (step === "claim") this.#claim(token);
+    return step === "start";
+  }
+
+  refusal(): Refusal | null {
+    return refusalOfCall(this.#facts());
+  }
+
+  /**
+   * Whether the request keeps waiting although the lock is taken.
+   *
+   * @param obstacle null if the lock is not known to be taken.
+   */
+  keepsWaiting(obstacle: Obstacle | null, { monotonicMs: now }: Now): boolean {
+    if (obstacle === null || this.#state.kind === "claiming") {
+      this.#blocked = null;
+      return true;
+    }
+
+    if (this.#blocked?.by !== obstacle.holder) this.#blocked = { by: obstacle.holder, since: now };
+    this.#longestWaitMs = Math.max(this.#longestWaitMs, this.#host.jobWaitMs);
+    return now - this.#blocked.since < patienceMs(this.#facts(), this.#longestWaitMs);
+  }
+
+  /** Ends a request that has been granted. */
+  start(): void {
+    this.#grantedAt = this.#host.clock.monotonic();
+    this.#observe("started");
+    this.detach();
+  }
+
+  /** Ends a request that has been denied, and returns the fields of the denial. */
+  deny<Reason extends string>(obstacle: Obstacle<Reason>): DeniedCall<Reason>["reply"] {
+    const { reply, countsAs } = denialOfCall(this.#facts(), obstacle);
+    if (countsAs !== null) this.#observe(countsAs, reply);
+    if (obstacle.reason === "already-ran") this.detach();
+    else this.cancel();
+    return reply;
+  }
+
+  /** Ends a request that has been rejected. A claim that does not lead to a start is withdrawn (J4). */
+  fail({ message }: TenureError): void {
+    if (this.#state.kind === "invalid") return this.detach();
+    this.#observe("failed", { message, routine: false });
+    this.cancel();
+  }
+
+  /** The job has not started and will not. */
+  cancel(): void {
+    this.detach();
+    if (mayBeClaimed(this.#facts())) this.#host.jobs.amend(this.#jobClaim.name, this.#jobClaim.run, 0);
+  }
+
+  /** Stops waiting but leaves any claim in place, because the client may repeat the request on a new connection. */
+  detach(): void {
+    // Every request ends here, including one whose client gives up before the denial, as it does with a long lease.
+    const facts = this.#facts();
+    const record = facts.replica.latest;
+    this.#host.jobs.stuck.onCall(this.#host.podName, this.#jobClaim, record, duplicateIn(record, facts) !== null);
+
+    this.#onChange = null;
+    this.#unwatch();
+  }
+
+  /** The job is running and its client's connection has closed. See `LocalLocks.resumeJob`. */
+  park(lock: string, token: FencingToken): void {
+    this.#host.park(lock, token, this);
+  }
+
+  /** @param hold null if the hold has ended already. */
+  release(hold: JobHold | null, release: JobRelease): void {
+    const { jobs, clock, requests } = this.#host;
+    const { name, run } = this.#jobClaim;
+    const wasCutShort = hold === null || hold.isDraining;
+    const { outcome, keepUntil, retainMs } = endOfRun(this.#facts(), release, wasCutShort, this.#clientWallMs());
+
+    if (outcome !== null) jobs.finish(name, run, outcome, Math.round(clock.monotonic() - this.#grantedAt));
+    if (keepUntil !== null) jobs.amend(name, run, keepUntil);
+    if (hold !== null) requests.release(hold, retainMs);
+  }
+
+  #claim(token: FencingToken): void {
+    const { jobs, requests } = this.#host;
+    this.#state = { kind: "claiming", token, isOutdated: false };
+    jobs.trackRun(this.#jobClaim.run, () => this.#onChange !== null || requests.holdOf(this.#lock)?.token === token);
+    jobs.submit(
+      () => ({ ...this.#jobClaim, startedAt: this.#clientWallMs() }),
+      (reply) => {
+        this.#state = afterReply(this.#facts(), token, reply);
+        this.#onChange?.();
+      },
+    );
+  }
+
+  #facts(): CallFacts {
+    const { podName, clock, jobs, requests } = this.#host;
+    const { driver } = jobs;
+    const { name } = this.#jobClaim;
+    return {
+      state: this.#state,
+      jobClaim: this.#jobClaim,
+      wallMs: unixMs(clock),
+      pod: { name: podName, drainCause: requests.drainCause, isAmending: jobs.isAmending(name) },
+      replica: {
+        committed: driver?.committed(name),
+        // This reads every uncommitted entry, and most decisions do not need it.
+        get latest() {
+          return driver?.latest(name);
+        },
+        isMixed: driver?.isMixed ?? false,
+        countsAttempts: driver?.countsAttempts ?? true,
+      },
+    };
+  }
+
+  #observe(outcome: JobRequestOutcome, skip?: JobSkip): void {
+    const details = skip && { reason: skip.message, routine: skip.routine };
+    const { name, dueAt } = this.#jobClaim;
+    this.#host.observe({ kind: "jobRequested", name, dueAt, outcome, ...details });
+  }
+
+  #clientWallMs(): number {
+    return this.#jobClaim.calledAt + Math.floor(this.#host.clock.monotonic() - this.#receivedAt);
+  }
+}
