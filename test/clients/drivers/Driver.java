@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -39,6 +40,7 @@ public final class Driver {
     private static final Queue<Thread> RUNS = new ConcurrentLinkedQueue<>();
     private static final FakeSidecar FAKE = "1".equals(System.getenv("DRIVER_FAKE")) ? FakeSidecar.install() : null;
     private static Election election;
+    private static final Map<String, Hold> TERMS = new ConcurrentHashMap<>();
     private static LeaderWatch leaderWatch;
 
     public static void main(String[] args) throws Exception {
@@ -89,6 +91,7 @@ public final class Driver {
             case "locks" -> CALLS.put(call, spawn(() -> callMutex(order, call)));
             case "cancels" -> CALLS.get(call).interrupt();
             case "elects" -> elect(order);
+            case "ends the term" -> TERMS.get(wordOf(order, "token")).fail(new IOException("the consumer has died"));
             case "continues" -> CONTINUES.release();
             case "checks" -> say(election.isLeader() ? "leading" : "not leading", "");
             case "closes" -> spawn(() -> {
@@ -181,6 +184,7 @@ public final class Driver {
     private static void elect(String order) {
         TenureLock lock = new TenureLock(wordOf(order, "lock")).maxHold(durationOf(order, "maxHoldMs"));
         election = lock.elect(hold -> {
+            TERMS.put(String.valueOf(hold.token()), hold);
             say("elected", ",\"token\":" + hold.token());
             if ("true".equals(wordOf(order, "throws"))) throw new IllegalStateException("the callback fails");
         }, () -> {
@@ -223,7 +227,7 @@ public final class Driver {
             say(wordOf(order, "program").equals("tries") ? "unknown" : "failed", "");
         } catch (IllegalStateException e) {
             say("refused", "");
-        } catch (IOException | IllegalArgumentException e) {
+        } catch (IOException | IllegalArgumentException | CompletionException e) {
             System.err.println(e.getMessage());
             say(e.getMessage().contains("invalid lock name") ? "invalid" : "failed", "");
         }
@@ -266,6 +270,7 @@ public final class Driver {
                     return;
                 }
                 case "fails" -> throw new IOException("refused by the store");
+                case "reports a failure" -> spawn(() -> hold.fail(new IOException("the consumer has died")));
                 case "measures" -> measure(hold);
                 default -> step(hold, order);
             }

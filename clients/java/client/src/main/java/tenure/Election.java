@@ -9,19 +9,28 @@ import tenure.internal.Clock;
  * Start one with {@link Tenure#elect} or {@link TenureLock#elect}.
  */
 public final class Election implements AutoCloseable {
-    /** Prevents a callback that always fails from causing a tight loop of elections. */
+    /** The delay after a callback has failed in a term that was ending anyway. */
     private static final long FAILURE_DELAY = Clock.SECOND;
+    /** The pauses after consecutive failed terms, in seconds. The last one repeats. */
+    private static final int[] PAUSES = {1, 1, 1, 2, 4, 8, 15};
+    /** A term that lasts this long starts the pauses over, even if it ends in a failure. */
+    private static final long GOOD_TERM = 15 * Clock.SECOND;
 
+    private final Options options;
     private final Consumer<Hold> onElected;
     private final Runnable onRevoked;
-    private final LeaderLoop loop;
     private final Thread thread;
+    /** Keeps {@link #close} from missing a loop that is being replaced. */
+    private final Object loopLock = new Object();
+    private LeaderLoop loop;
     private volatile HoldState term;
     private boolean hasFailed;
+    private int failedTerms;
 
     private Election(Options options, Consumer<Hold> onElected, Runnable onRevoked) {
         this.onElected = Objects.requireNonNull(onElected, "onElected");
         this.onRevoked = Objects.requireNonNull(onRevoked, "onRevoked");
+        this.options = options;
         loop = new LeaderLoop(options, 0, options.onOverrunOrWarn());
         thread = Threads.newDaemon("tenure-election", this::campaign);
     }
@@ -44,24 +53,52 @@ public final class Election implements AutoCloseable {
      */
     @Override
     public void close() {
-        loop.stop();
+        synchronized (loopLock) {
+            loop.stop();
+        }
         if (Thread.currentThread() != thread) Threads.uninterruptibly(thread::join);
     }
 
     private void campaign() {
         try {
+            do {
+                serveUntilFailure();
+            } while (rejoin());
+        } catch (InterruptedException | RuntimeException e) {
+            Log.error("this process has left the election because of an error", e);
+        }
+    }
+
+    /** Ends the request after a failed term, because a lock that is granted during the pause would go unused. */
+    private void serveUntilFailure() throws InterruptedException {
+        hasFailed = false;
+        try {
             while (loop.serveNext(this::lead)) {
                 if (hasFailed) loop.sleep(FAILURE_DELAY);
                 hasFailed = false;
             }
-        } catch (InterruptedException | RuntimeException e) {
-            Log.error("this process has left the election because of an error", e);
         } finally {
             loop.close();
         }
     }
 
+    /** Pauses, and requests the lock again. Returns false if the election is closed. */
+    private boolean rejoin() throws InterruptedException {
+        if (loop.isStopped()) return false;
+        int seconds = PAUSES[Math.min(failedTerms, PAUSES.length) - 1];
+        Log.warn("rejoining the election in " + seconds + " s (consecutive failures: " + failedTerms + ")");
+        loop.sleep(seconds * Clock.SECOND);
+
+        synchronized (loopLock) {
+            if (loop.isStopped()) return false;
+            loop = new LeaderLoop(options, 0, options.onOverrunOrWarn());
+            return true;
+        }
+    }
+
+    /** Returns whether a failure ended the term. */
     private boolean lead(HoldState state) {
+        long startedAt = Clock.now();
         term = state;
         if (invoke("onElected", () -> onElected.accept(state.hold))) {
             state.awaitLoss();
@@ -74,7 +111,11 @@ public final class Election implements AutoCloseable {
         Thread.interrupted();
         invoke("onRevoked", onRevoked);
         Thread.interrupted();
-        return false;
+
+        boolean isFailure = state.lease.hasFailed();
+        if (!isFailure || Clock.now() - startedAt >= GOOD_TERM) failedTerms = 0;
+        if (isFailure) failedTerms++;
+        return isFailure;
     }
 
     private boolean invoke(String name, Runnable callback) {

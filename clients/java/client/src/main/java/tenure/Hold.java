@@ -47,6 +47,20 @@ public final class Hold implements AutoCloseable {
         state.onLost(callback);
     }
 
+    /**
+     * Reports that work in the background has failed. It logs the cause and signals a loss, and the lock is released
+     * once the work has stopped. An election then rejoins after a pause. {@code run} throws the cause, which it wraps
+     * in a {@link java.util.concurrent.CompletionException} unless it is a {@link RuntimeException}.
+     *
+     * <p>Any thread may call this method. It does not wait, and has no effect on a hold that is lost or has ended.
+     *
+     * @param cause the error, or null if the work has stopped without one
+     */
+    public void fail(Throwable cause) {
+        Throwable failure = cause != null ? cause : new IllegalStateException("the work has stopped");
+        if (state.fail(failure)) Log.error("the work under " + Names.describe(name()) + " has failed", failure);
+    }
+
     /** Another process is to have this lock of a share. Return when that suits: it is never taken from you. */
     public boolean isWanted() {
         return state.lease.isWanted();

@@ -74,6 +74,7 @@ final class HoldState {
     /** Whether the loss has been signaled or observed. A later renewal does not undo that. */
     private volatile boolean isLost;
     private volatile boolean isFinished;
+    private Throwable failure;
     private boolean isAbandoned;
     private boolean isExtending;
     private boolean hasOverrun;
@@ -198,6 +199,20 @@ final class HoldState {
         interruptOwner();
         for (Runnable callback : lossCallbacks) Threads.startDaemon("tenure-lost", callback);
         lossCallbacks.clear();
+    }
+
+    /** Signals a loss because the work has failed. Returns false if the work was already stopping. */
+    synchronized boolean fail(Throwable cause) {
+        if (isLost) return false;
+        failure = cause;
+        lease.markFailed();
+        signalLoss();
+        return true;
+    }
+
+    /** The cause with which {@link #fail} ended the work, or null. */
+    synchronized Throwable failure() {
+        return failure;
     }
 
     synchronized Step beginStep(long atLeast) {

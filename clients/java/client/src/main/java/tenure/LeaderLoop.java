@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
@@ -82,6 +83,10 @@ final class LeaderLoop {
         holds.forEach(HoldState::signalLoss);
     }
 
+    boolean isStopped() {
+        return claim.isStopped();
+    }
+
     boolean isExiting() {
         return holds.stream().anyMatch(HoldState::isExiting);
     }
@@ -115,14 +120,19 @@ final class LeaderLoop {
         try {
             work.run(state.hold);
         } catch (Exception e) {
-            if (state.isLost()) return false;
-            if (!isInterruption(e)) state.lease.markFailed();
-            throw e;
+            if (!state.isLost()) {
+                if (!isInterruption(e)) state.lease.markFailed();
+                throw e;
+            }
         } catch (Error e) {
             if (!state.isLost()) state.lease.markFailed();
             throw e;
         }
-        return !state.isLost();
+        if (!state.isLost()) return true;
+
+        Throwable failure = state.failure();
+        if (failure == null) return false;
+        throw failure instanceof RuntimeException unchecked ? unchecked : new CompletionException(failure);
     }
 
     private <E extends Exception> boolean serve(Lease lease, Term<E> term) throws E, InterruptedException {
