@@ -21,6 +21,10 @@ const SYSTEM_MESSAGES: ReadonlyMap<string, string> = new Map([
 /** OpenSSL codes that indicate a rejected or missing certificate. */
 const CERTIFICATE_ALERT = /ALERT.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)|PEER_DID_NOT_RETURN_A_CERTIFICATE/;
 
+const HTTP_ON_PEER_PORT =
+  "an HTTP request reached the peer port, which does not affect the group: if Prometheus scrapes every port of " +
+  "this pod, add the annotation prometheus.io/port";
+
 export function explain(error: Error): TenureError {
   if (error instanceof TenureError) return error;
   const code = systemCodeOf(error);
@@ -41,7 +45,9 @@ function explainTls(code: string): TenureError {
   if (/UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION/.test(code)) {
     return new TenureError("peer_protocol", `no common TLS version: peers require TLS 1.3 (${code})`);
   }
-  if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST|RECORD_TOO_SMALL|UNKNOWN_PROTOCOL/.test(code)) {
+  // No peer sends HTTP, so this is not one of the errors that the status reports as trouble in the group.
+  if (code === "ERR_SSL_HTTP_REQUEST") return new TenureError("frame_malformed", HTTP_ON_PEER_PORT);
+  if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|RECORD_TOO_SMALL|UNKNOWN_PROTOCOL/.test(code)) {
     return new TenureError(
       "peer_protocol",
       `the remote end does not use TLS: check whether it has TENURE_INSECURE_PEERS set (${code})`,

@@ -6,6 +6,7 @@ import { TLSSocket } from "node:tls";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { ErrorCode } from "../../../../src/base/errors.ts";
 import { MAX_PEER_PENDING } from "../../../../src/base/limits.ts";
+import { createPeerFaults } from "../../../../src/adapters/ops/peer-faults.ts";
 import type { PeerTransport } from "../../../../src/adapters/transport/peer-transport.ts";
 import { makeCa, type IssueOptions, type TestCa } from "../../../support/ca.ts";
 import { costlyChain } from "../../../support/costly-chain.ts";
@@ -236,6 +237,16 @@ describe("TLS connection", () => {
     await untilBoth(sides.two, "frame_too_large", "peer_unreachable");
     expect(sides.two.faults("frame_too_large")[0]?.message).toContain("look like TLS");
     expect(sides.two.faults("peer_unreachable")[0]?.message).toContain("it may require TLS");
+  });
+
+  it("logs a Prometheus scrape as such, and keeps it out of the status", async () => {
+    const { seen, transport } = await port();
+    await RawPeer.dial(transport.port).bytes("GET /metrics HTTP/1.1\r\nHost: app\r\n\r\n").closed;
+    expect(seen.faults()[0]?.message).toContain("prometheus.io/port");
+
+    const status = createPeerFaults(() => 0);
+    for (const { code, peer, message } of seen.faults()) status.observe({ kind: "fault", code, where: peer, message });
+    expect(status.recent()).toEqual([]);
   });
 
   it("closes on garbage from a plaintext client, and the port keeps working", async () => {
