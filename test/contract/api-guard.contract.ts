@@ -4,7 +4,7 @@ import { link, lstat, rename, writeFile } from "node:fs/promises";
 import { IncomingMessage } from "node:http";
 import { createServer, Socket } from "node:net";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { readJson } from "../../src/adapters/api/body.ts";
 import { startLockApi } from "../../src/adapters/api/server.ts";
 import { HTTP_CLOSE_GRACE_MS, MAX_BODY_BYTES } from "../../src/base/limits.ts";
@@ -16,6 +16,10 @@ import { assertSafety } from "../support/violation.ts";
 
 const GET = "GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const POLL = "GET /leader?index=0&wait=300s HTTP/1.1\r\nHost: localhost\r\n\r\n";
+
+function pollAs(client: string): string {
+  return GET.replace("/leader", `/leader?client=${client}`);
+}
 
 /** A slow machine can explain another error, but not a success. */
 function expectForbidden(status: number, request: string): void {
@@ -230,23 +234,62 @@ describe("connection limits", () => {
     expect(await client.ended()).toContain("Connection: keep-alive");
   });
 
-  it("evicts the oldest connection when the limit is reached", async () => {
-    const { api, request: send, faults } = await startApiFixture({ maxConnections: 8 });
-    const others = [
-      await openRawConnection(api.port, POLL),
-      await openRawConnection(api.port),
-      await openRawConnection(api.port, "GET /leader HT"),
-    ];
-    while (others.length < 8) others.push(await openRawConnection(api.port, GET));
-    expect((await send("/leader")).status).toBe(503);
-    expect(faults).toMatchObject([{ code: "http_too_many" }]);
-    const [oldest, ...rest] = others;
-    await oldest?.ended();
-    for (const { socket } of rest) {
-      expect(socket.closed).toBe(false);
-      socket.destroy();
-    }
+  it.each([
+    { clientTimeoutsMs: [20_000, 4_000], seconds: 65 },
+    { clientTimeoutsMs: [3_600_000, 4_000], seconds: 3_605 },
+    { clientTimeoutsMs: [20_000, 90_000.5], seconds: 95 },
+    { clientTimeoutsMs: [0, 4_000], seconds: 24 * 86_400 },
+  ])("keeps a connection for $seconds s with the timeouts $clientTimeoutsMs", async ({ clientTimeoutsMs, seconds }) => {
+    const application = createFakeApplication();
+    const options = { host: "127.0.0.1", port: 0, socketPath: null, clientTimeoutsMs };
+    const api = await startLockApi({ application, overview: application, features: [], ...options, onFault: () => {} });
+    onTestFinished(() => api.close());
+
+    const client = await openRawConnection(api.port, GET);
+    expect(await client.until(/isLeader/)).toContain(`Keep-Alive: timeout=${seconds}\r\n`);
   });
+
+  it("evicts a leaked connection from the Unix socket", async () => {
+    const directory = await createTemporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const path = join(directory.path, "api.sock");
+    const { faults } = await startApiFixture({ maxConnections: 2 }, path);
+
+    const leaked = Array.from({ length: 3 }, () => new Socket().connect(path));
+    await Promise.any(leaked.map((socket) => once(socket, "close")));
+    expect(faults).toMatchObject([{ code: "http_too_many" }]);
+    for (const socket of leaked) socket.destroy();
+  });
+
+  it.each([
+    { leak: "no request", requestOf: () => "", polls: 1 },
+    { leak: "an incomplete request", requestOf: () => "GET /leader HT", polls: 1 },
+    { leak: "no client ID", requestOf: () => GET, polls: 1 },
+    { leak: "one client ID", requestOf: () => pollAs("leaker"), polls: 1 },
+    { leak: "a new client ID each", requestOf: (at: number) => pollAs(`leaker-${at}`), polls: 2 },
+  ])(
+    "evicts leaked connections with $leak, and spares a silent client and a long poll",
+    async ({ requestOf, polls }) => {
+      const { api, application, request: send, faults } = await startApiFixture({ maxConnections: 8 });
+      const poll = await openRawConnection(api.port, POLL);
+      const worker = await openRawConnection(api.port, pollAs("worker").repeat(polls));
+      await Promise.all([worker.until(/503/), eventually(() => application.listeners() === 1)]);
+
+      const leaked: Socket[] = [];
+      while (leaked.length < 20) {
+        const request = requestOf(leaked.length);
+        const connection = await openRawConnection(api.port, request);
+        if (request.endsWith("\n")) await connection.until(/503/);
+        leaked.push(connection.socket);
+      }
+
+      expect((await send("/leader")).status).toBe(503);
+      expect(faults[0]).toMatchObject({ code: "http_too_many" });
+      await eventually(() => leaked[0]?.closed === true);
+      expect([worker.socket.closed, poll.socket.closed]).toEqual([false, false]);
+      for (const socket of [...leaked, worker.socket, poll.socket]) socket.destroy();
+    },
+  );
 
   it("responds while a thousand idle connections are open", async () => {
     const { api, request: send } = await startApiFixture();

@@ -19,6 +19,13 @@ export interface ClientTracker {
   clientIdOf(req: IncomingMessage, query: URLSearchParams): string | null;
 }
 
+const lastClients = new WeakMap<Socket, string>();
+
+/** Returns the client ID that was last sent on the connection, to any tracker. */
+export function lastClientOf(socket: Socket): string | null {
+  return lastClients.get(socket) ?? null;
+}
+
 export function createClientTracker(sessions: Pick<Application, "trackConnection">): ClientTracker {
   /** A proxy may put several clients on one connection. Maps each name to its disconnect, least recently used first. */
   const clientsBySocket = new WeakMap<Socket, Map<string, () => void>>();
@@ -30,15 +37,19 @@ export function createClientTracker(sessions: Pick<Application, "trackConnection
     });
     return clients;
   };
+
   return {
     clientIdOf({ socket }, query) {
       const name = parseClient(query);
       if (name === null || socket.destroyed) return name;
+      lastClients.set(socket, name);
+
       const clients = clientsBySocket.get(socket) ?? track(socket);
       if (clients.size === 1 && clients.has(name)) return name;
       const disconnect = clients.get(name) ?? sessions.trackConnection(name);
       clients.delete(name);
       clients.set(name, disconnect);
+
       for (const [oldest, disconnectOldest] of clients) {
         if (clients.size <= MAX_CLIENTS_PER_CONNECTION) break;
         clients.delete(oldest);

@@ -8,10 +8,13 @@ export interface Evictable {
   readonly address: string;
 }
 
-/** Returns the connection to close. `connections` must be ordered oldest first. */
-export function pickEvictionVictim<T extends Evictable>(connections: Iterable<T>): T | undefined {
+/** Returns the first connection of the owner that has the most. Order `connections` by age, or by their value. */
+export function pickEvictionVictim<T extends Evictable>(
+  connections: Iterable<T>,
+  ownerOf: (connection: T) => string | null = ({ address }) => address,
+): T | undefined {
   let largestGroup: readonly T[] = [];
-  for (const group of Map.groupBy(connections, ({ address }) => address).values()) {
+  for (const group of Map.groupBy(connections, ownerOf).values()) {
     if (group.length > largestGroup.length) largestGroup = group;
   }
   return largestGroup[0];

@@ -10,7 +10,6 @@ import type { ListenOptions, Socket } from "node:net";
 import type { ErrorCode } from "../../base/errors.ts";
 import {
   HTTP_CLOSE_GRACE_MS,
-  HTTP_KEEP_ALIVE_TIMEOUT_MS,
   HTTP_PARSE_CHUNK_BYTES,
   HTTP_REQUEST_TIMEOUT_MS,
   HTTP_TIMEOUT_CHECK_MS,
@@ -32,6 +31,10 @@ export interface HttpPortOptions {
   readonly isSingleRequest: boolean;
   /** Each connection is reset after this time, even if it is active. Null means no limit. */
   readonly lifetimeMs: number | null;
+  /** How long a connection may be idle between two requests. Responses announce it to connection pools. */
+  readonly keepAliveMs?: number;
+  /** Chooses the connection to close beyond `maxConnections`. The default is `pickEvictionVictim`. */
+  readonly pickVictim?: (oldestFirst: readonly HttpConnection[]) => HttpConnection | undefined;
   /** Without it, every request is served as plain HTTP. */
   readonly upgrader?: Upgrader | undefined;
   /** Overrides the server's default options, for tests. */
@@ -52,18 +55,18 @@ export interface HttpPort {
   close(): Promise<void>;
 }
 
-interface Client extends Evictable {
+export interface HttpConnection extends Evictable {
   readonly socket: Socket;
   /** The number of unanswered requests. */
   requests: number;
-  hasRequest: boolean;
+  totalRequests: number;
 }
 
 export function createHttpPort(options: HttpPortOptions, handler: RequestListener): HttpPort {
   const { name, onFault, maxConnections, maxRequests, isSingleRequest, lifetimeMs, upgrader } = options;
   const server = createServer({
     requestTimeout: HTTP_REQUEST_TIMEOUT_MS,
-    keepAliveTimeout: HTTP_KEEP_ALIVE_TIMEOUT_MS,
+    keepAliveTimeout: options.keepAliveMs,
     connectionsCheckingInterval: HTTP_TIMEOUT_CHECK_MS,
     maxHeaderSize: MAX_HTTP_HEADER_BYTES,
     // The request handler validates the Host header itself.
@@ -72,19 +75,22 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
     ...options.settings,
   });
   /** Ordered oldest first. */
-  const clients = new Map<Socket, Client>();
+  const clients = new Map<Socket, HttpConnection>();
   let isClosing = false;
 
   server.on("connection", (socket) => {
-    const client: Client = { socket, address: addressOf(socket), requests: 0, hasRequest: false };
+    const client: HttpConnection = { socket, address: addressOf(socket), requests: 0, totalRequests: 0 };
     clients.set(socket, client);
     socket.once("close", () => clients.delete(socket));
-    if (isSingleRequest) parseInSlices(socket, () => client.hasRequest);
+    if (isSingleRequest) parseInSlices(socket, () => client.totalRequests > 0);
     if (lifetimeMs !== null) limitLifetime(socket, lifetimeMs);
     if (clients.size <= maxConnections) return;
-    const victim = pickEvictionVictim(clients.values())?.socket ?? socket;
+
+    const victim = (options.pickVictim ?? pickEvictionVictim)([...clients.values()])?.socket ?? socket;
     clients.delete(victim);
-    victim.resetAndDestroy();
+    // Only TCP has a reset. The address of a Unix socket is its path.
+    if (typeof server.address() === "string") victim.destroy();
+    else victim.resetAndDestroy();
     onFault("http_too_many", name, `more than ${maxConnections} connections`);
   });
 
@@ -95,7 +101,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
       return;
     }
     client.requests += 1;
-    client.hasRequest = true;
+    client.totalRequests += 1;
     res.on("close", () => {
       client.requests -= 1;
       if (isClosing && client.requests === 0) req.socket.destroySoon();
@@ -122,7 +128,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
   };
 }
 
-function handleUpgrades(server: Server, upgrader: Upgrader, clients: Map<Socket, Client>): void {
+function handleUpgrades(server: Server, upgrader: Upgrader, clients: Map<Socket, HttpConnection>): void {
   server.on("upgrade", (req: IncomingMessage, _stream, head: Buffer) => {
     const { socket } = req;
     // The response to an earlier, pipelined request would be written into the new protocol.

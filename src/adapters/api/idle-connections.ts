@@ -1,0 +1,34 @@
+/**
+ * When the lock API closes an idle connection. An open connection shows that a silent client is still alive, so closing
+ * it can move that client's locks while its work continues.
+ */
+import { HTTP_KEEP_ALIVE_TIMEOUT_MS, MAX_KEEP_ALIVE_TIMEOUT_MS } from "../../base/limits.ts";
+import { pickEvictionVictim } from "../net/eviction.ts";
+import type { HttpConnection } from "../net/http-port.ts";
+import { lastClientOf } from "./request.ts";
+
+/** Connection pools close a connection a few seconds before the announced time. */
+const POOL_MARGIN_MS = 5_000;
+/** The newest connections may not have had the time to send a request. */
+const NEW_FRACTION = 1 / 8;
+
+/**
+ * Returns a keep-alive timeout that outlasts the timeouts of a silent client, where 0 means none. The result is always
+ * finite, because `fetch` closes a connection after 4 s unless the server announces a time.
+ */
+export function keepAliveMsFor(clientTimeoutsMs: readonly number[]): number {
+  if (clientTimeoutsMs.includes(0)) return MAX_KEEP_ALIVE_TIMEOUT_MS;
+  return Math.max(HTTP_KEEP_ALIVE_TIMEOUT_MS, ...clientTimeoutsMs.map((ms) => Math.ceil(ms) + POOL_MARGIN_MS));
+}
+
+/**
+ * Returns the connection that has most likely been leaked: the least used idle one of the client that has the most.
+ * Age alone would select the leader's connection, and all clients in a pod have the same address.
+ */
+export function pickLeakedConnection(oldestFirst: readonly HttpConnection[]): HttpConnection | undefined {
+  const candidates = oldestFirst
+    .slice(0, -Math.ceil(NEW_FRACTION * oldestFirst.length))
+    .filter(({ requests }) => requests === 0)
+    .toSorted((a, b) => a.totalRequests - b.totalRequests);
+  return pickEvictionVictim(candidates, ({ socket }) => lastClientOf(socket)) ?? oldestFirst[0];
+}
