@@ -14,6 +14,7 @@
  * a URL that cannot be mistaken for a port.
  */
 import { MAX_POD_REVISION_LENGTH } from "../base/limits.ts";
+import { UNPROMOTED } from "../ports/rights.ts";
 import { type Location, LOCATION_NAME } from "../base/types.ts";
 import { TRUE_SPELLINGS } from "./setting-types.ts";
 import { KEYS, VARIABLES, type Key } from "./variables.ts";
@@ -70,11 +71,17 @@ export function locationOf(env: Environment): Location | undefined {
 }
 
 /**
- * Returns the label tenure/eligible with this value as `KEY=VALUE` if it excludes the pod, and otherwise null. A
- * misspelled value excludes the pod too, so that a canary never works by mistake, and the status shows the value.
+ * Takes the values of tenure/eligible and tenure/promoted, and returns the first as `KEY=VALUE` if it excludes the pod.
+ * A misspelled value excludes the pod too, so that a canary never works by mistake, and the status shows the value.
  */
-export function exclusionOf(value: string): string | null {
-  return value === "" || TRUE_SPELLINGS.includes(value.toLowerCase()) ? null : `tenure/eligible=${value}`;
+export function exclusionOf(eligible: string, promoted: string | null = null): string | null {
+  const label = `tenure/eligible=${eligible}`;
+  if (label.toLowerCase() === UNPROMOTED) return isTrue(promoted ?? "") ? null : UNPROMOTED;
+  return eligible === "" || isTrue(eligible) ? null : label;
+}
+
+function isTrue(value: string): boolean {
+  return TRUE_SPELLINGS.includes(value.toLowerCase());
 }
 
 function isServiceLink(name: string, text: string): boolean {

@@ -9,10 +9,8 @@ import type { Core } from "../core/raft/core.ts";
 import type { Effects, Input } from "../core/raft/effect.ts";
 import type { Intent } from "../core/succession/causes.ts";
 import type { ClusterResponse, PastTenure } from "./application.ts";
+import type { Rights } from "./rights.ts";
 import type { FeatureMessage } from "./transport.ts";
-
-/** Why the pod acquires no locks: it has been made ineligible, or it is shutting down. */
-export type DrainCause = "ineligible" | "draining";
 
 /** What a pod brings into a group. */
 export interface Arrival {
@@ -60,8 +58,8 @@ export interface Hooks {
   onMessage?(from: Member, message: FeatureMessage): void;
   /** This pod has given up leadership before its lease expired. */
   onReleased?(token: FencingToken): void;
-  /** A null cause ends the drain. */
-  onDrain?(cause: DrainCause | null, timeoutMs: number): void;
+  /** Whatever the pod may no longer hold must be drained within the timeout. */
+  onRightsChanged?(rights: Rights, drainTimeoutMs: number): void;
   /** A pod that is shutting down remains a member until every feature agrees. */
   mayLeave?(now: Now): boolean;
   /** Must be idempotent. With `keepsHolds`, grants stay valid until the next call of this or `enterGroup` (N11). */

@@ -9,24 +9,33 @@ export function readPodNamespace(): string | null {
   return readText(`${SERVICE_ACCOUNT_DIRECTORY}/namespace`);
 }
 
+/** The values of tenure/eligible and tenure/promoted. A value is empty while the pod has no such label. */
+export interface PodLabels {
+  readonly eligible: string;
+  /** Null if the volume lacks the file. */
+  readonly promoted: string | null;
+}
+
 /**
- * Calls `listener` with the value of the label tenure/eligible before it returns, and again after each change. The
- * value is empty while the pod has no such label. Does nothing if the volume lacks the file. Returns a function that
- * ends the calls.
+ * Calls `listener` before it returns, and again after each change. Does nothing if the volume lacks the file for
+ * tenure/eligible. Returns a function that ends the calls.
  *
  * The kubelet replaces a symbolic link in the directory, so a watcher of the file itself would miss the change.
  */
-export function watchEligibleLabel(
-  listener: (value: string) => void,
+export function watchPodLabels(
+  listener: (labels: PodLabels) => void,
   directory = SERVICE_ACCOUNT_DIRECTORY,
 ): () => void {
-  let last: string | null = null;
+  let last: PodLabels | null = null;
   const reload = (): void => {
-    const value = readText(`${directory}/eligible`);
-    if (value === null || value === last) return;
-    last = value;
-    listener(value);
+    const eligible = readText(`${directory}/eligible`);
+    // A read can fail while the kubelet replaces the files, which must not end a promotion.
+    const promoted = readText(`${directory}/promoted`) ?? last?.promoted ?? null;
+    if (eligible === null || (eligible === last?.eligible && promoted === last.promoted)) return;
+    last = { eligible, promoted };
+    listener(last);
   };
+
   if (readText(`${directory}/eligible`) === null) return () => undefined;
   const watcher = tryToWatch(directory, reload);
   const timer = setInterval(reload, POD_LABEL_RELOAD_INTERVAL_MS).unref();

@@ -7,6 +7,7 @@
 import type { FencingToken } from "../../base/types.ts";
 import { type ExtensionResponse, type LeaderResponse, COMMON_REASONS } from "../../ports/application.ts";
 import type { LockEvent } from "./protocol/effect.ts";
+import type { Purpose } from "./protocol/interest.ts";
 import type { LockMessage } from "./protocol/message.ts";
 
 /** Why a client does or does not hold a named lock. */
@@ -139,6 +140,7 @@ export interface LockSample {
 
 type NamedLockEvent =
   | Exclude<LockEvent, { readonly kind: "lockLapsed" }>
+  | { readonly kind: "lockAwaitsLabel"; readonly name: string; readonly purpose: Purpose; readonly label: string }
   /** Named locks of this pod expired because they were not renewed in time. `names` is a sample of them. */
   | { readonly kind: "locksLapsed"; readonly count: number; readonly names: readonly string[] };
 

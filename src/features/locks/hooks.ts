@@ -28,7 +28,7 @@ export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: J
     onMessage(from, message) {
       if (isLockMessage(message)) locks.onMessage(from, message);
     },
-    onDrain: (cause, timeoutMs) => (cause === null ? requests.endDrain() : requests.drain(cause, timeoutMs)),
+    onRightsChanged: (rights, timeoutMs) => requests.setRights(rights, timeoutMs),
     // No lock may be held, and the Raft leader gets some time to acknowledge that and the outcomes of the pod's jobs.
     mayLeave({ monotonicMs }) {
       if (locks.isIdle && jobs.isIdle) return true;

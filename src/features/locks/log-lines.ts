@@ -1,6 +1,7 @@
 /** The log lines of named locks. */
 import type { LogLine } from "../../adapters/ops/log-lines.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
+import { UNPROMOTED } from "../../ports/rights.ts";
 
 export function lockLogLine(event: NodeEvent): LogLine | null {
   switch (event.kind) {
@@ -10,6 +11,13 @@ export function lockLogLine(event: NodeEvent): LogLine | null {
       return { level: "debug", text: "released a named lock" };
     case "locksLapsed":
       return { level: "warn", text: "lost named locks: they expired before they could be renewed" };
+    case "lockAwaitsLabel":
+      if (event.label === UNPROMOTED)
+        return { level: "info", text: "background work waits until this pod is promoted" };
+      return {
+        level: event.purpose === "mutex" ? "warn" : "info",
+        text: "a request for a named lock waits, because a pod label excludes this pod",
+      };
     case "partitionCountDiffers": {
       const problem = "a client receives no partitions because its partition count differs";
       const counts = `it requests ${event.of} for "${event.set}", and waits until no process uses ${event.inUse}`;

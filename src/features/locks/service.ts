@@ -62,6 +62,7 @@ export class NodeLocks implements NamedLocks, Sessions {
       group,
       observe: (event) => observer.observe(event),
     });
+    this.local.requests.setRights(node.pod.rights, 0);
     this.hooks = lockHooks(node, this.local, jobs);
     node.onChange((now) => this.local.onGroupChange(now));
     this.#maxIndexes = limits.maxLockRequests;
@@ -234,8 +235,10 @@ function interestOf(request: LockRequest | ShareRequest): Interest {
   return request.wants === "share" ? shareInterestOf(request) : lockInterestOf(request);
 }
 
-function lockInterestOf({ wants, name, client, isFifo = false }: LockRequest): LockInterest {
-  return { kind: wants, name, client: client ?? "", isFifo };
+/** Over HTTP, `fifo` marks a mutex. A try without it is how a script guards a scheduled job. */
+function lockInterestOf({ wants, name, client, isFifo = false, isTry = false }: LockRequest): LockInterest {
+  const purpose = isFifo ? "mutex" : isTry ? "job" : "worker";
+  return { kind: wants, name, client: client ?? "", isFifo, purpose };
 }
 
 function shareInterestOf({ set, size, more, client }: ShareRequest): ShareInterest {

@@ -73,6 +73,12 @@ export class DefaultLock {
     return statusOf(this.#core.lockView(now), this.#statusContext(acceptsStretch), now);
   }
 
+  /** The reason that follows from the state of the group alone. */
+  reasonIfEligible(now: Now): LeaderStatus["reason"] {
+    const context = { ...this.#statusContext(false), eligible: true, draining: false };
+    return statusOf(this.#core.lockView(now), context, now).reason;
+  }
+
   /**
    * Returns the status for an application request and records its deadline, on which the application may rely until it
    * passes. The first client with an ID to request the lock owns the token, and other clients are issued no deadline.

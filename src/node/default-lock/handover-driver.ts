@@ -201,7 +201,7 @@ export class HandoverDriver {
         return this.#stepAfter(perform(effect), "released");
       case "finish":
         lock.drainer.finish();
-        if (pod.mayHold) void perform({ kind: "setEligible", eligible: true });
+        if (pod.rights.mayLead) void perform({ kind: "setEligible", eligible: true });
         return;
       case "settle":
         for (const intent of effect.intents) {

@@ -99,6 +99,18 @@ describe("the label tenure/eligible", () => {
     expect(exclusionOf(value)).toBeNull();
   });
 
+  it.each([
+    ["when-promoted", "true", null],
+    ["When-Promoted", "True", null],
+    ["When-Promoted", "false", "tenure/eligible=when-promoted"],
+    ["when-promoted", "", "tenure/eligible=when-promoted"],
+    ["when-promoted", null, "tenure/eligible=when-promoted"],
+    ["false", "true", "tenure/eligible=false"],
+    ["", "false", null],
+  ])("with the value %j and tenure/promoted=%j excludes the pod by %j", (eligible, promoted, label) => {
+    expect(exclusionOf(eligible, promoted)).toBe(label);
+  });
+
   it.each(["false", "False", "no", "0", "flase"])("excludes the pod with the value %j, and shows it", (value) => {
     expect(exclusionOf(value)).toBe(`tenure/eligible=${value}`);
   });

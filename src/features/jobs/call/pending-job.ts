@@ -8,7 +8,7 @@ import type { TenureError } from "../../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../../base/types.ts";
 import type { JobClaim } from "../../../core/job-records/operation.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
+import type { DrainCause } from "../../../ports/rights.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
 import type { JobGrant, JobRequestOutcome, JobRun, JobSkip, Obstacle } from "../api.ts";

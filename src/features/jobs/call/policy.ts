@@ -10,7 +10,7 @@ import { isNextAttempt } from "../../../core/job-records/attempts.ts";
 import { denialOf, isRepeated } from "../../../core/job-records/claim.ts";
 import { isInProgress } from "../../../core/job-records/outcome.ts";
 import { isRunning, type JobRecord, type RunOutcome } from "../../../core/job-records/table.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
+import type { DrainCause } from "../../../ports/rights.ts";
 import type { JobGrant, JobRequestOutcome, JobSkip, Obstacle, ReportedOutcome } from "../api.ts";
 import {
   type Duplicate,

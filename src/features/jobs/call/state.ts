@@ -5,7 +5,7 @@ import type { FencingToken } from "../../../base/types.ts";
 import { denialOf } from "../../../core/job-records/claim.ts";
 import type { Denial, JobClaim } from "../../../core/job-records/operation.ts";
 import { type JobRecord, withoutDetails } from "../../../core/job-records/table.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
+import type { DrainCause } from "../../../ports/rights.ts";
 import type { Duplicate } from "../job-skip.ts";
 import type { JobOutcome } from "../operations.ts";
 

@@ -18,11 +18,12 @@ import { type FencingToken, type MonotonicMs, monotonicMs, type Now } from "../.
 import type { ClientSessions } from "../../../node/client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../../../node/timers.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { DrainCause } from "../../../ports/hooks.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
+import { ALL_RIGHTS, type DrainCause, type Rights } from "../../../ports/rights.ts";
 import type { LocalHold } from "../protocol/effect.ts";
-import { type Interest, isAcquiring, keyOf, type Topic, topicOf } from "../protocol/interest.ts";
+import { type Interest, isAcquiring, keyOf, mayAcquire, purposeOf, type Topic, topicOf } from "../protocol/interest.ts";
 import type { NamedLockDriver } from "./driver.ts";
+import { LabelWaits } from "./label-waits.ts";
 import type { Notifications } from "./notifications.ts";
 
 /** The shortest interval of the timer, so that many deadlines in quick succession share one wake-up. */
@@ -35,6 +36,8 @@ interface PendingRequest {
   isSuspended: boolean;
   /** Its client has disconnected before. One that returns opens a connection per poll, as curl does. */
   hasDisconnected: boolean;
+  /** The label for which the request is known to wait. */
+  awaitedLabel: string | null;
 }
 
 export type WaitingRequest = Readonly<Pick<PendingRequest, "interest" | "since" | "isSuspended">>;
@@ -71,7 +74,8 @@ export class PendingRequests {
   #releasesInTurn = 0;
   #driver: NamedLockDriver | null = null;
   #hasSeenRequest = false;
-  #drainCause: DrainCause | null = null;
+  #rights = ALL_RIGHTS;
+  readonly #labelWaits: LabelWaits;
   /** The deadline of the latest drain. It also applies to holds that are still draining after that drain has ended. */
   #drainUntil = Infinity;
 
@@ -81,6 +85,7 @@ export class PendingRequests {
     this.#maxReleasesPerTurn = maxReleasesPerTurn;
     this.#nextTurn = new Debouncer(clock, MIN_REVIEW_INTERVAL_MS, () => this.#reviewDue());
     this.#observe = options.observe;
+    this.#labelWaits = new LabelWaits(options.observe);
     this.#clients = clients;
     this.#subscribers = subscribers;
     this.#timeoutMs = timeoutMs === 0 ? Infinity : timeoutMs;
@@ -96,9 +101,13 @@ export class PendingRequests {
     return this.#driver;
   }
 
-  /** Null unless the pod is draining. */
+  get rights(): Rights {
+    return this.#rights;
+  }
+
+  /** Null while the pod may do background work. */
   get drainCause(): DrainCause | null {
-    return this.#drainCause;
+    return this.#rights.cause;
   }
 
   has(interest: Interest): boolean {
@@ -129,7 +138,7 @@ export class PendingRequests {
   attach(driver: NamedLockDriver | null): readonly Topic[] {
     const topics = new Set([...this.#requests.values()].map(({ interest }) => topicOf(interest)));
     this.#driver = driver;
-    if (this.#drainCause !== null) driver?.step({ kind: "setEligible", eligible: false, drainUntil: this.#drainUntil });
+    if (!this.#rights.mayWork) driver?.step({ kind: "setRights", rights: this.#rights, drainUntil: this.#drainUntil });
     this.batchEach(this.#requests.values(), ({ interest, isSuspended }) => {
       if (!isSuspended) driver?.step({ kind: "request", interest });
     });
@@ -175,6 +184,7 @@ export class PendingRequests {
     // A holder polls frequently, and its polls need no step of the state machine.
     const isHolder = interest.kind === "lock" && this.holdOf(interest.name)?.client === interest.client;
     if (!isHolder) this.#driver?.step({ kind: "request", interest }, now);
+    this.#reportLabelWait(request, now);
   }
 
   /** A session or a poll has stopped awaiting the request. That counts as its last poll. */
@@ -254,21 +264,31 @@ export class PendingRequests {
   }
 
   /**
-   * Starts a drain, in which the pod acquires no locks and renews no deadlines. Each lock is released when its client
-   * resigns, or at the latest when both the timeout and its issued deadline have passed.
+   * Drains the holds that the pod may no longer keep, and they stay draining even if the right returns. Each is released
+   * when its client resigns, or at the latest when both the timeout and its issued deadline have passed.
    */
-  drain(cause: DrainCause, timeoutMs: number): void {
+  setRights(rights: Rights, timeoutMs: number): void {
     const until = this.#clock.monotonic() + timeoutMs;
-    this.#drainUntil = this.#drainCause === null ? until : Math.min(until, this.#drainUntil);
-    this.#drainCause = cause;
-    this.#driver?.step({ kind: "setEligible", eligible: false, drainUntil: this.#drainUntil });
-    this.batchEach(this.#requests.values(), (request) => this.#review(request, this.#clock.now()));
+    // While the pod has no rights, every hold is draining already, and gets no more time.
+    if (!rights.mayWork) this.#drainUntil = this.#rights.mayServe ? until : Math.min(until, this.#drainUntil);
+    this.#rights = rights;
+    this.#driver?.step({ kind: "setRights", rights, drainUntil: this.#drainUntil });
+
+    this.batchEach(this.#requests.values(), (request) => {
+      const now = this.#clock.now();
+      this.#reportLabelWait(request, now);
+      if (!rights.mayWork) this.#review(request, now);
+    });
   }
 
-  /** The pod may acquire locks again. Those that it held during the drain are still released. */
-  endDrain(): void {
-    this.#drainCause = null;
-    this.#driver?.step({ kind: "setEligible", eligible: true });
+  #reportLabelWait(request: PendingRequest, now: Now): void {
+    const { interest, awaitedLabel } = request;
+    const { label } = this.#rights;
+    const isBarred = label !== null && isAcquiring(interest) && !mayAcquire(this.#rights, purposeOf(interest));
+    const isWaiting = isBarred && this.holdsOf(interest).every(({ isDraining }) => isDraining);
+
+    request.awaitedLabel = isWaiting ? label : null;
+    if (isWaiting && awaitedLabel !== label) this.#labelWaits.report(interest, label, now.monotonicMs);
   }
 
   /** Releases the request's holds that are due, and removes the request if its client has stopped polling. */
@@ -363,5 +383,5 @@ export class PendingRequests {
 }
 
 function newRequest(interest: Interest, at: MonotonicMs): PendingRequest {
-  return { interest, since: at, lastPollAt: at, isSuspended: false, hasDisconnected: false };
+  return { interest, since: at, lastPollAt: at, isSuspended: false, hasDisconnected: false, awaitedLabel: null };
 }

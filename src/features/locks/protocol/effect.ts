@@ -5,7 +5,7 @@
  * the Raft core at the time of the step.
  */
 import type { FencingToken, Member, MonotonicMs, Now } from "../../../base/types.ts";
-import type { Interest, ShareId, Topic } from "./interest.ts";
+import type { Interest, LockRights, Purpose, ShareId, Topic } from "./interest.ts";
 import type { LockMessage } from "./message.ts";
 
 /** The clocks at the time of a step. Only recorded keep times depend on the wall clock (J3). */
@@ -39,10 +39,10 @@ export type LockInput =
   /** The current hold of this lock is drained. Its client may extend its deadline up to `drainUntil`, if given. */
   | { readonly kind: "revoke"; readonly name: string; readonly drainUntil?: number }
   /**
-   * A pod that is ineligible or shutting down requests no locks, and drains those that it holds, as for `revoke`. The
+   * The pod requests only the locks that it may acquire, and drains those that it may not keep, as for `revoke`. The
    * leader renews them until they are released.
    */
-  | { readonly kind: "setEligible"; readonly eligible: boolean; readonly drainUntil?: number }
+  | { readonly kind: "setRights"; readonly rights: LockRights; readonly drainUntil?: number }
   /** The table's limit from now on. Locks that are held stay held, even if they exceed it. */
   | { readonly kind: "setMaxLocks"; readonly maxLocks: number }
   /** This node has bootstrapped a group that is known to have no predecessor, so no earlier grant exists (N5). */
@@ -96,7 +96,7 @@ export type LocalLockReason =
   | "free"
   /** The leader has not reported the lock's holder. The state of the Raft core gives the cause. */
   | "unknown"
-  /** This pod may not hold locks. */
+  /** This pod may not acquire a lock for this purpose. */
   | "ineligible"
   /** The client's hold was revoked, or the pod became ineligible during it. The client still has to release it. */
   | "draining"
@@ -154,6 +154,7 @@ export interface LocalHold {
   readonly share: ShareId | null;
   readonly token: FencingToken;
   readonly client: string;
+  readonly purpose: Purpose;
   /** When the client acquired the lock. */
   readonly since: MonotonicMs;
   /** The latest deadline issued to the client, on CLOCK_MONOTONIC, or null if none has been issued. */

@@ -7,6 +7,15 @@
  */
 import type { MonotonicMs } from "../../../base/types.ts";
 
+/** What runs under a lock. A mutex or a job ends by itself, whereas a worker runs for as long as it holds the lock. */
+export type Purpose = "mutex" | "job" | "worker";
+
+/** The part of the pod's rights that concerns named locks. See src/ports/rights.ts. */
+export interface LockRights {
+  readonly mayWork: boolean;
+  readonly mayServe: boolean;
+}
+
 export interface LockInterest {
   /** A client can both wait for and watch a lock. The two requests are independent of each other. */
   readonly kind: "lock" | "watch";
@@ -14,6 +23,8 @@ export interface LockInterest {
   readonly client: string;
   /** The waiter is served in order of arrival, instead of being balanced among the locks of its set. */
   readonly isFifo?: boolean;
+  /** The default is `worker`. */
+  readonly purpose?: Purpose;
 }
 
 /** Identifies one client's share of a set. */
@@ -63,7 +74,7 @@ export function topicOf(interest: Interest): Topic {
   return interest.kind === "share" ? shareTopic(interest) : lockTopic(interest.name);
 }
 
-/** An opaque map key that is equal for repetitions of one request. It does not depend on `more` or `isFifo`. */
+/** An opaque map key that is equal for repetitions of one request. It ignores `more`, `isFifo` and `purpose`. */
 export function keyOf(interest: Interest): string {
   return `${interest.kind} ${interest.client} ${topicOf(interest)}`;
 }
@@ -71,4 +82,17 @@ export function keyOf(interest: Interest): string {
 /** Whether the client wants to be granted a lock. */
 export function isAcquiring(interest: Interest): boolean {
   return interest.kind === "share" ? interest.more : interest.kind !== "watch";
+}
+
+export function purposeOf(interest: Interest): Purpose {
+  if (interest.kind === "permit") return "mutex";
+  return interest.kind === "share" ? "worker" : (interest.purpose ?? "worker");
+}
+
+export function mayAcquire({ mayWork, mayServe }: LockRights, purpose: Purpose): boolean {
+  return purpose === "mutex" ? mayServe : mayWork;
+}
+
+export function mayKeep({ mayWork, mayServe }: LockRights, purpose: Purpose): boolean {
+  return purpose === "worker" ? mayWork : mayServe;
 }

@@ -45,7 +45,16 @@ const MAX_LOOPBACK_ROWS_PER_ENTRY = 32;
 /** The part of the member's side that needs no step, because it sends no message. */
 type MemberQueries = Pick<
   LockMember,
-  "extend" | "holdOf" | "holds" | "holdsOf" | "isIdle" | "isRefused" | "issueStatus" | "joinRenewal" | "permitStatus"
+  | "dedicate"
+  | "extend"
+  | "holdOf"
+  | "holds"
+  | "holdsOf"
+  | "isIdle"
+  | "isRefused"
+  | "issueStatus"
+  | "joinRenewal"
+  | "permitStatus"
 >;
 
 export interface LockStateMachineOptions {
@@ -218,8 +227,8 @@ export class LockStateMachine {
         return;
       case "revoke":
         return member.revoke(input.name, input.drainUntil ?? now.monotonicMs, outbox);
-      case "setEligible":
-        return member.setEligible(input.eligible, input.drainUntil ?? now.monotonicMs, outbox);
+      case "setRights":
+        return member.setRights(input.rights, input.drainUntil ?? now.monotonicMs, outbox);
       case "setMaxLocks":
         this.#limits = { ...this.#limits, maxLocks: input.maxLocks };
         return this.#leader?.setMaxLocks(input.maxLocks);

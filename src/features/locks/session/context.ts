@@ -5,6 +5,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { JobGrant } from "../../jobs/api.ts";
 import type { LocalLocks } from "../pod/local-locks.ts";
 import type { LocalHold } from "../protocol/effect.ts";
+import { mayKeep } from "../protocol/interest.ts";
 import { RenewalGroup } from "../protocol/member/renewal-group.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "./api.ts";
 
@@ -132,7 +133,8 @@ export class SessionContext {
   }
 
   #lossReasonOf(grant: Grant): LossReason {
-    if (this.holdOf(grant)?.isDraining !== true) return "expired";
-    return this.locks.isDraining ? "draining" : "revoked";
+    const hold = this.holdOf(grant);
+    if (hold?.isDraining !== true) return "expired";
+    return mayKeep(this.locks.requests.rights, hold.purpose) ? "revoked" : "draining";
   }
 }

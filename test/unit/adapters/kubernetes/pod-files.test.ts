@@ -1,8 +1,8 @@
-/** Tests that the sidecar follows the file with the label tenure/eligible. */
+/** Tests that the sidecar follows the files with the pod's labels. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { watchEligibleLabel } from "../../../../src/adapters/kubernetes/pod-files.ts";
+import { watchPodLabels } from "../../../../src/adapters/kubernetes/pod-files.ts";
 import { POD_LABEL_RELOAD_INTERVAL_MS } from "../../../../src/base/limits.ts";
 import { writeEligibleLabel } from "../../../support/label-volume.ts";
 import { createTemporaryDirectory } from "../../../support/temporary-directory.ts";
@@ -14,7 +14,10 @@ async function watch(initial: string | null): Promise<{ readonly path: string; r
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   if (initial !== null) writeEligibleLabel(path, initial);
   const values: string[] = [];
-  const stop = watchEligibleLabel((value) => values.push(value), path);
+  const stop = watchPodLabels(
+    ({ eligible, promoted }) => values.push(promoted === null ? eligible : `${eligible} ${promoted}`),
+    path,
+  );
   onTestFinished(async () => {
     stop();
     vi.useRealTimers();
@@ -42,6 +45,18 @@ it("keeps the last value if the file disappears", async () => {
   rmSync(join(path, "eligible"));
   vi.advanceTimersByTime(POD_LABEL_RELOAD_INTERVAL_MS);
   expect(values).toEqual(["false"]);
+});
+
+it("follows the promotion, and keeps it if that file disappears", async () => {
+  const { path, values } = await watch("when-promoted");
+  for (const promoted of ["", "true"]) {
+    writeEligibleLabel(path, "when-promoted", promoted);
+    vi.advanceTimersByTime(POD_LABEL_RELOAD_INTERVAL_MS);
+  }
+
+  rmSync(join(path, "promoted"));
+  vi.advanceTimersByTime(POD_LABEL_RELOAD_INTERVAL_MS);
+  expect(values).toEqual(["when-promoted", "when-promoted ", "when-promoted true"]);
 });
 
 it("reports nothing and starts no timer without the file", async () => {

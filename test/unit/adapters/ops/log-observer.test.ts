@@ -67,6 +67,7 @@ describe("log lines", () => {
       jobEnded: null,
       jobAhead: null,
       jobForgotten: null,
+      lockAwaitsLabel: null,
       lockHeld: null,
       lockGivenBack: null,
       locksLapsed: null,

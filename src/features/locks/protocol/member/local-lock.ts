@@ -10,7 +10,16 @@ import { assert } from "../../../../base/assert.ts";
 import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../../../base/types.ts";
 import { deadlineOf, type Extension, extensionOf, IssuedDeadline } from "../../../../core/lease/issued-deadline.ts";
 import type { LocalHold, LocalLockReason, LockOutbox, LockStatus, ShareStatus } from "../effect.ts";
-import { type LockInterest, type PermitInterest, type ShareId, shareTopic, type Topic } from "../interest.ts";
+import {
+  type LockInterest,
+  type LockRights,
+  mayAcquire,
+  type PermitInterest,
+  type Purpose,
+  type ShareId,
+  shareTopic,
+  type Topic,
+} from "../interest.ts";
 import {
   encodeRowRecipient,
   type LockReportRow,
@@ -28,6 +37,7 @@ export type ReportItem = LocalLock | LocalShare | LocalPermit;
 export interface Hold extends RenewedHold {
   /** Null during the keep time, when the client has released the lock but the pod retains it. */
   client: string | null;
+  purpose: Purpose;
   readonly since: MonotonicMs;
   /** The session that last confirmed the hold by name. Only its later renewals extend the hold (N6). */
   confirmedBy: LeaderSession<ReportItem>;
@@ -57,6 +67,7 @@ export function expiryOf({ until, confirmedBy, confirmedAfter }: Hold): HolderMs
 /** The client to which a grant is passed. */
 export interface LocalGrantee {
   readonly client: string;
+  readonly purpose: Purpose;
   /** When the client began to wait. */
   readonly since: MonotonicMs;
   /** The share to which the lock will belong, or null if it was requested by name. */
@@ -71,6 +82,7 @@ interface Subscriber {
 
 interface Waiter extends Subscriber, LocalGrantee {
   isFifo: boolean;
+  purpose: Purpose;
   /** A suspended waiter keeps its place in the queue but is passed over. */
   isSuspended: boolean;
 }
@@ -105,7 +117,7 @@ export class LocalLock {
   }
 
   /** Returns false if nothing has changed that the leader needs to know. */
-  subscribe({ kind, client, isFifo = false }: LockInterest, now: Now): boolean {
+  subscribe({ kind, client, isFifo = false, purpose = "worker" }: LockInterest, rights: LockRights, now: Now): boolean {
     if (kind === "watch") {
       this.#watchers ??= new Map();
       if (this.#watchers.has(client)) return false;
@@ -116,20 +128,24 @@ export class LocalLock {
     const waiter = this.#waiters.get(client);
     if (waiter === undefined) {
       const since = now.monotonicMs;
-      this.#waiters.set(client, { client, since, share: null, isFifo, reportedAt: null, isSuspended: false });
+      this.#waiters.set(client, { client, since, share: null, isFifo, purpose, reportedAt: null, isSuspended: false });
       return true;
     }
-    if (!waiter.isSuspended && waiter.isFifo === isFifo) return false;
+
+    const isSameRight = mayAcquire(rights, waiter.purpose) === mayAcquire(rights, purpose);
+    waiter.purpose = purpose;
+    if (!waiter.isSuspended && waiter.isFifo === isFifo && isSameRight) return false;
+
     waiter.isFifo = isFifo;
     waiter.isSuspended = false;
-    if (this.firstWaiter?.client !== client) return false;
+    if (this.firstWaiter(rights)?.client !== client) return !isSameRight;
     waiter.reportedAt = null;
     return true;
   }
 
   /** Returns true if the client was first in the queue, which is the only one that the leader knows of. */
-  suspend(client: string): boolean {
-    const wasFirst = this.firstWaiter?.client === client;
+  suspend(client: string, rights: LockRights): boolean {
+    const wasFirst = this.firstWaiter(rights)?.client === client;
     const waiter = this.#waiters?.get(client);
     if (waiter !== undefined) waiter.isSuspended = true;
     return wasFirst;
@@ -147,10 +163,11 @@ export class LocalLock {
     return this.#waiters !== null || this.#watchers !== null;
   }
 
-  /** The longest-waiting client that is not suspended, if any. */
-  get firstWaiter(): (LocalGrantee & { readonly isFifo: boolean }) | null {
+  /** The longest-waiting client that is not suspended and may acquire the lock, if any. */
+  firstWaiter(rights: LockRights): (LocalGrantee & { readonly isFifo: boolean }) | null {
     if (this.#waiters === null) return null;
-    for (const waiter of this.#waiters.values()) if (!waiter.isSuspended) return waiter;
+    for (const waiter of this.#waiters.values())
+      if (!waiter.isSuspended && mayAcquire(rights, waiter.purpose)) return waiter;
     return null;
   }
 
@@ -158,12 +175,13 @@ export class LocalLock {
   get held(): LocalHold | null {
     const { name, token, hold } = this;
     if (token === null || hold === null || hold.client === null) return null;
-    const { client, since, isDraining, isWanted } = hold;
+    const { client, purpose, since, isDraining, isWanted } = hold;
     return {
       name,
       share: hold.share?.id ?? null,
       token,
       client,
+      purpose,
       since,
       issuedDeadline: issuedDeadlineOf(hold),
       isDraining,
@@ -190,11 +208,11 @@ export class LocalLock {
   }
 
   /** Builds the row for a report that is being sent now. */
-  toReportRow(session: LeaderSession<ReportItem>, isEligible: boolean, now: Now): LockReportRow {
+  toReportRow(session: LeaderSession<ReportItem>, rights: LockRights, now: Now): LockReportRow {
     this.wasReported = true;
     if (this.hasSubscribers) for (const subscriber of this.#subscribers) subscriber.reportedAt ??= now.holderMs;
     const { name, token, hold, endedIn, keepUntil } = this;
-    const waiter = isEligible && !this.isBlocked(now) ? this.firstWaiter : null;
+    const waiter = this.isBlocked(now) ? null : this.firstWaiter(rights);
     return {
       name,
       token,
@@ -257,13 +275,19 @@ export class LocalLock {
   }
 
   /** Starts a hold. It has no validity until the caller adds the renewal of the update that carried the grant. */
-  acquire({ client, share }: LocalGrantee, isWanted: boolean, confirmedBy: LeaderSession<ReportItem>, now: Now): void {
+  acquire(
+    { client, purpose, share }: LocalGrantee,
+    isWanted: boolean,
+    confirmedBy: LeaderSession<ReportItem>,
+    now: Now,
+  ): void {
     assert(this.hold === null, "a pod must not hold a lock twice");
     assert(this.token !== null, "a hold must have a token");
     assert(!this.isBlocked(now), "a lock must not be accepted before the deadline of its expired hold");
     this.unsubscribe({ kind: "lock", client });
     this.hold = {
       client,
+      purpose,
       since: now.monotonicMs,
       until: now.holderMs,
       confirmedBy,
@@ -383,10 +407,10 @@ export class LocalShare {
   }
 
   /** Builds the row for a report that is being sent now. */
-  toReportRow(mayAcquire: boolean, now: Now): ShareReportRow {
+  toReportRow(isAcquiring: boolean, now: Now): ShareReportRow {
     this.wasReported = true;
     this.#reportedAt ??= now.holderMs;
-    const waitedMs = this.since === null || !mayAcquire ? null : now.monotonicMs - this.since;
+    const waitedMs = this.since === null || !isAcquiring ? null : now.monotonicMs - this.since;
     const { set, client, size } = this.id;
     return { set, client, size, waitedMs };
   }

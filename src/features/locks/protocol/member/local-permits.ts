@@ -50,7 +50,7 @@ export class LocalPermits {
   /** Returns the request to which the leader has granted a slot, or null if it no longer waits. */
   granteeOf(id: number): LocalGrantee | null {
     const interest = this.#waiting.get(id)?.interest ?? null;
-    return interest === null ? null : { client: interest.client, since: interest.since, share: null };
+    return interest === null ? null : { client: interest.client, purpose: "mutex", since: interest.since, share: null };
   }
 
   /** The request has received the lock. The leader need not learn of that before the lock's release. */

@@ -41,7 +41,7 @@ export class LocalShares {
   /** Returns the client to which the leader has assigned a partition, or null if it has cancelled its request. */
   granteeOf(lock: string, { client, size }: ShareRecipient, session: LeaderSession<ReportItem>): LocalGrantee | null {
     const share = this.#getOrCreate({ set: setOf(lock), size, client });
-    if (share.since !== null) return { client, since: share.since, share };
+    if (share.since !== null) return { client, purpose: "worker", since: share.since, share };
     // The leader may have missed the cancellation, and would then grant the lock to this client again and again.
     share.wasReported = true;
     this.#cancelled.add(share);

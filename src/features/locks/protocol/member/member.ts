@@ -27,7 +27,17 @@ import type { Extension } from "../../../../core/lease/issued-deadline.ts";
 import type { LeadershipView } from "../../../../core/raft/leadership-view.ts";
 import type { LocalHold, LockOutbox, LockStatus, PermitStatus } from "../effect.ts";
 import { PriorGrantBound } from "../grace-period.ts";
-import { type Interest, type LockInterest, lockTopic, type PermitInterest } from "../interest.ts";
+import {
+  type Interest,
+  type LockInterest,
+  type LockRights,
+  lockTopic,
+  mayAcquire,
+  mayKeep,
+  type PermitInterest,
+  type Purpose,
+  purposeOf,
+} from "../interest.ts";
 import type { LockLimits } from "../limits.ts";
 import { decodeRowRecipient, type LockUpdate, type LockUpdateRow } from "../message.ts";
 import type { LockTiming } from "../timing.ts";
@@ -57,7 +67,7 @@ export class LockMember {
   /** The session with the current leader, or null if no leader is known. */
   #session: LeaderSession<ReportItem> | null = null;
   #inventory = new Inventory([]);
-  #isEligible = true;
+  #rights: LockRights = { mayWork: true, mayServe: true };
   /** A lower bound on the expiry of all holds. */
   #nextExpiry: HolderMs | null = null;
 
@@ -99,7 +109,7 @@ export class LockMember {
   }
 
   permitStatus(interest: PermitInterest): PermitStatus {
-    return this.#permits.status(interest, this.#isEligible);
+    return this.#permits.status(interest, this.#rights.mayServe);
   }
 
   /** Whether the leader's latest response about this lock was that the table is full. */
@@ -126,7 +136,7 @@ export class LockMember {
     const lock = this.#getOrCreate(interest.name);
     if (interest.kind === "lock" && lock.hold?.client === interest.client) return;
     // Repeating a request changes nothing, not even a refusal: otherwise the client would never receive that.
-    if (!lock.subscribe(interest, now)) return;
+    if (!lock.subscribe(interest, this.#rights, now)) return;
     this.#tombstones.delete(lock);
     if (lock.hold === null) this.#session?.enqueue(lock);
     else this.#session?.enqueueDeferred(lock);
@@ -137,7 +147,7 @@ export class LockMember {
     if (interest.kind === "permit") return this.#permits.suspend(interest, this.#session);
     if (interest.kind === "watch") return;
     const lock = this.#locks.get(interest.name);
-    if (lock?.suspend(interest.client) === true && lock.hold === null) this.#session?.enqueue(lock);
+    if (lock?.suspend(interest.client, this.#rights) === true && lock.hold === null) this.#session?.enqueue(lock);
   }
 
   cancel(interest: Interest): void {
@@ -179,15 +189,22 @@ export class LockMember {
     this.#markChanged(lock, outbox);
   }
 
-  setEligible(isEligible: boolean, drainUntil: number, outbox: LockOutbox): void {
-    if (!isEligible) this.drainAll(drainUntil);
-    if (this.#isEligible === isEligible) return;
-    this.#isEligible = isEligible;
+  /** A session waits once for all its requests, so the purpose of a hold is certain only when one of them receives it. */
+  dedicate(name: string, purpose: Purpose): void {
+    const hold = this.#locks.get(name)?.hold;
+    if (hold) hold.purpose = purpose;
+  }
+
+  setRights(rights: LockRights, drainUntil: number, outbox: LockOutbox): void {
+    for (const lock of this.#held) if (lock.hold && !mayKeep(rights, lock.hold.purpose)) lock.drain(drainUntil);
+    if (this.#rights.mayWork === rights.mayWork && this.#rights.mayServe === rights.mayServe) return;
+
+    this.#rights = rights;
     for (const lock of this.#locks.values()) {
       if (lock.hasSubscribers) this.#session?.enqueue(lock);
       this.#markChanged(lock, outbox);
     }
-    this.shares.setEligible(isEligible, this.#session, outbox);
+    this.shares.setEligible(rights.mayWork, this.#session, outbox);
     this.#permits.requeue(this.#session);
   }
 
@@ -207,7 +224,9 @@ export class LockMember {
   /** Returns the client's status, and records the deadline in it. An issued deadline is binding until it has passed. */
   issueStatus(interest: LockInterest, now: Now): LockStatus {
     const lock = this.#locks.get(interest.name) ?? new LocalLock(interest.name);
-    return lock.issueStatus(interest, this.#isEligible, this.#timing.usableTtlMs, now);
+    const isEligible =
+      interest.kind === "watch" ? this.#rights.mayServe : mayAcquire(this.#rights, purposeOf(interest));
+    return lock.issueStatus(interest, isEligible, this.#timing.usableTtlMs, now);
   }
 
   extend(name: string, token: FencingToken, now: Now): Extension | null {
@@ -274,7 +293,7 @@ export class LockMember {
     // The row of a forgotten lock could contradict that of a new lock with the same name.
     for (const lock of locks) assert(this.#locks.get(lock.name) === lock, "a forgotten lock must not be reported");
     const shares = this.shares.toReportRows(items, this.#blocked.items, now);
-    const permits = this.#permits.toReportRows(items, this.#isEligible, this.#blocked.items, now);
+    const permits = this.#permits.toReportRows(items, this.#rights.mayServe, this.#blocked.items, now);
     outbox.send(session.leader, {
       kind: "lockReport",
       term: session.term,
@@ -282,7 +301,7 @@ export class LockMember {
       ackedSeq: session.receivedSeq,
       origin: { bootId: view.bootId, at: now.holderMs },
       promisedMs: Math.max(0, this.#priorGrants.end(view) - now.monotonicMs),
-      rows: locks.map((lock) => lock.toReportRow(session, this.#isEligible, now)),
+      rows: locks.map((lock) => lock.toReportRow(session, this.#rights, now)),
       ...(shares.length > 0 && { shares }),
       ...(permits.length > 0 && { permits }),
       ...(this.#inventory.isPartialWith(locks) && { isPartial: true }),
@@ -413,7 +432,7 @@ export class LockMember {
     // A grant is accepted once (N7). If it is a duplicate, or no client can use it, the lock is reported as released.
     const isNew = lock.token === null || token > lock.token;
     if (isNew) lock.token = token;
-    if (!isNew || grantee === null || !this.#isEligible || lock.isBlocked(now)) {
+    if (!isNew || grantee === null || !mayAcquire(this.#rights, grantee.purpose) || lock.isBlocked(now)) {
       if (isNew) lock.endedIn = session;
       if (permit !== undefined) this.#permits.onDeclined(permit, session);
       return session.enqueue(lock);
@@ -430,7 +449,9 @@ export class LockMember {
   #granteeOf(lock: LocalLock, row: LockUpdateRow, session: LeaderSession<ReportItem>): LocalGrantee | null {
     if (row.permit !== undefined) return this.#permits.granteeOf(row.permit);
     const recipient = decodeRowRecipient(row);
-    return recipient.kind === "lock" ? lock.firstWaiter : this.shares.granteeOf(lock.name, recipient, session);
+    return recipient.kind === "lock"
+      ? lock.firstWaiter(this.#rights)
+      : this.shares.granteeOf(lock.name, recipient, session);
   }
 
   /** Ends the holds that have expired (N1). Their clients may still act until the deadlines that were issued. */

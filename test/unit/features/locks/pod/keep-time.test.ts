@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { NO_RIGHTS } from "../../../../../src/ports/rights.ts";
 import { MAX_RETAINED_KEEP_MS as SHORT_MS } from "../../../../../src/base/limits.ts";
 import type { JobRecord } from "../../../../../src/core/job-records/table.ts";
 import type { JobOutcome } from "../../../../../src/features/jobs/operations.ts";
@@ -73,7 +74,7 @@ describe("a job's claim", () => {
 
   it("is refused while the pod drains", () => {
     const { pod, job } = claim();
-    pod.locks.requests.drain("draining", 0);
+    pod.locks.requests.setRights({ ...NO_RIGHTS, cause: "draining" }, 0);
     expect(job.refusal()).toEqual({ holder: null, reason: "draining" });
   });
 

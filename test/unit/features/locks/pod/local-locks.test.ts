@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { ALL_RIGHTS, NO_RIGHTS } from "../../../../../src/ports/rights.ts";
 import { WAITER_TIMEOUT_MS } from "../../../../../src/base/limits.ts";
 import { RenewalGroup, type RenewedGrant } from "../../../../../src/features/locks/protocol/member/renewal-group.ts";
 import type { LockNotification } from "../../../../../src/features/locks/api.ts";
@@ -90,7 +91,7 @@ describe("a hold", () => {
   it.each([
     ["its client is gone", () => undefined],
     ["it is revoked", (pod: LocksFixture) => pod.locks.requests.revoke("x")],
-    ["a drain times out", (pod: LocksFixture) => pod.locks.requests.drain("ineligible", 0)],
+    ["a drain times out", (pod: LocksFixture) => pod.locks.requests.setRights(NO_RIGHTS, 0)],
   ])("is released at its issued deadline, and not before, when %s", (_, event) => {
     const pod = new LocksFixture().join();
     const { deadline } = pod.hold("x");
@@ -114,9 +115,9 @@ describe("a hold", () => {
   it.each(["ineligible", "draining"] as const)("gets no deadline in a drain, in which new requests are %s", (cause) => {
     const pod = new LocksFixture().join();
     pod.hold("x");
-    pod.locks.requests.drain(cause, 10_000);
+    pod.locks.requests.setRights({ ...NO_RIGHTS, cause }, 10_000);
     expect(pod.poll(lockOf("y"))).toMatchObject({ kind: "waiting", reason: cause, isAnswered: true });
-    pod.locks.requests.endDrain();
+    pod.locks.requests.setRights(ALL_RIGHTS, 0);
     expect(pod.poll(lockOf("x"))).toMatchObject({ kind: "waiting", reason: "draining" });
     expect(pod.poll(lockOf("y")).kind).toBe("held");
   });

@@ -239,6 +239,7 @@ describe("a hold", () => {
     expect(fixture.locks.member.holds).toEqual([
       {
         name: "x",
+        purpose: "worker",
         share: null,
         token: TOKEN,
         client: "a",
@@ -331,7 +332,7 @@ describe("LockMember", () => {
   it("requests no lock while the pod is ineligible", () => {
     const fixture = holding();
     fixture.step(1, { kind: "request", interest: lockOf("b") });
-    fixture.step(2, { kind: "setEligible", eligible: false });
+    fixture.step(2, { kind: "setRights", rights: { mayWork: false, mayServe: false } });
     fixture.receive(3, LEADER, updateOf(2, null, { seq: 1, baseSeq: 1 }));
     expect(fixture.locks.member.issueStatus(lockOf("a"), fixture.now(3))).toMatchObject({
       isLeader: false,
