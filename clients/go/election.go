@@ -11,14 +11,17 @@ import (
 	"example.com/tenure/clients/go/internal/backend"
 )
 
-// panicBackoff keeps a callback that always panics from cycling through terms at full speed.
-const panicBackoff = time.Second
+// failurePauses are the pauses after consecutive failed terms, in seconds. The last one repeats.
+var failurePauses = [...]int{1, 1, 1, 2, 4, 8, 15}
+
+// goodTerm is the length of a term that starts the pauses over, even if it ends in a failure.
+const goodTerm = 15 * time.Second
 
 // Callbacks receive the changes of leadership. They are called from one goroutine and alternate strictly, starting with
 // OnElected. Either may be nil. A panic in a callback is logged and ends that term of leadership.
 type Callbacks struct {
 	// OnElected is called when this process becomes the leader. It should start the leader's work and return. If it
-	// blocks, it must return when the hold's context is done.
+	// blocks, it must return when the hold's context is done. Work that fails later calls [Hold.Fail].
 	OnElected func(hold *Hold)
 	// OnRevoked must stop the leader's work. The lock is released only after it has returned.
 	OnRevoked func()
@@ -29,6 +32,8 @@ type Election struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	hold   atomic.Pointer[Hold]
+	// failedTerms belongs to the election's goroutine.
+	failedTerms int
 	// err is set before done is closed.
 	err  error
 	done chan struct{}
@@ -64,28 +69,47 @@ func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error
 				slog.Error(fmt.Sprintf("%v. The election has ended", e.err))
 				return
 			}
-			select {
-			case <-e.ctx.Done():
-			case <-time.After(panicBackoff):
-			}
+			e.pause()
 		}
 	}()
 	return e, nil
 }
 
-// lead returns the function that runs one term. It returns before a loss only if OnElected panics.
+// pause follows a failed term, and ends early if the election is closed.
+func (e *Election) pause() {
+	if e.ctx.Err() != nil {
+		return
+	}
+	seconds := failurePauses[min(e.failedTerms, len(failurePauses)-1)]
+	e.failedTerms++
+	slog.Warn(fmt.Sprintf("tenure: rejoining the election in %d s (consecutive failures: %d)", seconds, e.failedTerms))
+
+	select {
+	case <-e.ctx.Done():
+	case <-time.After(time.Duration(seconds) * time.Second):
+	}
+}
+
+// lead returns the function that runs one term. It returns an error if a failure has ended the term.
 func (e *Election) lead(callbacks Callbacks) Work {
 	return func(ctx context.Context, hold *Hold) (err error) {
+		startedAt := time.Now()
 		e.hold.Store(hold)
 		if callbacks.OnElected == nil || callSafely("OnElected", func() { callbacks.OnElected(hold) }) {
 			<-ctx.Done()
-		} else {
-			err = backend.JobFailed
+		} else if hold.Err() == nil {
+			hold.fail(backend.JobFailed)
 		}
 		e.hold.Store(nil)
-		hold.cancel(errReleased)
 		if callbacks.OnRevoked != nil {
 			callSafely("OnRevoked", callbacks.OnRevoked)
+		}
+
+		if hold.failureReason() != nil {
+			err = backend.JobFailed
+		}
+		if err == nil || time.Since(startedAt) >= goodTerm {
+			e.failedTerms = 0
 		}
 		return err
 	}

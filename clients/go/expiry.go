@@ -11,6 +11,7 @@ import (
 const (
 	errStopping = lossError("this process is stopping")
 	errReleased = lossError("the lock was released")
+	errFailed   = lossError("the work has failed")
 )
 
 var (
@@ -121,7 +122,7 @@ func (h *Hold) signalLoss(reason error) {
 	if h.timer == nil {
 		return
 	}
-	if reason != errMaxHold && reason != errStopping {
+	if reason != errMaxHold && reason != errStopping && reason != errFailed {
 		h.warnOfPause(reason)
 	}
 	h.cancel(reason)

@@ -4,6 +4,9 @@ package tenure
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,6 +54,8 @@ type Hold struct {
 	// loss is the reason why the work must stop, or nil.
 	loss   error
 	lostAt time.Time
+	// failure is the application's error if the loss is errFailed, and otherwise nil.
+	failure error
 	// isFinished is true once the work has ended and been judged.
 	isFinished bool
 	// isFinal is true if the sidecar has stopped renewing the grant.
@@ -111,6 +116,18 @@ func (c holdContext) Err() error {
 		c.hold.settle()
 	}
 	return c.Context.Err()
+}
+
+// Fail reports that work in the background has failed, or with nil that it has stopped without an error. It logs err and
+// cancels the hold's context, and the lock is released once the work has stopped. An election then rejoins after a
+// pause, and [Run] returns err. Fail does not wait, and has no effect once the hold's context is done.
+func (h *Hold) Fail(err error) {
+	if err == nil {
+		err = errors.New("the work has stopped")
+	}
+	if h.fail(err) {
+		slog.Error(fmt.Sprintf("tenure: the work under %s has failed: %v", describeLock(h.Name()), err))
+	}
 }
 
 // Wanted reports whether this partition of a share should move to another process. Return from the function when that

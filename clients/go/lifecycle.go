@@ -61,7 +61,7 @@ func (h *Hold) run(ctx context.Context, work Work) (wasLost bool, err error) {
 	defer context.AfterFunc(ctx, func() { h.lose(errStopping) })()
 	defer func() {
 		h.finish()
-		wasLost = h.lossReason() != nil || ctx.Err() != nil
+		wasLost = (h.lossReason() != nil && h.failureReason() == nil) || ctx.Err() != nil
 	}()
 	return false, work(h.Context(), h)
 }
@@ -97,6 +97,25 @@ func (h *Hold) finish() time.Time {
 		h.cancelSteps()
 	}
 	return endedAt
+}
+
+// fail signals a loss because the work has failed. It returns false if the work was already stopping.
+func (h *Hold) fail(err error) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.ctx.Err() != nil {
+		return false
+	}
+	h.failure = err
+	h.signalLoss(errFailed)
+	return true
+}
+
+// failureReason returns the error with which fail ended the work, or nil.
+func (h *Hold) failureReason() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.failure
 }
 
 // lossReason returns why the hold was lost, or nil. The result does not change after finish.

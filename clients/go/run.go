@@ -50,11 +50,23 @@ func (l *Lock) Run(ctx context.Context, work Work) error {
 	defer activeRuns.Delete(key)
 	l.warnOfJobOptions(source, "Run")
 	options := l.holdOptions(exitOnOverrun)
+	work = returningFailure(work)
 	if isShare {
 		return l.runShare(ctx, source, options, work)
 	}
 	defer startCampaign(ctx, lockKey{source, l.Name}, "Run")()
 	return l.runLock(ctx, source, options, work)
+}
+
+// returningFailure replaces the result of work with the error of [Hold.Fail], if there is one.
+func returningFailure(work Work) Work {
+	return func(ctx context.Context, hold *Hold) error {
+		err := work(ctx, hold)
+		if failure := hold.failureReason(); failure != nil {
+			return failure
+		}
+		return err
+	}
 }
 
 func (l *Lock) validateShare() error {

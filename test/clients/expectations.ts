@@ -46,7 +46,7 @@ type EventCheck = (event: DriverEvent) => string | null;
 /** Executes a `seen`, `seenOneOf`, `logs` or `quiet` line. */
 export async function expectOutput(driver: Driver, line: Line, check: EventCheck): Promise<void> {
   if (line.quiet !== undefined) await expectQuiet(driver, line.quiet);
-  else if (line.logs !== undefined) await expectLog(driver, line.logs, line.once ?? false);
+  else if (line.logs !== undefined) await expectLog(driver, line.logs, line);
   else if (line.seenOneOf !== undefined) await expectEvent(driver, line.seenOneOf, line, check);
   else if (line.seen === undefined) throw new Error("the line has no action");
   else {
@@ -62,12 +62,12 @@ export async function expectQuiet(driver: Driver, durationMs: number): Promise<v
   if (event !== null) throw new Error(`unexpected event ${JSON.stringify(event)}`);
 }
 
-async function expectLog(driver: Driver, text: string, isOnce: boolean): Promise<void> {
+async function expectLog(driver: Driver, text: string, { once = false, count: minimum = 1 }: Line): Promise<void> {
   const count = (): number => driver.stderr.split("\n").filter((line) => line.includes(text)).length;
   const endMs = performance.now() + LOG_TIMEOUT_MS;
-  while (count() === 0 && performance.now() < endMs) await delay(10);
+  while (count() < minimum && performance.now() < endMs) await delay(10);
   if (count() === 0) throw new Error("the text was not logged");
-  if (isOnce && count() > 1) throw new Error(`the text was logged ${count()} times`);
+  if (count() < minimum || (once && count() > 1)) throw new Error(`the text was logged ${count()} times`);
 }
 
 /** Consumes an event of one of these kinds, and returns its kind. */

@@ -119,7 +119,7 @@ class Player {
     else if (line.program !== undefined) this.#sendCommand(line.program, line);
     else if (line.signal !== undefined) this.#driver.kill(line.signal);
     else if (line.until !== undefined) await this.#expectCondition(line.until, line.lock ?? sidecar.lock);
-    else if (line.quiet !== undefined) await this.#expectQuiet(line.quiet, line.renewals);
+    else if (line.quiet !== undefined) await this.#expectQuiet(line.quiet, line);
     else if (line.job !== undefined) this.#expectJob(line.job);
     else if (line.polls !== undefined) this.#expectParameters(line.polls);
     else await expectOutput(this.#driver, line, () => this.#findTimingMismatch(line));
@@ -149,9 +149,14 @@ class Player {
     return Object.entries(condition).every(([name, count]) => sidecar.counts[name as keyof Counts] === count);
   }
 
-  async #expectQuiet(durationMs: number, [min, max]: Line["renewals"] = [0, Infinity]): Promise<void> {
+  async #expectQuiet(durationMs: number, line: Line): Promise<void> {
+    const [min, max] = line.renewals ?? [0, Infinity];
+    const requestsBefore = this.#sidecar.requests;
     const before = this.#sidecar.counts.renewals;
     await expectQuiet(this.#driver, durationMs);
+
+    const requests = this.#sidecar.requests - requestsBefore;
+    if (requests > (line.requests ?? Infinity)) throw new Error(`the client sent ${requests} requests`);
     const renewals = this.#sidecar.counts.renewals - before;
     if (renewals > max) throw new Error(`the client sent ${renewals} renewals`);
     if (renewals < min) throw new Error(`the client sent only ${renewals} renewals`);

@@ -43,7 +43,9 @@ export interface Line {
   readonly until?: Condition;
   readonly quiet?: number;
   readonly renewals?: readonly [min: number, max: number];
+  readonly requests?: number;
   readonly logs?: string;
+  readonly count?: number;
   readonly job?: Pick<Job, "keepMs" | "dueAt" | "periodMs" | "retryFailed">;
   readonly polls?: readonly string[];
 

@@ -1,5 +1,5 @@
 import { describeError } from "./errors.ts";
-import type { ActiveHold, Hold, HoldOptions } from "./hold.ts";
+import type { ActiveHold, HoldOptions, LeaderHold } from "./hold.ts";
 import { serveLock } from "./leader-loop.ts";
 import { invoke, log } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
@@ -7,8 +7,11 @@ import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import { checkContinuous, checkLockName, checkPositiveDuration, checkStopTime } from "./validation.ts";
 import { Condition, onAbort } from "./waiting.ts";
 
-/** Keeps a callback that always fails from monopolizing the lock. */
-const PAUSE_AFTER_FAILURE_MS = 1_000;
+/** The pauses after consecutive failed terms. All further ones last `MAX_PAUSE_MS`. */
+const FIRST_PAUSES_MS = [1_000, 1_000, 1_000, 2_000, 4_000, 8_000];
+const MAX_PAUSE_MS = 15_000;
+/** A term that lasts this long starts the pauses over, even if it ends in a failure. */
+const GOOD_TERM_MS = 15_000;
 
 export interface ElectOptions extends HoldOptions, SidecarOptions {
   /** The name of the lock. Without a name, the election uses the default lock. */
@@ -19,7 +22,7 @@ export interface ElectOptions extends HoldOptions, SidecarOptions {
    */
   readonly continuous?: boolean | undefined;
   /** Called when this process becomes the leader. An error is logged, and ends this term of leadership. */
-  readonly onElected?: ((hold: Hold) => unknown) | undefined;
+  readonly onElected?: ((hold: LeaderHold) => unknown) | undefined;
   /** Called when leadership ends, after `onElected` has settled. The lock is released once it has settled too. */
   readonly onRevoked?: (() => unknown) | undefined;
 }
@@ -51,21 +54,29 @@ export function elect(options: ElectOptions = {}): Election {
   const closing = new AbortController();
   const { signal } = closing;
   let current: ActiveHold | null = null;
+  let failedTerms = 0;
 
   const lead = async (hold: ActiveHold): Promise<void> => {
+    const startedMs = performance.now();
     current = hold;
     if (await invoke("onElected", () => onElected?.(hold))) await hold.wait();
     else hold.resign();
     await invoke("onRevoked", () => onRevoked?.());
+    if (!hold.hasResigned || performance.now() - startedMs >= GOOD_TERM_MS) failedTerms = 0;
   };
   const campaign = async (): Promise<void> => {
     const closed = new Condition();
     onAbort(signal, closed.notify);
     while (!signal.aborted) {
       const spec = { name: lock, stopMs, isContinuous: continuous, startedMs: performance.now() };
-      // The loop handles lost locks itself. It returns only when the election is closed or `onElected` has failed.
+      // The loop handles lost locks itself. It returns only when the election is closed or a term has failed.
       await serveLock(transport, spec, lead, { signal, maxHoldMs, onOverrun: logOverrun });
-      if (!signal.aborted) await closed.wait(PAUSE_AFTER_FAILURE_MS);
+      if (signal.aborted) return;
+
+      const pauseMs = FIRST_PAUSES_MS[failedTerms] ?? MAX_PAUSE_MS;
+      failedTerms += 1;
+      log(`rejoining the election in ${pauseMs / 1_000} s (consecutive failures: ${failedTerms})`);
+      await closed.wait(pauseMs);
     }
   };
   const ended = campaign().catch((error: unknown) => log(`the election has ended: ${describeError(error)}`));

@@ -4,7 +4,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { renewBlocking } from "./blocking-renewal.ts";
 import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
-import { runAsHolder } from "./local-holds.ts";
+import { describeLock, runAsHolder } from "./local-holds.ts";
+import { log } from "./log.ts";
 import { type OptionNames, warnOfUnknownOptions } from "./options.ts";
 import { graceEndMs, logLossAfterPause, watchPauses } from "./pauses.ts";
 import type { Control } from "./transport.ts";
@@ -49,6 +50,16 @@ export interface Hold {
   wait(ms?: number): Promise<boolean>;
   /** Runs one unit of work with a timeout before the deadline. Rejects with `LockLostError` if the lock is lost. */
   step<T>(work: (step: Step) => T | Promise<T>, options?: StepOptions): Promise<T>;
+}
+
+/** The hold that `elect` and `run` pass to their functions. */
+export interface LeaderHold extends Hold {
+  /**
+   * Reports that work in the background has failed. It logs the error and aborts `lost`, and the lock is released once
+   * the work has stopped. An election then rejoins after a pause, and `run` rejects with the error. The call has no
+   * effect once `lost` is aborted.
+   */
+  readonly fail: (error?: unknown) => void;
 }
 
 export interface HoldOptions {
@@ -96,7 +107,7 @@ interface TimedStep extends Step {
   readonly deadlineMs: number;
 }
 
-export class ActiveHold implements Hold {
+export class ActiveHold implements LeaderHold {
   readonly token: number;
   readonly name: string | undefined;
   readonly #grant: Grant;
@@ -111,6 +122,8 @@ export class ActiveHold implements Hold {
   #isAbandoned = false;
   #isExtending = false;
   #hasResigned = false;
+  /** Replaces the function's result. */
+  #failure: PromiseRejectedResult | undefined;
   #hasReturned = false;
   #hasFailedStep = false;
   #hasOverrun = false;
@@ -185,9 +198,22 @@ export class ActiveHold implements Hold {
     }
   }
 
-  /** Aborts `lost` because a callback has failed. The outcome does not count this as a lost lock. */
+  /** Whether a failure has ended the work, before any loss. */
+  get hasResigned(): boolean {
+    return this.#hasResigned;
+  }
+
+  /** It is bound, so that it can be passed as a listener. */
+  readonly fail = (error?: unknown): void => {
+    if (this.#isLost) return;
+    this.#failure = { status: "rejected", reason: error ?? new Error("the work has stopped") };
+    log(`the work under ${describeLock(this.name)} has failed:`, this.#failure.reason);
+    this.resign();
+  };
+
+  /** Aborts `lost` because the work has failed. The outcome does not count this as a lost lock. */
   resign(): void {
-    this.#hasResigned = !this.#isLost;
+    this.#hasResigned ||= !this.#isLost;
     this.#signalLoss();
   }
 
@@ -209,6 +235,7 @@ export class ActiveHold implements Hold {
     let finishedMs = performance.now();
     // If the function blocked the event loop, a renewal can still prove that the lock was held throughout.
     while (this.#check()) await this.#changed.wait();
+    result = this.#failure ?? result;
     const wasLost = this.#isLost && !this.#hasResigned;
     grant.hasFailed = !wasLost && (result.status === "rejected" || this.#hasResigned);
     this.#signalLoss();

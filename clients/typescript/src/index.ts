@@ -18,7 +18,7 @@ export {
   TenureError,
 } from "./errors.ts";
 export { Fence, type FenceOptions, type TransactionOptions } from "./fence.ts";
-export type { Hold, Step, StepOptions } from "./hold.ts";
+export type { Hold, LeaderHold, Step, StepOptions } from "./hold.ts";
 export { type LeaderWatch, setPriority, watchLeader, type WatchOptions } from "./leader.ts";
 export { type LockOptions, withLock } from "./mutex.ts";
 export { runCoordinator } from "./node-cron.ts";

@@ -1,5 +1,5 @@
 import { TenureError } from "./errors.ts";
-import { type Hold, type HoldOptions, unwrap } from "./hold.ts";
+import { type HoldOptions, type LeaderHold, unwrap } from "./hold.ts";
 import { serveLock, serveShare } from "./leader-loop.ts";
 import { log } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, warnOfUnknownOptions } from "./options.ts";
@@ -50,9 +50,12 @@ const activeRuns = new WeakMap<Transport, Set<string>>();
  * then releases the lock, waits for it again, and calls `work` with a new token.
  *
  * Resolves with the result of `work` if it returns while the lock is held, or with undefined if `run` is stopped.
- * Rejects if `work` throws while the lock is held. In each case, the lock has been released.
+ * Rejects if `work` throws or calls `hold.fail` while the lock is held. In each case, the lock has been released.
  */
-export async function run<T>(work: (hold: Hold) => T | Promise<T>, options: RunOptions = {}): Promise<T | undefined> {
+export async function run<T>(
+  work: (hold: LeaderHold) => T | Promise<T>,
+  options: RunOptions = {},
+): Promise<T | undefined> {
   warnOfUnknownOptions("run", options, OPTIONS);
   const { lock, share, of, continuous, maxHoldMs } = options;
   checkOptions(options);

@@ -56,6 +56,9 @@ async def main():
                 return
             if order["program"] == "fails":
                 raise OSError("refused by the store")
+            if order["program"] == "reports a failure":
+                hold.fail(OSError("the consumer has died"))
+                continue
             try:
                 async with hold.step(at_least=order.get("atLeastMs", 0) / 1000) as step:
                     say("step", token=step.token, lock=hold.name)

@@ -24,10 +24,13 @@ fake = FakeSidecar()
 if os.environ.get("DRIVER_FAKE") == "1":
     fake.install()
 FAKE_COMMANDS = {"denies": fake.deny, "grants": fake.grant, "revokes": fake.revoke, "drains": fake.drain}
+#: The holds of the election, by token.
+terms: dict[int, tenure.Hold | tenure.AsyncHold] = {}
 
 
-def report_election(command: Command, token: int) -> None:
-    emit("elected", token=token)
+def report_election(command: Command, hold: tenure.Hold | tenure.AsyncHold) -> None:
+    terms[hold.token] = hold
+    emit("elected", token=hold.token)
     if command.get("throws"):
         raise RuntimeError("the callback fails")
 
@@ -124,6 +127,8 @@ class ThreadedCalls:
                 emit("closed")
             case "elects":
                 self.elect(command)
+            case "ends the term":
+                terms[command["token"]].fail(OSError("the consumer has died"))
             case "continues":
                 self.continues.release()
             case "checks":
@@ -168,7 +173,7 @@ class ThreadedCalls:
                 self.continues.acquire()
 
         self.election = tenure.elect(
-            lambda hold: report_election(command, hold.token),
+            lambda hold: report_election(command, hold),
             on_revoked,
             lock=command.get("lock"),
             max_hold=seconds(command, "maxHoldMs"),
@@ -202,6 +207,8 @@ class AsyncCalls:
                 emit("closed")
             case "elects":
                 self.elect(command)
+            case "ends the term":
+                terms[command["token"]].fail(OSError("the consumer has died"))
             case "continues":
                 self.continues.release()
             case "checks":
@@ -245,7 +252,7 @@ class AsyncCalls:
 
     def elect(self, command: Command) -> None:
         async def on_elected(hold: tenure.AsyncHold) -> None:
-            report_election(command, hold.token)
+            report_election(command, hold)
 
         async def on_revoked() -> None:
             emit("revoked")

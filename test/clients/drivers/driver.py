@@ -58,6 +58,9 @@ def obey(hold):
             return
         if order["program"] == "fails":
             raise OSError("refused by the store")
+        if order["program"] == "reports a failure":
+            hold.fail(OSError("the consumer has died"))
+            continue
         if order["program"] == "measures":
             measure(hold)
             continue

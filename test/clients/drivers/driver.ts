@@ -6,6 +6,7 @@ import {
   elect,
   type Election,
   type Hold,
+  type LeaderHold,
   type LeaderWatch,
   LockLostError,
   LockTimeoutError,
@@ -28,6 +29,7 @@ interface Command {
   readonly tellsOverrun?: boolean;
   readonly blocks?: boolean;
   readonly throws?: boolean;
+  readonly token?: number;
   readonly keepMs?: number;
   readonly stopMs?: number;
   readonly timeoutMs?: number;
@@ -53,6 +55,8 @@ const arrivals = new EventEmitter().setMaxListeners(0);
 /** The active mutex calls, by label. */
 const calls = new Map<string, AbortController>();
 const fake = process.env["DRIVER_FAKE"] === "1" ? FakeSidecar.install() : undefined;
+/** The holds of the election, by token. */
+const terms = new Map<number | undefined, LeaderHold>();
 let election: Election | undefined;
 let watch: LeaderWatch | undefined;
 
@@ -109,6 +113,7 @@ async function executeCommands(hold: Hold): Promise<void> {
     if (program === "returns") return;
     if (program === "fails") throw BODY_ERROR;
     if (program === "measures") await measure(hold);
+    else if (program === "reports a failure") (hold as LeaderHold).fail(new Error("the consumer has died"));
     else {
       const stepped = hold.step(({ token, signal }) => step(hold.name, token, signal), { atLeastMs });
       await stepped.catch(() => report("no step"));
@@ -203,8 +208,9 @@ async function callMutex({ lock = "", call = "a", timeoutMs, permits, maxHoldMs,
 }
 
 function startElection({ lock, maxHoldMs, stopMs, blocks = false, throws = false }: Command): void {
-  const onElected = ({ token }: Hold): void => {
-    report("elected", { token });
+  const onElected = (hold: LeaderHold): void => {
+    terms.set(hold.token, hold);
+    report("elected", { token: hold.token });
     if (throws) throw new Error("the callback fails");
   };
   const onRevoked = async (): Promise<void> => {
@@ -257,6 +263,8 @@ function dispatch(command: Command): void {
       return calls.get(command.call ?? "a")?.abort();
     case "elects":
       return startElection(command);
+    case "ends the term":
+      return terms.get(command.token)?.fail(new Error("the consumer has died"));
     case "checks":
       return report(election?.isLeader === true ? "leading" : "not leading");
     case "closes":

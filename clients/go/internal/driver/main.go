@@ -32,6 +32,7 @@ type order struct {
 	PeriodMs     int64
 	Blocks       bool
 	Throws       bool
+	Token        int64
 	RetryFailed  bool
 	Priority     int
 	Name         string
@@ -144,6 +145,8 @@ func work(ctx context.Context, hold *tenure.Hold) error {
 			return nil
 		case "fails":
 			return errors.New("refused by the store")
+		case "reports a failure":
+			go hold.Fail(errConsumer)
 		case "measures":
 			measure(ctx, hold)
 		default:

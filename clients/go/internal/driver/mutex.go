@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
@@ -14,6 +15,11 @@ import (
 )
 
 var errBody = errors.New("the body failed")
+
+var errConsumer = errors.New("the consumer has died")
+
+// terms contains the holds of the election, by token.
+var terms sync.Map
 
 // mutexCall is a call that the command "locks" or "schedules" started.
 type mutexCall struct {
@@ -76,6 +82,9 @@ func (b *background) execute(command order) bool {
 		call.cancel()
 	case program == "elects":
 		b.elect(lock, command.Blocks, command.Throws)
+	case program == "ends the term":
+		hold, _ := terms.Load(command.Token)
+		hold.(*tenure.Hold).Fail(errConsumer)
 	case program == "continues":
 		b.continues <- struct{}{}
 	case program == "checks" && b.election.IsLeader():
@@ -193,6 +202,7 @@ func (b *background) elect(lock tenure.Lock, blocks, throws bool) {
 	var err error
 	b.election, err = lock.Elect(context.Background(), tenure.Callbacks{
 		OnElected: func(hold *tenure.Hold) {
+			terms.Store(hold.Token(), hold)
 			sayOf("elected", hold.Name(), hold.Token())
 			if throws {
 				panic("the callback fails")

@@ -71,16 +71,25 @@ def open_request(spec: Spec, url: str | None, changed: Notifier | None = None) -
         if spec.repeats:
             _warn_of_obstacles(spec, session.endpoint)
         request = Request(spec, session.endpoint, changed)
-        if interceptors:
-            interceptors[-1]._submit(request)
-            return request
-        if spec.repeats:
-            request.extender = DrainExtender(session.endpoint)
-        if spec.name is None:
-            request.channel = PollingChannel(request)
-        else:
-            session.submit(request)
+        submit_request(request, session, installed_fake())
         return request
+
+
+def installed_fake() -> "FakeSidecar | None":
+    return interceptors[-1] if interceptors else None
+
+
+def submit_request(request: Request, session: Session, fake: "FakeSidecar | None") -> None:
+    """Gives the request its channel. Requires the mutex."""
+    if fake:
+        fake._submit(request)
+        return
+    if request.spec.repeats:
+        request.extender = DrainExtender(session.endpoint)
+    if request.spec.name is None:
+        request.channel = PollingChannel(request)
+    else:
+        session.submit(request)
 
 
 def close_request(request: Request, *, confirm: bool) -> Operation[None]:

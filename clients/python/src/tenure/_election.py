@@ -9,7 +9,7 @@ from inspect import isawaitable, iscoroutinefunction
 from types import TracebackType
 from typing import Any, Self
 
-from ._client import close_request, make_spec, open_request
+from ._client import close_request, installed_fake, make_spec, open_request, start_client, submit_request
 from ._durations import Duration
 from ._fork import notice_fork
 from ._hold import AsyncHold, Hold
@@ -20,8 +20,12 @@ from ._results import is_failure
 from ._runtime import is_preloading, monotonic, spawn
 from ._waiting import Operation, block, running_loop, suspend, until
 
-#: The pause after a callback has raised an exception, in seconds, so that a persistent fault causes no busy loop.
+#: The delay after a callback has raised an exception that does not count as a failed term, in seconds.
 _FAILURE_DELAY = 1.0
+#: The pauses after consecutive failed terms, in seconds. The last one repeats.
+_PAUSES = (1, 1, 1, 2, 4, 8, 15)
+#: A term that lasts this many seconds starts the pauses over, even if it ends in a failure.
+_GOOD_TERM = 15.0
 _FORK_REMEDY = (
     "Call elect() in each worker: in gunicorn's post_worker_init hook, uWSGI's postfork hook or Celery's "
     "worker_process_init signal."
@@ -42,7 +46,7 @@ def elect(
 
     The callbacks alternate strictly: `on_revoked` is called after `on_elected` has returned, and the lock is released
     after `on_revoked` has returned. Plain functions run in the election's own thread, and coroutine functions in the
-    caller's event loop. An exception from a callback is logged and ends that term of leadership.
+    caller's event loop. An exception from a callback is logged and ends that term of leadership, as does `hold.fail`.
 
     :param on_elected: receives a Hold, or an AsyncHold if it is a coroutine function, when leadership begins
     :param on_revoked: called when leadership ends
@@ -78,6 +82,10 @@ class Election:
         loop: asyncio.AbstractEventLoop | None,
     ) -> None:
         self._request = request
+        #: The request of a failed term, until its release has ended.
+        self._failed_request: Request | None = None
+        self._failed_terms = 0
+        self._fake = installed_fake()
         self._on_elected = on_elected
         self._on_revoked = on_revoked
         self._loop = loop
@@ -137,18 +145,45 @@ class Election:
         if wait:
             yield from until(request.changed, lambda: not request.running)
             yield from close_request(request, confirm=True)
+            if self._failed_request:
+                yield from close_request(self._failed_request, confirm=True)
 
     def _run(self) -> None:
-        request = self._request
         self._thread_id = threading.get_ident()
         try:
-            while hold := block(request.next_hold()):
-                if not self._lead(hold):
-                    block(until(request.changed, lambda: request.is_stopping, monotonic() + _FAILURE_DELAY))
+            while hold := block(self._request.next_hold()):
+                started_at = monotonic()
+                succeeded = self._lead(hold)
+                if not self._failed_request or monotonic() - started_at >= _GOOD_TERM:
+                    self._failed_terms = 0
+
+                if self._failed_request:
+                    self._rejoin(self._failed_request)
+                elif not succeeded:
+                    self._sleep(_FAILURE_DELAY)
         except Exception:
             logger.exception("leaving the election")
         finally:
-            block(close_request(request, confirm=True))
+            block(close_request(self._request, confirm=True))
+
+    def _rejoin(self, failed_request: Request) -> None:
+        """Submits the next request after a pause, because a lock that is granted meanwhile would go unused."""
+        block(close_request(failed_request, confirm=True))
+        with mutex:
+            self._failed_request = None
+
+        seconds = _PAUSES[min(self._failed_terms, len(_PAUSES) - 1)]
+        self._failed_terms += 1
+        logger.warning("rejoining the election in %d s (consecutive failures: %d)", seconds, self._failed_terms)
+        self._sleep(seconds)
+
+        with mutex:
+            if not self._request.is_stopping:
+                submit_request(self._request, start_client(self._request.endpoint.url), self._fake)
+
+    def _sleep(self, seconds: float) -> None:
+        request = self._request
+        block(until(request.changed, lambda: request.is_stopping, monotonic() + seconds))
 
     def _lead(self, hold: Hold) -> bool:
         """Runs one term of leadership. Returns whether both callbacks succeeded."""
@@ -162,7 +197,12 @@ class Election:
         with mutex:
             if self._needs_loop and self._loop and self._loop.is_closed():
                 self._request.stop()
-            self._request.finish(hold)
+            request = self._request
+            if request.failed_token == hold.token and not request.is_stopping:
+                request.stop()
+                self._failed_request = request
+                self._request = Request(request.spec, request.endpoint)
+            request.finish(hold)
         return succeeded
 
     def _call(self, callback: Callable[..., object] | None, *args: object) -> bool:

@@ -20,7 +20,7 @@ from ._errors import LockLostError
 from ._fork import FORKS_WITHOUT_HOOKS, notice_fork
 from ._names import describe_lock
 from ._pauses import MAX_GRACE, Grace
-from ._reactor import Timer, mutex, reactor
+from ._reactor import Timer, logger, mutex, reactor
 from ._runtime import monotonic, spawn
 from ._waiting import Notifier, Operation, Wait, block, can_block, running_task, suspend, until
 
@@ -75,6 +75,8 @@ class Hold:
         self._is_abandoned = False
         self._is_expired = False
         self._has_returned = False
+        #: The error with which `fail` ended the work.
+        self._failure: BaseException | None = None
         self._timer = Timer(inf, None)
         #: The end times of the steps in progress. Steps modify these lists without the mutex.
         self._steps: list[float] = []
@@ -112,6 +114,24 @@ class Hold:
         if step is None or step.end - monotonic() <= seconds:
             return block(self._next_step(seconds))
         return step
+
+    def fail(self, error: BaseException | None = None) -> None:
+        """Reports that work in the background has failed, or has stopped without an error.
+
+        It logs the error and signals a loss, and the lock is released once the work has stopped. An election then
+        rejoins after a pause, and `run` raises the error. Any thread may call it. It does not wait, and has no effect
+        on a hold that is lost.
+        """
+        if not isinstance(error, Exception):  # A cancellation or an exit must not pass for that of `run`.
+            error = RuntimeError("the work has stopped" if error is None else f"the work has stopped: {error!r}")
+        notice_fork()
+        with mutex:
+            if not self._stop_at:
+                return
+            self._failure = error
+            self._request.failed_token = self.token
+            self._signal_loss()
+        logger.error("the work under %s has failed", describe_lock(self.name), exc_info=error)
 
     def _wait(self, seconds: float | None) -> Operation[bool]:
         yield from until(self._changed, lambda: not self._stop_at, inf if seconds is None else monotonic() + seconds)
@@ -322,6 +342,10 @@ class AsyncHold:
         """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
         await asyncio.sleep(0)  # A loop around this call must let other tasks run, even if it never has to wait.
         return await suspend(self._hold._wait(to_seconds(seconds)))
+
+    def fail(self, error: BaseException | None = None) -> None:
+        """Like `Hold.fail`. It is not a coroutine, so that a callback can call it."""
+        self._hold.fail(error)
 
     @asynccontextmanager
     async def step(self, *, at_least: Duration = 0) -> AsyncIterator[Step]:

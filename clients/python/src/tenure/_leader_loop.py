@@ -81,6 +81,8 @@ def run(
                 else:
                     if not hold.wait(0):
                         return result
+                if hold._failure is not None:
+                    raise hold._failure
                 _finish(hold)
             return None
         finally:
@@ -120,6 +122,8 @@ async def run_async(
                 else:
                     if not await suspend(hold._wait(0)):
                         return result
+                if hold._failure is not None:
+                    raise hold._failure
                 _finish(hold)
             return None
         finally:
@@ -190,6 +194,8 @@ def _serve_share(request: Request, work: Callable[[Hold], object]) -> None:
             if not hold.wait(0):
                 _fail_share(request, errors, error)
         finally:
+            if hold._failure is not None:
+                _fail_share(request, errors, hold._failure)
             _finish(hold)
 
     try:
@@ -215,6 +221,9 @@ async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Await
         except Exception as error:
             if not await suspend(hold._wait(0)):
                 _fail_share(request, errors, error)
+        finally:
+            if hold._failure is not None:
+                _fail_share(request, errors, hold._failure)
 
     try:
         while hold := await suspend(request.next_hold()):

@@ -1,0 +1,20 @@
+# `hold.fail` ends its own term and no other. The release waits for `onRevoked`, even beyond a lease.
+- { lock: mails }
+- { program: elects, blocks: true }
+- { sidecar: holds, token: 7 }
+- { seen: elected, token: 7 }
+- { program: ends the term, token: 7 }
+- { seen: revoked }
+- { logs: the consumer has died }
+- { program: checks }
+- { seen: not leading }
+- { quiet: 4500 }
+- { program: continues }
+- { seen: release, token: 7 }
+- { logs: rejoining the election in 1 s }
+- { sidecar: holds, token: 9 }
+- { seen: elected, token: 9 }
+- { program: ends the term, token: 7 }
+- { quiet: 300 }
+- { program: checks }
+- { seen: leading }

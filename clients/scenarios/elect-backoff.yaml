@@ -1,0 +1,14 @@
+# The pause grows while `onElected` keeps failing. The process requests no lock during a pause, and closing ends one.
+- { sidecar: grants all, token: 7 }
+- { program: elects, throws: true }
+- { seen: [elected, revoked, release], failed: true, times: 6 }
+- { logs: "in 1 s (consecutive failures: 3)" }
+- { logs: "in 2 s (consecutive failures: 4)" }
+- { logs: "in 4 s (consecutive failures: 5)" }
+- { logs: "in 8 s (consecutive failures: 6)" }
+- { seen: [elected, revoked, release] }
+- { quiet: 12000, requests: 0 }
+- { seen: [elected, revoked, release] }
+- { logs: "in 15 s (consecutive failures: 8)" }
+- { program: closes }
+- { seen: closed, within: 10000 }

@@ -1,0 +1,12 @@
+# `hold.fail` has no effect after a loss, because work often fails when it is stopped.
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { sidecar: drains }
+- { seen: lost }
+- { program: reports a failure }
+- { quiet: 300 }
+- { program: returns }
+- { seen: release, token: 7, failed: false }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }

@@ -1,0 +1,11 @@
+# `hold.fail` stops the function, and `run` propagates the error. The lock is renewed until the function has returned.
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { program: reports a failure }
+- { seen: lost }
+- { quiet: 4500 }
+- { program: returns }
+- { seen: release, token: 7, connections: 0, failed: true }
+- { seen: failed }
+- { seen: exit, status: 0 }

@@ -1,0 +1,13 @@
+# `hold.fail` counts as an error of that partition's function.
+- { share: orders }
+- { assigns: { orders/2: 7, orders/5: 8 } }
+- { program: runs }
+- { seen: [held, held] }
+- { program: reports a failure, lock: orders/5 }
+- { seen: lost, lock: orders/5 }
+- { program: returns, lock: orders/5 }
+- { seen: [release, lost] }
+- { program: returns, lock: orders/2 }
+- { seen: release, lock: orders/2, token: 7, more: false }
+- { seen: failed }
+- { seen: exit, status: 0 }
