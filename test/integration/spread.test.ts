@@ -5,7 +5,7 @@ import { diagnose } from "../../src/cli/diagnose.ts";
 import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, type PodOptions, witnessNameOf } from "../simulation/node-world.ts";
 import { D } from "../support/timing.ts";
 
 const SPREAD_MS = 10_000;
@@ -35,7 +35,7 @@ class Cluster {
 
   get voters(): readonly number[] {
     const names = new Set(this.world.configuration().voters.map(({ name }) => name));
-    return this.world.ordinals().filter((pod) => names.has(nameOf(pod)));
+    return this.world.ordinals().filter((pod) => names.has(this.world.machine(pod).name));
   }
 
   /** The number of votes in each node or zone, in descending order. */
@@ -80,6 +80,29 @@ describe.each([
     expect(cluster.world.holders(), "a swap does not change the leader").toEqual([0]);
     await cluster.lose("1");
     await cluster.world.until("another pod leads", () => cluster.world.holders().length === 1, 1.5 * D);
+  });
+
+  it("is led from the preferred zone after its leader's crash, and fails over when that zone is lost", async () => {
+    const cluster = new Cluster();
+    const { world } = cluster;
+    await cluster.add("1a 2a 3a 4a 5a", { ...options, priority: 100 });
+    await cluster.add("6b 7b 8c 9c", options);
+    await cluster.lose("1");
+    await world.run(1.5 * D);
+    expect(world.holders()[0]).toBeLessThan(5);
+
+    await world.run(70_000, 100);
+    expect(cluster.votes("zone")).toEqual([2, 2, 1]);
+    await cluster.lose("a");
+    await world.until("another zone leads", () => world.holders().length === 1, 1.5 * D);
+  });
+
+  it("gives two votes to witnesses, and keeps the others off their nodes", async () => {
+    const cluster = new Cluster();
+    await cluster.add("1 2 3 4 5 6", options);
+    await cluster.add("2 3", { witness: true });
+    expect(cluster.voters).toEqual(expect.arrayContaining([6, 7]));
+    expect(cluster.votes()).toEqual([1, 1, 1, 1, 1]);
   });
 
   it("moves three votes at once out of a zone", async () => {
@@ -160,14 +183,16 @@ describe("a full group", () => {
     const cluster = new Cluster();
     await cluster.add("1 1 2", BOUND, { polls: false });
     await cluster.add("3", { ...BOUND, witness: true });
-    expect(cluster.world.events.filter(({ name, event }) => name === nameOf(3) && event.kind === "joined")).toEqual([]);
+    expect(
+      cluster.world.events.filter(({ name, event }) => name === witnessNameOf(3) && event.kind === "joined"),
+    ).toEqual([]);
   });
 
-  it("settles if the admitted pods get no vote because of their priority", async () => {
+  it("gives votes to the admitted pods whatever their priority", async () => {
     const cluster = new Cluster();
     await cluster.add("1 1 1 1 1", { maxMembers: 5, priority: 9 });
     await cluster.add("2 2 2 3 3 3", { maxMembers: 5 });
-    expect(cluster.votes()).toEqual([5]);
+    expect(cluster.votes()).toEqual([2, 2, 1]);
     await cluster.expectSettled();
   });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { FeatureWorld, nameOf } from "../simulation/node-world.ts";
+import { FeatureWorld, witnessNameOf } from "../simulation/node-world.ts";
 import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
@@ -10,13 +10,13 @@ import { leaderlessMs, setApi, TIMING } from "./support/tickets.ts";
 
 const OPTIONS = { timing: TIMING, applicationTimeoutMs: 20_000 };
 /** The application's pods have the ordinals below this one. */
-const FIRST_WITNESS = 8;
+const FIRST_WITNESS = 16;
 const CLIENT_GO_LEASE_MS = 15_000;
 /** Kubernetes replaces the pods of a dead node after this time, which exceeds every default group lease. */
 const EVICTION_MS = 350_000;
 
 class Deployment {
-  readonly world = new FeatureWorld(2 * FIRST_WITNESS);
+  readonly world = new FeatureWorld(FIRST_WITNESS + 4);
   readonly #replicas: number;
   readonly #candidates = new Map<number, Candidate>();
   #next = 0;
@@ -87,7 +87,7 @@ class Deployment {
     const startMs = world.clock.nowMs;
     await this.fill();
     await world.until("an application leads", () => world.holders().length > 0, 400_000);
-    expect(holdersSince(world, 0).filter((name) => Number(name.split("-")[1]) >= FIRST_WITNESS)).toEqual([]);
+    expect(holdersSince(world, 0).filter((name) => name.includes("witness"))).toEqual([]);
     return world.clock.nowMs - startMs;
   }
 }
@@ -97,6 +97,8 @@ describe.each([
   [2, 1],
   [3, 2],
   [4, 2],
+  // A pair that has gained a canary.
+  [3, 1],
   // The chart's choice if it does not know the number of pods.
   [1, 2],
 ])("%i pods with %i witnesses", (replicas, witnesses) => {
@@ -159,6 +161,40 @@ describe.each([
   });
 });
 
+describe("eight pods with two witnesses", () => {
+  const votingWitnesses = ({ world }: Deployment): number =>
+    world.configuration().voters.filter(({ name }) => name.includes("witness")).length;
+
+  it("keep the witnesses' votes through a rollout with one change of leader, and then survive their own loss", async () => {
+    const deployment = await Deployment.of(8, 2);
+    const { world } = deployment;
+    const start = world.events.length;
+    for (let step = 0; step < 4; step += 1) {
+      await deployment.addPod();
+      await deployment.addPod();
+      await world.run(3_000, 100);
+      await deployment.stop(deployment.pods.slice(0, 2));
+      expect(votingWitnesses(deployment)).toBe(2);
+    }
+    expect(holdersSince(world, start)).toHaveLength(1);
+
+    await deployment.lose();
+    expect(await deployment.recover()).toBeLessThan(CLIENT_GO_LEASE_MS);
+  });
+
+  it("fail over as usual, and keep their leader when both witnesses are lost", async () => {
+    const deployment = await Deployment.of(8, 2);
+    const { world } = deployment;
+    await deployment.lose([world.leader()]);
+    expect(await leaderlessMs(world, 70_000)).toBeLessThan(1.25 * TIMING.leaseDurationMs);
+
+    expect(votingWitnesses(deployment)).toBe(2);
+    for (const witness of deployment.witnesses) await world.kill(witness, "lost");
+    expect(await leaderlessMs(world, 70_000)).toBe(0);
+    expect(world.configuration().voters).toHaveLength(5);
+  });
+});
+
 describe("a witness", () => {
   it("that is cut off from the only pod leaves the lock to that pod and its replacement", async () => {
     const deployment = await Deployment.of(1, 1);
@@ -196,7 +232,7 @@ describe("a witness", () => {
     expect(witness.ready()).toBe(false);
     expect(world.node(FIRST_WITNESS).leaderWait.describe(world.clock.now())?.reason).toContain("NetworkPolicies");
     world.heal();
-    await world.until("the witness votes", () => world.roles() === `app-0 ${nameOf(FIRST_WITNESS)}`);
+    await world.until("the witness votes", () => world.roles() === `app-0 ${witnessNameOf(FIRST_WITNESS)}`);
   });
 
   it("does not report a missing application", async () => {

@@ -126,6 +126,7 @@ export class NodeWorld {
     const machine = this.machine(ordinal);
     assert(!machine.present, "the pod must not have been added before");
     const { timing = TIMING, ...overrides } = options;
+    if (options.witness === true) machine.name = witnessNameOf(ordinal);
     machine.settings = {
       timing,
       priority: 0,
@@ -326,6 +327,11 @@ export class NodeWorld {
 /** Its pods also run named locks, jobs, programs and rollouts. */
 export class FeatureWorld extends NodeWorld {
   protected override readonly isElectionOnly = false;
+}
+
+/** The chart names a witness after its group, and the other members recognize it by that. */
+export function witnessNameOf(ordinal: number): string {
+  return `simulated-witness-${ordinal}`;
 }
 
 export function nameOf(ordinal: number): string {

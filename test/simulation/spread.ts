@@ -1,6 +1,6 @@
 /**
  * Pods that share nodes and zones. Whole nodes and zones fail in the fault phase. Afterward no node or zone may keep a
- * majority of the votes if pods of at least the same rank allow a better choice.
+ * majority of the votes if the pods allow a better choice, whatever their priorities.
  */
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import type { Location } from "../../src/base/types.ts";
@@ -62,23 +62,16 @@ export function checkSpread(world: World, admissionMs = 0): void {
   world.counters.spreadChecked += 1;
 }
 
-/**
- * Tries every choice of as many voters that keeps the leader, and adds only pods with locations. Priority ranks above
- * location, so no pod that gains a vote may rank below one that loses its own.
- */
+/** Tries every choice of as many voters that keeps the leader, and adds only pods with locations. */
 function avoidableMajority(voters: readonly Machine[], machines: readonly Machine[]): string | null {
   const exposed = exposedLevels(voters);
   const knowsEnough = (pod: Machine): boolean => exposed.every((level) => domainOf(pod, level) !== null);
   const others = machines.filter((pod) => !voters.includes(pod));
-  const learners = others.filter(({ sidecar }) => sidecar?.groupId === voters[0]?.sidecar?.groupId);
-  // The census has no priorities, so a learner that ranks too low for a swap can keep a waiting pod out.
-  const candidates = [...voters, ...(mayReplace(learners, voters) ? others : learners).filter(knowsEnough)];
+  const candidates = [...voters, ...others.filter(knowsEnough)];
   const better = subsetsOf(candidates, voters.length).find((choice) => {
     const remaining = exposedLevels(choice);
     const isSafer = remaining.length < exposed.length && remaining.every((level) => exposed.includes(level));
-    const promoted = choice.filter((pod) => !voters.includes(pod));
-    const demoted = voters.filter((pod) => !choice.includes(pod));
-    return isSafer && choice.some(({ leads }) => leads) && mayReplace(promoted, demoted);
+    return isSafer && choice.some(({ leads }) => leads);
   });
   const describe = (pods: readonly Machine[]): string =>
     pods.map((pod) => `n${pod.position}@${LEVELS.map((level) => domainOf(pod, level)).join("/")}`).join(" ");
@@ -91,14 +84,6 @@ function exposedLevels(voters: readonly Machine[]): readonly (keyof Location)[] 
     const domains = Map.groupBy(voters, (voter) => domainOf(voter, level));
     return [...domains].some(([name, { length }]) => name !== null && length > voters.length / 2);
   });
-}
-
-function mayReplace(pods: readonly Machine[], voters: readonly Machine[]): boolean {
-  return Math.min(...pods.map(priorityOf)) >= Math.max(...voters.map(priorityOf));
-}
-
-function priorityOf({ sidecar }: Machine): number {
-  return sidecar?.application.priority() ?? 0;
 }
 
 function domainOf({ node }: Machine, level: keyof Location): string | null {

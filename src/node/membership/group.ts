@@ -5,7 +5,8 @@ import { allMembers } from "../../core/raft/entry.ts";
 import { isKeepingUp, isResponsive as hasResponded, responseTimeoutMs } from "../../core/raft/responsiveness.ts";
 import { demandRank } from "../../core/raft/succession.ts";
 import type { CoreView, PeerView } from "../../core/raft/view.ts";
-import { closeness } from "./spread.ts";
+import { isWitnessOf } from "../../ports/members.ts";
+import { closeness, countMajorities } from "./spread.ts";
 
 /** The bids of members for a voter's seat, beyond their current status. */
 export interface SeatBids {
@@ -21,6 +22,8 @@ export interface MembershipInput {
   /** The view of a Raft leader that is currently allowed to change the membership. */
   readonly view: CoreView;
   readonly self: Member;
+  /** Witnesses are recognized by names that begin with that of the group. */
+  readonly groupName: string;
   readonly timing: LeaseTiming;
   /** Incarnations that recently requested to join and are in no configuration. */
   readonly joiners: readonly Member[];
@@ -50,11 +53,15 @@ export interface PeerState extends PeerView {
   readonly isAwaited: boolean;
   /** Responsive, and has every committed entry or keeps up with a busy log. */
   readonly isCaughtUp: boolean;
+  /** A witness that is responsive and stays. */
+  readonly isWitness: boolean;
   readonly isRequested: boolean;
   readonly recentDemand: number;
   readonly location: Location | undefined;
   /** How close the member is to the other voters that stay. */
   readonly crowding: number;
+  /** How many of the member's node and zone have a majority if the member votes. */
+  readonly majorities: number;
 }
 
 export interface Group extends MembershipInput {
@@ -66,7 +73,7 @@ export interface Group extends MembershipInput {
   readonly standbys: readonly PeerState[];
   /** The newest learner of each pod name. */
   readonly newestLearners: ReadonlyMap<string, PeerState>;
-  /** Orders members by their bid for a seat, and then by their distance from the voters. */
+  /** Orders members by their bid for a seat. Priority breaks a tie, unless it would give a node or zone a majority. */
   readonly bySeat: (a: PeerState, b: PeerState) => number;
 }
 
@@ -80,15 +87,20 @@ export function groupOf(input: MembershipInput): Group {
     const peer = peers.get(id);
     return peer === undefined ? [] : [peerStateOf(input, peer, seats)];
   });
+
   const voters = others.filter(({ isVoter }) => isVoter);
   const hasVoter = (name: string): boolean => name === self.name || voters.some(({ member }) => member.name === name);
   const newestLearners = new Map(others.filter(({ isVoter }) => !isVoter).map((other) => [other.member.name, other]));
   const promotable = others
     .filter((other) => other.isCaughtUp && !other.leaving && newestLearners.get(other.member.name) === other)
     .filter(({ member, locksOnly }) => !locksOnly && !hasVoter(member.name));
+
   // A member without a location would appear to be far from all others.
   const isLocated = [...voters, ...promotable].every(({ location }) => location !== undefined);
-  const bySeat: Group["bySeat"] = (a, b) => byPreference(a, b) || (isLocated ? a.crowding - b.crowding : 0);
+  const bySeat: Group["bySeat"] = (a, b) =>
+    isLocated
+      ? byBid(a, b) || a.majorities - b.majorities || b.priority - a.priority || a.crowding - b.crowding
+      : byPreference(a, b);
   // On a tie the newest wins, so that a rolling update does not give seats to the pods that it stops next.
   const standbys = promotable.toReversed().toSorted(bySeat);
   return { ...input, others, voters, standbys, newestLearners, bySeat };
@@ -98,6 +110,7 @@ export function groupOf(input: MembershipInput): Group {
 function peerStateOf(input: MembershipInput, peer: PeerView, seats: readonly (Location | undefined)[]): PeerState {
   const { view, timing, now, addedAt, bids, locations } = input;
   const { member, lastContactAt, ackedRoundSentAt, matchIndex } = peer;
+
   // For a member that has never responded, count from the election or from its addition, whichever is later.
   const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
   const sinceContactMs = now.monotonicMs - (lastContactAt ?? knownSince);
@@ -105,10 +118,13 @@ function peerStateOf(input: MembershipInput, peer: PeerView, seats: readonly (Lo
   const isAwaited = !isResponsive && sinceContactMs <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);
   const isCaughtUp = isResponsive && (matchIndex >= view.commitIndex || isKeepingUp(peer.lagMs, timing));
-  const [isRequested, recentDemand] = [bids.requested === member.id, bids.recentDemandOf(member.id)];
+  const isWitness = isWitnessOf(input.groupName, { name: member.name, eligible: peer.eligible });
+
   const location = locations?.get(member.id);
-  const own = isVoter && !peer.leaving ? closeness(location, location) : 0;
+  const isSeated = isVoter && !peer.leaving;
+  const own = isSeated ? closeness(location, location) : 0;
   const crowding = seats.reduce((sum, seat) => sum + closeness(location, seat), 0) - own;
+
   return {
     ...peer,
     isVoter,
@@ -116,15 +132,21 @@ function peerStateOf(input: MembershipInput, peer: PeerView, seats: readonly (Lo
     isResponsive,
     isAwaited,
     isCaughtUp,
-    isRequested,
-    recentDemand,
+    isWitness: isWitness && isResponsive && !peer.leaving,
+    isRequested: bids.requested === member.id,
+    recentDemand: bids.recentDemandOf(member.id),
     location,
     crowding,
+    majorities: countMajorities(location, isSeated ? seats : [...seats, location]),
   };
 }
 
-/** Orders members by their bid for a seat, the best first. */
 export function byPreference(a: PeerState, b: PeerState): number {
+  return byBid(a, b) || b.priority - a.priority;
+}
+
+/** Orders members by their bid for a seat that is not reserved, the best first. */
+export function byBid(a: PeerState, b: PeerState): number {
   return (
     Number(b.isResponsive) - Number(a.isResponsive) ||
     Number(a.locksOnly) - Number(b.locksOnly) ||
@@ -132,6 +154,6 @@ export function byPreference(a: PeerState, b: PeerState): number {
     Number(b.isRequested) - Number(a.isRequested) ||
     b.recentDemand - a.recentDemand ||
     demandRank(b) - demandRank(a) ||
-    b.priority - a.priority
+    Number(a.isWitness) - Number(b.isWitness)
   );
 }

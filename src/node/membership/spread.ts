@@ -18,10 +18,22 @@ export function closeness(a: Location | undefined, b: Location | undefined): num
 
 /** Whether the group would lose its quorum with the node or the zone of this location. */
 export function holdsMajority(location: Location | undefined, voters: Locations): boolean {
-  return LEVELS.some((level) => {
-    const name = location?.[level] ?? null;
-    return name !== null && voters.filter((voter) => voter?.[level] === name).length > shareOf(voters);
-  });
+  return countMajorities(location, voters) > 0;
+}
+
+/** 2 if both the node and the zone of this location have a majority of the votes, 1 if either has, and otherwise 0. */
+export function countMajorities(location: Location | undefined, voters: Locations): number {
+  return LEVELS.filter((level) => votesAt(location, level, voters) > shareOf(voters)).length;
+}
+
+/** 2 if one node and one zone have all of the votes, 1 if either has, and otherwise 0. */
+export function concentration(voters: Locations): number {
+  return LEVELS.filter((level) => votesAt(voters[0], level, voters) === voters.length).length;
+}
+
+function votesAt(location: Location | undefined, level: keyof Location, voters: Locations): number {
+  const name = location?.[level] ?? null;
+  return name === null ? 0 : voters.filter((voter) => voter?.[level] === name).length;
 }
 
 /**

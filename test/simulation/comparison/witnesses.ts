@@ -49,14 +49,14 @@ export function drawWitnessSchedule(seed: number): WitnessSchedule {
   const prng = new Prng(seed + SCHEDULE_STREAM);
   // An autoscaled workload has the two witnesses that its largest size needs, but usually runs at its smallest.
   const isAutoscaled = prng.happens(0.4);
-  const pods = isAutoscaled ? prng.pick([0, 1, 1]) : prng.pick([1, 1, 2, 3, 4]);
+  const pods = isAutoscaled ? prng.pick([0, 1, 1]) : prng.pick([1, 1, 2, 3, 4, 6]);
   const steps = Array.from({ length: STEPS }, (): Step => ({
     fault: prng.pick(FAULTS),
     kind: prng.pick(["pods", "pods", "witnesses"]),
     target: prng.pick(["all", "all", "leader", "other"]),
     durationMs: Math.round(prng.pick([prng.between(0, 15_000), prng.logUniform(100, 40_000)])),
     graceMs: prng.pick([GRACE_MS.short, GRACE_MS.ordinary]),
-    pods: isAutoscaled ? prng.pick([0, 0, 1, 1, 2, 4]) : prng.pick([0, pods]),
+    pods: isAutoscaled ? prng.pick([0, 0, 1, 1, 2, 5]) : prng.pick([0, pods]),
   }));
   const witnesses = isAutoscaled || pods > 2 ? 2 : 1;
   return { seed, pods, witnesses, apiLatencyMs: prng.pick([2, 20, 200]), steps };

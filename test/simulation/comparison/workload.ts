@@ -68,6 +68,7 @@ export interface Instance {
 
 const range = (first: number, length: number): readonly number[] => Array.from({ length }, (_, at) => first + at);
 const SLOTS = { pods: range(0, 24), witnesses: range(24, 8), locksOnly: range(32, 8) };
+const NAME_PREFIXES = { pods: "pods", witnesses: "simulated-witness", locksOnly: "locksonly" };
 const SLOT_COUNT = Object.values(SLOTS).flat().length;
 const NO_TIMES = { leaderlessMs: 0, locklessMs: 0, unreadyMs: 0, stoppingMs: 0 };
 const STEP_MS = 100;
@@ -151,7 +152,7 @@ export class Workload {
     scheduler.after(delayMs, action);
   }
 
-  add(kind: Kind, name = `${kind.toLowerCase()}-${this.#instances.length}`): void {
+  add(kind: Kind, name = `${NAME_PREFIXES[kind]}-${this.#instances.length}`): void {
     const { machines, timing } = this.world;
     const isFree = (pod: Pod): boolean =>
       !pod.paused && this.#instances.every((each) => each.pod !== pod || each.isGone);

@@ -22,7 +22,7 @@ function settle(scenario: Scenario): { changes: string; voters: readonly string[
 const FIVE = { voters: "a b c d e", learners: "f" };
 const CROWDED = { ...FIVE, places: "a:1 b:1 c:1 d:2 e:3 f:2" };
 const IDLE = { wantsLock: false };
-const WITNESS = { eligible: false };
+const INELIGIBLE = { eligible: false };
 
 describe("the votes", () => {
   it.for<readonly [string, Scenario, string]>([
@@ -37,7 +37,44 @@ describe("the votes", () => {
     ["do not move to a pod without a location", { ...FIVE, places: "a:1 b:1 c:1 d:1 e:1" }, ""],
     ["move although a voter has no location", { ...FIVE, places: "a:1 b:1 c:1 d:1 f:2" }, "promote f, demote b"],
     ["do not move to less demand", { ...CROWDED, peers: { f: IDLE } }, ""],
-    ["do not move to a lower priority", { ...CROWDED, peers: { b: { priority: 1 }, c: { priority: 1 } } }, ""],
+    [
+      "move to less demand if one node has them all",
+      { ...FIVE, places: "a:1 b:1 c:1 d:1 e:1 f:2", peers: { f: IDLE } },
+      "promote f, demote b",
+    ],
+    [
+      "move to a lower priority",
+      { ...CROWDED, peers: { b: { priority: 1 }, c: { priority: 1 } } },
+      "promote f, demote b",
+    ],
+    [
+      "go to a higher priority",
+      { voters: "a b c d", learners: "e f", places: "a:1 b:2 c:3 d:4 e:1 f:5", peers: { e: { priority: 1 } } },
+      "promote e",
+    ],
+    [
+      "do not go to a higher priority that would make a majority",
+      { voters: "a b c d", learners: "e f", places: "a:1 b:1 c:3 d:4 e:1 f:5", peers: { e: { priority: 1 } } },
+      "promote f",
+    ],
+    ["stay with a witness", { voters: "a W b", learners: "c", places: "a:1x W:2x b:3y c:4z" }, ""],
+    [
+      "leave a witness's node",
+      { voters: "a b c V W", learners: "d", places: "a:1 b:2 c:3 V:3 W:4 d:5" },
+      "promote d, demote c",
+    ],
+    [
+      "move from one witness to another",
+      { voters: "a b V", learners: "W", places: "a:1 b:2 V:1 W:3" },
+      "promote W, demote V",
+    ],
+    ["go to a witness first", { voters: "a b c V", learners: "W d" }, "promote W"],
+    ["do not go to a witness with a slow disk", { ...FIVE, learners: "W", slow: "W" }, ""],
+    [
+      "go to the target of a handover although all are reserved",
+      { voters: "a W b", learners: "c", places: "a:1 W:1 b:2 c:1", requested: "c" },
+      "promote c",
+    ],
     [
       "leave the voter that has no higher priority",
       { ...CROWDED, peers: { b: { priority: 1 } } },
@@ -45,9 +82,17 @@ describe("the votes", () => {
     ],
     ["stay with the target of a handover", { ...CROWDED, requested: "b" }, "promote f, demote c"],
     ["move past an idle voter elsewhere", { ...CROWDED, peers: { e: IDLE } }, "promote f, demote b"],
-    ["move past witnesses elsewhere", { ...CROWDED, peers: { d: WITNESS, e: WITNESS } }, "promote f, demote b"],
-    ["leave a witness last", { ...CROWDED, peers: { b: WITNESS } }, "promote f, demote c"],
-    ["leave a witness if nothing else helps", { ...CROWDED, peers: { b: WITNESS, c: WITNESS } }, "promote f, demote b"],
+    [
+      "move past ineligible pods elsewhere",
+      { ...CROWDED, peers: { d: INELIGIBLE, e: INELIGIBLE } },
+      "promote f, demote b",
+    ],
+    ["leave an ineligible pod last", { ...CROWDED, peers: { b: INELIGIBLE } }, "promote f, demote c"],
+    [
+      "leave an ineligible pod if nothing else helps",
+      { ...CROWDED, peers: { b: INELIGIBLE, c: INELIGIBLE } },
+      "promote f, demote b",
+    ],
     [
       "of three voters move at once too",
       { voters: "a b c", learners: "d", places: "a:1 b:1 c:2 d:3" },
@@ -61,14 +106,14 @@ describe("the votes", () => {
     ],
     [
       "finish the swap of an earlier leader",
-      { voters: "a b c d e f", places: CROWDED.places, peers: { d: WITNESS, e: WITNESS } },
+      { voters: "a b c d e f", places: CROWDED.places, peers: { d: INELIGIBLE, e: INELIGIBLE } },
       "demote b",
     ],
     ["do not move to a slow disk", { ...CROWDED, slow: "f" }, ""],
     ["return from a disk that proves slow", { voters: "a b c d e f", places: CROWDED.places, slow: "f" }, "demote f"],
     [
       "stay with a slow disk that would bid for them again",
-      { voters: "a b c d e f", places: CROWDED.places, slow: "f", peers: { c: WITNESS, d: IDLE, e: IDLE } },
+      { voters: "a b c d e f", places: CROWDED.places, slow: "f", peers: { c: INELIGIBLE, d: IDLE, e: IDLE } },
       "demote b, promote b, demote c",
     ],
     ["wait for the ticket of the new voter", { ...CROWDED, published: "a b c d e" }, "promote f"],

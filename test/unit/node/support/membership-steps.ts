@@ -27,13 +27,20 @@ export const MINUTE = MEMBER_EVICTION_TIMEOUT_MS;
 /** A voter without contact for longer than this is unresponsive. */
 export const RESPONSE_TIMEOUT_MS = 3 * H;
 
-/** The letter is the pod name. An optional digit marks a newer incarnation of the same pod, as in "b1". */
+const GROUP = "app";
+
+/**
+ * The letter is the pod name, and a capital one is a witness. An optional digit marks a newer incarnation of the same
+ * pod, as in "b1".
+ */
 export function pod(id: string): Member {
-  const [name = "", incarnation = "0"] = id;
-  return { id: memberId(name.charCodeAt(0).toString(16).padStart(31, "0") + incarnation), name };
+  const [letter = "", incarnation = "0"] = id;
+  const name = /[A-Z]/u.test(letter) ? `${GROUP}-witness-${letter}` : letter;
+  return { id: memberId(letter.charCodeAt(0).toString(16).padStart(31, "0") + incarnation), name };
 }
 
-const idOf = ({ name, id }: Pick<Member, "name" | "id">): string => (id.endsWith("0") ? name : `${name}${id.at(-1)}`);
+const idOf = ({ name, id }: Pick<Member, "name" | "id">): string =>
+  name.slice(-1) + (id.endsWith("0") ? "" : id.slice(-1));
 
 export interface Peer {
   /** The time since the leader's last contact with the peer, or null if there was none. */
@@ -62,6 +69,7 @@ export interface Scenario {
   readonly eligible?: boolean;
   /** Whether the leader's application requests leadership. */
   readonly wantsLock?: boolean;
+  readonly hasClientId?: boolean;
   /** The pod that the leader wants to hand over to. */
   readonly requested?: string;
   /** The pods whose recovery tickets are in the Lease. Those of all voters are listed. */
@@ -116,7 +124,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
     isManual: false,
     isLeaderIdle: false,
     wantsLock: scenario.wantsLock ?? true,
-    hasClientId: false,
+    hasClientId: scenario.hasClientId ?? false,
     hasBacklog: false,
     // The core's order of peers can differ from that of the configuration.
     peers: others.toReversed().map((member): PeerView => {
@@ -133,7 +141,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
         ackedRoundSentAt: lastContactAt === null ? null : holderMs(lastContactAt),
         durableStretch: 1,
         supportsStretch: true,
-        eligible: true,
+        eligible: !member.name.includes("witness"),
         locksOnly: false,
         wantsLock: true,
         hasClientId: false,
@@ -152,6 +160,7 @@ export function inputOf(scenario: Scenario): MembershipInput {
   return {
     view,
     self,
+    groupName: GROUP,
     timing: TIMING,
     joiners: podsOf(joiners),
     addedAt: new Map(),
