@@ -15,7 +15,7 @@
  *   timeout, a revocation and the expiry of the client's session.
  *
  * With EARLY_HANDOVER, the sidecar may hand over during a drain, and the successor waits for the recorded deadline (L11).
- * A further handover continues that wait. Its drift margin is checked in test/integration/early-departure.test.ts.
+ * A further handover continues that wait. handover-chain.pml checks its drift margin.
  *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
  */

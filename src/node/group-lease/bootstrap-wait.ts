@@ -2,13 +2,7 @@
 import type { Now } from "../../base/types.ts";
 import type { BootstrapWait } from "../../ports/application.ts";
 import type { BootstrapPlan } from "./policy.ts";
-import type { ObservedLease } from "./tracker.ts";
-
-/**
- * The longest time between two writes of a group whose Raft leader reaches the API server, as a fraction of the
- * duration. The leader may take a tenth to see a follower's write (G1), and then renews within a quarter (G3).
- */
-const MAX_RENEWAL_GAP = 1 / 10 + 1 / 4;
+import { MAX_RENEWAL_GAP, type ObservedLease } from "./tracker.ts";
 
 /** Returns null unless the pod plans to replace an unreleased group that the Lease names. */
 export function bootstrapWaitOf(
@@ -18,7 +12,7 @@ export function bootstrapWaitOf(
 ): BootstrapWait | null {
   const record = observed?.record ?? null;
   if (observed === null || plan === null || record === null || record.isReleased) return null;
-  const overdueAt = observed.unchangedSince + record.durationMs * MAX_RENEWAL_GAP;
+  const overdueAt = observed.watchedSince + record.durationMs * MAX_RENEWAL_GAP;
   return {
     leftMs: leftMsUntil(plan.at, now),
     // Only a response shows that there was no renewal, so this counts from the last one.
@@ -29,7 +23,7 @@ export function bootstrapWaitOf(
 
 /**
  * Whether a response has shown that the group missed a renewal. A waiting pod must then not pause after a failed read,
- * because each long gap between responses restarts the bootstrap wait (G6).
+ * because each long gap between responses can prolong the bootstrap wait (G6).
  */
 export function isReadUrgent(observed: ObservedLease | null): boolean {
   if (observed === null || observed.record === null) return false;

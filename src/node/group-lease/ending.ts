@@ -54,12 +54,12 @@ export class GroupEnding {
     return this.#endGroup(released, () => this.#state === "abandoned", this.#lease.clock.monotonic() + waitMs);
   }
 
-  async release(release: Release, loopStopped: Promise<void>): Promise<boolean> {
+  async release(release: Release, loopStopped: Promise<void>, timeoutMs: number): Promise<boolean> {
     const { withTimeout } = this.#lease;
     await loopStopped;
     this.#state = "releasing";
     const released = (record: GroupRecord): GroupRecord | null => releaseOver(record, release);
-    await withTimeout(SHUTDOWN_TIMEOUT_MS, (hasExpired) => this.#endGroup(released, hasExpired));
+    await withTimeout(timeoutMs, (hasExpired) => this.#endGroup(released, hasExpired));
     if (release.overhangMs > 0 && release.inheritance.jobs !== undefined)
       await withTimeout(release.overhangMs + SHUTDOWN_TIMEOUT_MS, (hasExpired) => this.#liftGuard(release, hasExpired));
     return !this.isPending;

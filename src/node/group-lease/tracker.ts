@@ -12,6 +12,13 @@ import type { VersionedGroupRecord, GroupRecord } from "../../ports/group-lease.
 
 /** How long the API server caches a verified token. A force-deleted pod's token works only until then (G1). */
 const TOKEN_CACHE_MS = 10_000;
+/** A group whose renewal is overdue gets this long to reach an API server that has returned (G6). */
+const RECONNECT_MS = 20_000;
+/**
+ * The longest time between two writes of a group whose Raft leader reaches the API server, as a fraction of the
+ * duration. The leader may take a tenth to see a follower's write (G1), and then renews within a quarter (G3).
+ */
+export const MAX_RENEWAL_GAP = 1 / 10 + 1 / 4;
 
 export interface ObservedLease {
   /** Null if the Lease does not exist. */
@@ -23,10 +30,12 @@ export interface ObservedLease {
   /** When a response first showed this version. */
   readonly firstSeenAt: HolderMs;
   /**
-   * The start of the bootstrap wait (G6). Unlike `firstSeenAt`, it is reset by a long gap between responses, during
-   * which the group may have been unable to write.
+   * The start of the bootstrap wait (G6). Unlike `firstSeenAt`, a long gap between responses can postpone it,
+   * because the group may have been unable to write.
    */
   readonly unchangedSince: MonotonicMs;
+  /** Since when this pod has read this version without such a gap. */
+  readonly watchedSince: MonotonicMs;
   readonly lastResponseAt: MonotonicMs;
   /** When the latest request that returned this version was sent. */
   readonly lastRequestAt: HolderMs;
@@ -43,6 +52,8 @@ export interface Validity {
 export class GroupLeaseTracker {
   readonly #clockDrift: number;
   #observed: ObservedLease | null = null;
+  /** For how long this pod has read the current version in total, without the gaps. */
+  #watchedMs = 0;
   #validity: (Validity & { readonly groupId: string }) | null = null;
 
   constructor(clockDrift: number) {
@@ -58,8 +69,7 @@ export class GroupLeaseTracker {
    * Records the response to a read.
    *
    * @param sent When the request was sent.
-   * @param longestGapMs The longest time from one response to the next request that does not restart the bootstrap
-   *   wait.
+   * @param longestGapMs The longest time from one response to the next request that does not count as a gap.
    */
   onRead(object: VersionedGroupRecord | null, sent: Now, now: Now, longestGapMs: number): void {
     const previous = this.#observed;
@@ -67,17 +77,40 @@ export class GroupLeaseTracker {
     const record = object?.record ?? null;
     // The new version was written after the previous read was sent, because that read did not return it.
     if (previous !== null && !isSame && record !== null) this.#extendValidity(record, previous.lastRequestAt);
-    const isUnchanged = isSame && sent.monotonicMs - previous.lastResponseAt <= longestGapMs;
-    this.#observed = {
-      ...this.#observationOf(object, sent, now),
-      firstSeenAt: isSame ? previous.firstSeenAt : now.holderMs,
-      unchangedSince: isUnchanged ? previous.unchangedSince : now.monotonicMs,
-    };
+
+    const observed = this.#observationOf(object, sent, now);
+    if (!isSame) {
+      this.#watchedMs = 0;
+      this.#observed = observed;
+      return;
+    }
+
+    const { firstSeenAt, unchangedSince, watchedSince, lastResponseAt } = previous;
+    if (sent.monotonicMs - lastResponseAt > longestGapMs) {
+      this.#observed = { ...observed, firstSeenAt, unchangedSince: this.#resumeWait(previous, now) };
+      return;
+    }
+
+    this.#watchedMs += now.monotonicMs - lastResponseAt;
+    this.#observed = { ...observed, firstSeenAt, unchangedSince, watchedSince };
+  }
+
+  /** Returns the start of the bootstrap wait after a gap. The gap counts, but a live group gets time to renew (G6). */
+  #resumeWait({ record, unchangedSince }: ObservedLease, now: Now): MonotonicMs {
+    // A missing Lease has no version to show that it was not created and deleted again.
+    if (record === null) return now.monotonicMs;
+
+    // A restore of etcd can bring back a version that a live group has replaced. That group would have shown it for
+    // at most one renewal before the restore, and one after.
+    const renewalMs = record.durationMs * MAX_RENEWAL_GAP;
+    const leftMs = Math.max(RECONNECT_MS, Math.min(renewalMs, 2 * renewalMs - this.#watchedMs));
+    return monotonicMs(Math.max(unchangedSince, now.monotonicMs - Math.max(0, record.durationMs - leftMs)));
   }
 
   /** Records a successful write by this process. `sent` was read from the clocks before the request was sent. */
   onWrite(version: string, record: GroupRecord, sent: Now, now: Now): void {
     this.#extendValidity(record, sent.holderMs);
+    this.#watchedMs = 0;
     this.#observed = this.#observationOf({ version, record }, sent, now);
   }
 
@@ -96,21 +129,24 @@ export class GroupLeaseTracker {
     const record = object?.record ?? null;
     const previous = this.#observed?.newest ?? null;
     const newest = record !== null && record.tokenBase >= (previous?.tokenBase ?? 0) ? record : previous;
-    const [unchangedSince, lastResponseAt, lastRequestAt] = [now.monotonicMs, now.monotonicMs, sent.holderMs];
+
+    const lastResponseAt = now.monotonicMs;
     const cachedUntil = this.#observed?.tokenCachedUntil ?? -Infinity;
     // A request that overlaps the expiry may have been the one to fill the cache, and then the next refresh comes late
     // by its duration. That is better than an early refresh, which would have no effect.
     const tokenCachedUntil = monotonicMs(
       sent.monotonicMs < cachedUntil ? cachedUntil : lastResponseAt + TOKEN_CACHE_MS,
     );
+
     return {
       object,
       record,
       newest,
       firstSeenAt: now.holderMs,
-      unchangedSince,
+      unchangedSince: now.monotonicMs,
+      watchedSince: now.monotonicMs,
       lastResponseAt,
-      lastRequestAt,
+      lastRequestAt: sent.holderMs,
       tokenCachedUntil,
     };
   }

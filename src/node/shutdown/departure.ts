@@ -16,6 +16,8 @@ import { applicationFacts, groupFacts, leaseFacts } from "./snapshot.ts";
 
 /** How often the policy is evaluated in the absence of events. */
 const POLL_INTERVAL_MS = 100;
+/** How much longer a release waits for an API server that is away. It still ends within the default grace period. */
+const OUTAGE_TIMEOUT_MS = 15_000;
 const NO_LEADER = "this pod is shutting down, and waits to be removed or to release the group";
 
 export interface ShutdownOptions extends NodeParts {
@@ -152,7 +154,12 @@ class Departure {
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
     const release: Release = { kind: "release", ticket, ...finalTermsOf(this.#replica, this.#options) };
     const disk = await replicas.storeEnding(release);
-    const isDone = await groupLease.release(release);
+
+    let isDone = await groupLease.release(release);
+    // Kubernetes cannot complete a deletion during an outage anyway, but an uninstallation must not wait for a Role.
+    if (!isDone && node.hasGracePeriod === true && !groupLease.isAccessDenied)
+      isDone = await groupLease.release(release, OUTAGE_TIMEOUT_MS);
+
     if (!isDone) observer.observe({ kind: "releaseAbandoned", groupId });
     // The release must not outlive its purpose, because a Lease that is restored from a backup names the group again.
     if (isDone && disk === "stored") await storage.wipe();

@@ -76,7 +76,25 @@ describe("GroupLeaseTracker: bootstrap wait", () => {
     expect(tracker.observed?.unchangedSince).toBe(3_100);
   });
 
-  it("restarts after a gap between responses, because the group may have been unable to renew", () => {
+  const LONG = object("1", { ...RECORD, durationMs: 300_000 });
+  it.for([
+    ["continues through a gap", LONG, LONG, 50, 70, 180],
+    ["leaves a live group time to reconnect", LONG, LONG, 290, 70, 20],
+    ["leaves time for a renewal, in case the version was restored", LONG, LONG, 50, 900, 105],
+    ["watches the version for two renewals in all", LONG, LONG, 150, 900, 60],
+    ["restarts if the Lease was recreated in a gap", LONG, { ...LONG, version: "2" }, 290, 70, 300],
+    ["restarts if the Lease was deleted in a gap", LONG, null, 290, 70, 300],
+    ["restarts if the Lease is missing on both sides of a gap", null, null, 290, 70, 300],
+  ] as const)("%s", ([, before, after, watchedSeconds, gapSeconds, leftSeconds]) => {
+    const tracker = new GroupLeaseTracker(0.1);
+    for (let ms = 0; ms <= 1_000 * watchedSeconds; ms += 1_000) tracker.onRead(before, at(ms), at(ms), GAP);
+    const nowMs = 1_000 * (watchedSeconds + gapSeconds);
+    tracker.onRead(after, at(nowMs), at(nowMs), GAP);
+    expect(tracker.observed?.unchangedSince).toBeCloseTo(nowMs - 1_000 * (300 - leftSeconds));
+    expect(tracker.observed?.watchedSince).toBe(nowMs);
+  });
+
+  it("restarts after a gap if the whole duration is no longer than a group may take to reconnect", () => {
     const tracker = new GroupLeaseTracker(0.1);
     tracker.onRead(object("1"), at(0), at(100), GAP);
     tracker.onRead(object("1"), at(2_000), at(2_100), GAP);
