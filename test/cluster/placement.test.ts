@@ -1,11 +1,11 @@
-/** Groups whose placement nobody chooses: a workload that starts while only one node is ready, and a DaemonSet. */
+/** Where the votes of a group end up, and what the loss of a node costs then. Each node is a zone of its own. */
 import { beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse } from "../../src/ports/application.ts";
 import { Rendering } from "../chart/support/helm.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { runInject } from "../support/inject.ts";
 import type { Claim } from "../support/oracle.ts";
-import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
+import { expectWithin, WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { Group } from "./support/group.ts";
 import { CODE, faultSkipReason, IMAGE, machine, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { FAILOVER_MS } from "./support/poller-release.ts";
@@ -123,5 +123,68 @@ describe.skipIf(reason !== null)(`eight pods that start on one node${suffix}`, (
     const holder = await group.nextHolder(null);
     expect(await nodeOf(group, holder.name)).toBe(FIRST);
     await expectFailoverFrom(group, holder, FIRST);
+  });
+});
+
+describe.skipIf(reason !== null)(`a preferred zone that has five of eight pods${suffix}`, () => {
+  const defer = cleanUpAfterAll();
+
+  it("leads, and costs an ordinary failover when it is halted", async () => {
+    const group = await Group.prepare("tenure-preferred-zone");
+    defer(() => group.checkAndRemove());
+    const { namespace } = group;
+    const preference = { name: "topology.kubernetes.io/zone", values: { "zone-1": 100 } };
+    defer(() => namespace.kubectl("uncordon", ...OTHERS));
+    await namespace.kubectl("cordon", ...OTHERS);
+    const values = ["--set=replicas=5", `--set-json=leader.priorityByLabel=${JSON.stringify(preference)}`, REQUESTS];
+    await group.install("Deployment", ...values, "--wait", TIMEOUT_FLAG);
+
+    await namespace.kubectl("uncordon", ...OTHERS);
+    await namespace.kubectl("scale", "deployment/app", "--replicas=8");
+    await namespace.kubectl("rollout", "status", "deployment/app", TIMEOUT_FLAG);
+    await untilVoters(group, (nodes) => expect([nodes.length, nodes.lastIndexOf(FIRST)]).toEqual([5, 1]));
+
+    const holder = await group.nextHolder(null);
+    const { members } = (await namespace.get(holder.name, "/cluster")) as ClusterResponse;
+    expect(members.find(({ name }) => name === holder.name)).toMatchObject({ zone: "zone-1", priority: 100 });
+    await expectFailoverFrom(group, holder, FIRST);
+  });
+});
+
+describe.skipIf(reason !== null)(`six pods with two witnesses${suffix}`, () => {
+  const defer = cleanUpAfterAll();
+
+  it("have a successor within 15 s of its start when all six are lost at once", async () => {
+    const group = await Group.prepare("tenure-six-lost");
+    defer(() => group.checkAndRemove());
+    const { namespace } = group;
+    defer(() => namespace.kubectl("uncordon", ...OTHERS));
+    defer(() => namespace.kubectl("label", "node", ...OTHERS, "pool-"));
+    await namespace.kubectl("cordon", ...OTHERS);
+    await namespace.kubectl("label", "node", ...OTHERS, "pool=stable");
+    await group.install(
+      "Deployment",
+      "--set=replicas=6,witness.enabled=true,witness.nodeSelector.pool=stable",
+      REQUESTS,
+    );
+    await namespace.kubectl("rollout", "status", "deployment/app", TIMEOUT_FLAG);
+
+    // The witnesses arrive when all five seats are taken.
+    await namespace.kubectl("uncordon", ...OTHERS);
+    await untilVoters(group, (nodes) => expect([nodes.length, nodes.lastIndexOf(FIRST)]).toEqual([5, 2]));
+    const holder = await group.nextHolder(null);
+
+    defer(() => namespace.kubectl("uncordon", FIRST));
+    defer(() => machine("up"));
+    await namespace.kubectl("cordon", FIRST);
+    await machine("halt", FIRST);
+    await namespace.kubectl("delete", "pods", "-l", "tenure/group=app", "--force", "--grace-period=0");
+    const successor = await group.expectSuccessor(holder, 60_000);
+
+    const ledAt = Date.now();
+    const path = "-o=jsonpath={.status.initContainerStatuses[0].state.running.startedAt}";
+    const startedAt = Date.parse(await namespace.kubectl("get", "pod", successor.name, path));
+    console.log(`that was at most ${ledAt - startedAt} ms after its sidecar had started`);
+    expectWithin("the recovery", ledAt - startedAt, 15_000);
   });
 });
