@@ -218,7 +218,7 @@ describe("the production checklist", () => {
     expect(status, output).toBe(0);
   });
 
-  // Each letter is the node of one pod, and "-" is a pod without a node.
+  // Each letter is the node of one pod, and "-" is a pod without a node. The first three pods vote.
   it.for([
     { name: "a witness beside the only pod", pods: "a", witnesses: "a", voters: 2, node: "a" },
     { name: "a witness beside both pods", pods: "aa", witnesses: "a", voters: 3, node: "a" },
@@ -227,6 +227,7 @@ describe("the production checklist", () => {
     { name: "a witness on a node of its own", pods: "a", witnesses: "s", voters: 2, node: null },
     { name: "three pods on a node without a witness", pods: "aaa", witnesses: "ss", voters: 5, node: null },
     { name: "one of three pods beside each witness", pods: "abc", witnesses: "ab", voters: 5, node: null },
+    { name: "learners beside a witness", pods: "abcsss", witnesses: "st", voters: 5, node: null },
     { name: "pending witnesses", pods: "a", witnesses: "--", voters: 1, node: null },
     { name: "the idle witnesses of a workload at zero", pods: "", witnesses: "ss", voters: 0, node: null },
   ])("finds the node $node for $name", ({ pods, witnesses, voters, node }, context) => {
@@ -239,8 +240,9 @@ describe("the production checklist", () => {
         return labels;
       });
     place("app-witness", witnesses);
-    for (const labels of place("app", pods)) {
-      series[`tenure_is_leader{${labels},group="app"}`] = 0;
+    for (const [index, labels] of place("app", pods).entries()) {
+      series[`tenure_raft_role{${labels},group="app",role="follower"}`] = Number(index < 3);
+      series[`tenure_raft_role{${labels},group="app",role="learner"}`] = Number(index >= 3);
       series[`tenure_members{${labels},group="app",kind="voter"}`] = voters;
     }
     const { status, output } = check("shared-node", series, node === null ? [] : [`{node="${node}"}`]);
