@@ -1,5 +1,6 @@
 /** Replays whole histories of a group through every alert. The files in rules/ test one alert at a time. */
 import { describe, expect, it } from "vitest";
+import { HEALTHY_JOBS, type Run, stuckJobsAfter } from "../support/job-histories.ts";
 import { missingPromtool, readRules, seriesIn } from "./support/monitoring.ts";
 import { checkAlerts, group, type Pod, seriesOf, type State } from "./support/scrapes.ts";
 
@@ -61,6 +62,10 @@ function slowRollout(): Pod[] {
   return lives.map((life) => ({ ...life, at: (second) => stateOf(life.name, second) }));
 }
 
+/** The job's last run begins with the history, and outlasts it. */
+const running = (runs: readonly Run[]): Pod[] =>
+  group("app", 1, 0, Infinity, (second) => ({ other: { tenure_jobs_stuck: stuckJobsAfter(runs, second / 60) } }));
+
 interface History {
   readonly pods: readonly Pod[];
   readonly endS?: number;
@@ -116,6 +121,9 @@ const HEALTHY: Readonly<Record<string, History>> = {
   "a poll every five minutes": { pods: polling((second) => second % 300) },
   "a poll every five minutes, first just as the rules begin": { pods: polling((second) => (second + 270) % 300) },
   "polling in the first minute only": { pods: polling((second) => Math.max(0, second - 60)) },
+  ...Object.fromEntries(
+    Object.entries(HEALTHY_JOBS).map(([name, runs]) => [name, { pods: running(runs), intervalS: 120 }]),
+  ),
 };
 
 describe("a healthy group", () => {
@@ -143,6 +151,7 @@ describe("a broken group", () => {
     ["TenureGroupLeaseEnding critical", "its group lease is running out", changing({ groupLeaseS: 4 })],
     ["TenureNoHolder critical", "stopping pods wait for a lost quorum", changing({ leads: false, drains: true })],
     ["TenureNoHolder critical", "a release excludes every pod", released(() => EXCLUDED)],
+    ["TenureJobStuck warning", "a run has outlasted its interval by five minutes", running([0, 5, 10])],
     ["TenureLeaderIdle warning", "a release never polls", neverPolls],
     ["TenureLeaderIdle warning", "a release never polls, while Jobs come and go", [...neverPolls, ...JOB_PODS]],
     ["TenureLeaderIdle warning", "every application stops polling", polling((s) => Math.max(0, s - CHANGE_S))],

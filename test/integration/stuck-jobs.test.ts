@@ -59,12 +59,23 @@ describe("a run in progress", () => {
     expect(stuckIn(pods)).toEqual([0, 0]);
   });
 
-  it("is stuck after the next period, even if the only scheduler waits for the run", async () => {
+  it("is stuck after its period, even if the only scheduler waits for the run", async () => {
     const pods = await JobPods.start(1);
     await pods.run(0, { dueAt: pods.now(), periodMs: PERIOD_MS, workMs: HOUR_MS });
-    await pods.world.run(1.5 * PERIOD_MS);
+    await pods.world.run(0.9 * PERIOD_MS);
     expect(stuckIn(pods)).toEqual([0]);
-    await pods.world.run(PERIOD_MS);
+    await pods.world.run(0.2 * PERIOD_MS);
     expect(stuckIn(pods)).toEqual([1]);
+  });
+
+  it("is stuck after the interval of the earlier runs, even if every scheduler waits for the run", async () => {
+    const pods = await JobPods.start(2);
+    const dueAt = pods.now();
+    for (const ago of [2, 1]) await pods.run(0, { dueAt: dueAt - ago * PERIOD_MS });
+    await pods.run(0, { dueAt, attemptsLeft: 0, workMs: HOUR_MS });
+    await pods.world.run(0.9 * PERIOD_MS);
+    expect(stuckIn(pods)).toEqual([0, 0]);
+    await pods.world.run(0.2 * PERIOD_MS);
+    expect(stuckIn(pods)).toEqual([1, 1]);
   });
 });

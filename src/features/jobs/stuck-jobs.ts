@@ -5,6 +5,7 @@
 import { MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { JobClaim } from "../../core/job-records/operation.ts";
 import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
+import { longestIntervalMs, periodOfLastRun } from "./interval.ts";
 
 /** The processes of one pod call a job for the same period within this time. */
 const SAME_PERIOD_MS = 20_000;
@@ -36,7 +37,7 @@ export class StuckJobs {
 
   count(records: readonly JobRecord[], wallMs: number): number {
     const isStuck = (record: JobRecord): boolean =>
-      this.#observationOf(record)?.hasMissed === true || outlastsNextPeriod(record, wallMs);
+      this.#observationOf(record)?.hasMissed === true || outlastsInterval(record, wallMs);
     return records.filter((record) => isRunning(record.state) && isStuck(record)).length;
   }
 
@@ -46,9 +47,15 @@ export class StuckJobs {
   }
 }
 
-/** This needs no call, because the scheduler of a single replica may be waiting for the run. */
-function outlastsNextPeriod({ period, dueAt }: JobRecord, wallMs: number): boolean {
-  if (period === undefined) return false;
-  const [periodMs, periodDueAt] = period;
-  return periodDueAt === dueAt && wallMs > dueAt + 2 * periodMs;
+/** This needs no call, because the scheduler of every pod may be waiting for the run. */
+function outlastsInterval(record: JobRecord, wallMs: number): boolean {
+  const { dueAt, startedAt } = record;
+  if (dueAt === null) return false;
+
+  const periodMs = periodOfLastRun(record);
+  if (periodMs !== null && wallMs > dueAt + 2 * periodMs) return true;
+
+  // A due time can be long past, as in a run for a missed day.
+  const intervalMs = longestIntervalMs(record);
+  return intervalMs !== null && wallMs > startedAt + intervalMs;
 }

@@ -1,0 +1,37 @@
+/**
+ * Estimates a job's interval from the due times in its record, because cron does not pass its schedule. The gaps between
+ * them differ if the schedule is irregular, or if a run was missed or started by hand.
+ */
+import type { JobRecord } from "../../core/job-records/table.ts";
+
+/** How soon the next run may follow the last one, or null after the first run. */
+export function shortestIntervalMs(record: JobRecord): number | null {
+  const gaps = gapsOf(record);
+  const last = gaps.at(-1) ?? null;
+  // The earlier gaps may belong to a schedule that has been replaced.
+  if (last === gaps.at(-2)) return last;
+
+  const recurring = recurringIn(gaps);
+  return recurring.length === 0 ? last : Math.min(...recurring);
+}
+
+/** How late the next run may follow the last one, or null if nothing shows that the job has a schedule. */
+export function longestIntervalMs(record: JobRecord): number | null {
+  const gaps = gapsOf(record);
+  const periodMs = periodOfLastRun(record);
+  if (periodMs === null && recurringIn(gaps).length === 0) return null;
+  return Math.max(periodMs ?? 0, ...gaps);
+}
+
+export function periodOfLastRun({ period, dueAt }: JobRecord): number | null {
+  return period?.[1] === dueAt ? period[0] : null;
+}
+
+function gapsOf({ occurrences }: JobRecord): readonly number[] {
+  return occurrences.slice(1).map(([dueAt], at) => dueAt - (occurrences[at]?.[0] ?? dueAt));
+}
+
+/** A schedule repeats its gaps, whereas runs by hand rarely do. */
+function recurringIn(gaps: readonly number[]): readonly number[] {
+  return gaps.filter((gap, at) => gaps.indexOf(gap) < at);
+}
