@@ -88,6 +88,22 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
     expect(caller.output).not.toContain("starting attempt 2");
   });
 
+  it("retries in a loop over an open pipe, and leaves the remaining lines to the loop", async () => {
+    const lines = "{ echo a; echo b; sleep 1; echo c; until [ -e looped ]; do sleep 0.1; done; }";
+    const body = "job sh -c 'sleep 2; [ $TENURE_ATTEMPT = 2 ]'; echo $item $? >>looped";
+    expect(await call(group, "loop", 3, `${lines} | while read -r item; do ${body}; done`).exited).toBe(0);
+    expect(read("looped")).toBe("a 0\nb 0\nc 0\n");
+  });
+
+  it("shortens the pause of a job whose earlier runs were frequent", async () => {
+    const dueAgo = (seconds: number, program: string): Singleton =>
+      run(["--lock", "frequent", "--try", "--attempts", "3", "--due", String(Number(DUE) - seconds), "--", program]);
+    expect(await dueAgo(40, "true").exited).toBe(0);
+    const caller = dueAgo(0, "false");
+    await waitForOutput(caller, "the next attempt follows");
+    expect(caller.output).toContain("follows in about 10s");
+  });
+
   it("retries with the empty pipe that a cron daemon provides", async () => {
     const caller = call(group, "cron", 2, "true | { cat; job sh -c 'cat; [ $TENURE_ATTEMPT = 2 ]'; }");
     expect(await caller.exited).toBe(0);

@@ -9,7 +9,6 @@ import (
 	"os"
 	"strconv"
 	"syscall"
-	"unsafe"
 )
 
 // The events of poll(2) that show that no more data can arrive.
@@ -22,6 +21,9 @@ type input struct {
 	offset int64
 	// unread is the number of bytes in a stream, or -1 if more can arrive, which hides whether any have been read.
 	unread int
+	// mirror stands in for an open stream during the attempt, and isIntact is true if it has found that none was read.
+	mirror   *mirror
+	isIntact bool
 }
 
 // markInputs notes the state of the standard input, and of the descriptors that redirections such as <(command) add.
@@ -57,22 +59,36 @@ func markInput(descriptor int) input {
 
 // unreadBytes returns -1 unless the stream's writer has closed it, as cron daemons do before they run a job.
 func unreadBytes(descriptor int) int {
-	poll := struct {
-		descriptor      int32
-		events, results int16
-	}{descriptor: int32(descriptor), events: pollHangUp}
-	var timeout syscall.Timespec
-	errno := syscall.EINTR
-	for errno == syscall.EINTR {
-		_, _, errno = syscall.Syscall6(
-			syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&timeout)), 0, 0, 0)
-	}
-	var count int32
-	_, _, errno = syscall.Syscall(syscall.SYS_IOCTL, uintptr(descriptor), syscall.TIOCINQ, uintptr(unsafe.Pointer(&count)))
-	if errno != 0 || poll.results&pollHangUp == 0 {
+	entries := []pollEntry{{descriptor: int32(descriptor), events: pollHangUp}}
+	pollStreams(entries, &syscall.Timespec{})
+	if entries[0].results&pollHangUp == 0 {
 		return -1
 	}
-	return int(count)
+	return queuedBytes(descriptor)
+}
+
+// mirrorOpenStreams skips a stream that is inherited twice, because two copies would deliver its bytes twice.
+func mirrorOpenStreams(inputs []input) {
+	streamOf := func(each input) string { return process{pid: os.Getpid()}.file(strconv.Itoa(each.descriptor)) }
+	uses := map[string]int{}
+	for _, each := range inputs {
+		uses[streamOf(each)]++
+	}
+
+	for at, each := range inputs {
+		if each.unread < 0 && uses[streamOf(each)] == 1 {
+			inputs[at].mirror = startMirror(each.descriptor)
+		}
+	}
+}
+
+func stopMirrors(inputs []input) {
+	for at, each := range inputs {
+		if each.mirror != nil {
+			inputs[at].isIntact = each.mirror.stop()
+			inputs[at].mirror = nil
+		}
+	}
 }
 
 // restoreInputs returns an error if the next attempt might not read what the previous one could.
@@ -86,7 +102,7 @@ func restoreInputs(inputs []input) error {
 			if _, err := syscall.Seek(each.descriptor, each.offset, io.SeekStart); err != nil {
 				return fmt.Errorf("%s cannot be rewound: %w", name, err)
 			}
-		} else if each.unread < 0 || markInput(each.descriptor) != each {
+		} else if !each.isIntact && (each.unread < 0 || markInput(each.descriptor) != each) {
 			return fmt.Errorf("%s is a pipe, which the last attempt may have consumed", name)
 		}
 	}

@@ -3,25 +3,27 @@ package sidecar
 import (
 	"context"
 	"net/http"
-	"time"
 )
 
-// HasStarted reports whether the job's last run is the occurrence with this due time. It returns false after an error.
-func (c *Client) HasStarted(ctx context.Context, name string, due time.Time) bool {
-	var list struct {
-		Jobs []struct {
-			Name  string
-			DueAt int64
-		}
-	}
+// ListedJob is a job's last run.
+type ListedJob struct {
+	Name  string
+	DueAt int64
+	// IntervalMs is how soon the next run may follow, or 0 if the sidecar has no estimate.
+	IntervalMs int64
+}
+
+// LastRun returns the zero value if the job has no record, and after an error.
+func (c *Client) LastRun(ctx context.Context, name string) ListedJob {
+	var list struct{ Jobs []ListedJob }
 	call := httpCall{method: http.MethodGet, url: c.address + "/jobs", timeout: responseTimeout}
 	if call.send(ctx, oneShot, &list) != nil {
-		return false
+		return ListedJob{}
 	}
 	for _, job := range list.Jobs {
 		if job.Name == name {
-			return job.DueAt == due.UnixMilli()
+			return job
 		}
 	}
-	return false
+	return ListedJob{}
 }
