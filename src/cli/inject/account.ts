@@ -1,4 +1,7 @@
-/** Keeps a workload's service account through an uninstall or pruning, so that its last pod can release the group. */
+/**
+ * Checks a workload's service account, and keeps it through an uninstall or pruning, so that the last pod can release the
+ * group.
+ */
 import type { Group } from "./group.ts";
 import type { Manifest } from "./manifests.ts";
 import type { Report } from "./report.ts";
@@ -20,6 +23,13 @@ function missingAnnotations(account: Manifest | undefined, { name, objects }: Gr
     const options = current.split(",").map((option) => option.split("=")[0]?.trim());
     return key.endsWith("-options") && !options.includes(value.split("=")[0]) ? [[key, `${current},${value}`]] : [];
   });
+}
+
+/** The command cannot replace the account, because the pods may depend on its permissions or pull secrets. */
+export function checkDefaultAccount(workload: Workload, report: Report): void {
+  if (accountOf(workload) !== "default") return;
+  const problem = "The pods use the default service account, so every pod that names none can write the group's Lease.";
+  report.found("default-account", workload.title, `${problem} Give the pods their own account; see SECURITY.md.`);
 }
 
 export function checkAccount(workload: Workload, group: Group, report: Report): void {

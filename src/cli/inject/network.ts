@@ -100,8 +100,29 @@ function mayReachDnsAndApi(rules: readonly NetworkRule[]): boolean {
   return reachesApi && rules.some((rule) => matchesPort(rule, DNS_PORT, undefined, "UDP"));
 }
 
-/** The sidecar and the certificate Job need DNS and the API server. */
+/** Whether the values enable networkPolicy.egress, and thereby state where DNS and the API server are. */
+function hasOwnEgress({ template }: Group): boolean {
+  return template.metadata?.labels?.["tenure/egress"] !== undefined;
+}
+
+/** The Job has none of the workload's labels, so the rules for the workload usually miss it. */
+export function checkJobEgress(group: Group, member: Workload, report: Report): void {
+  const job = workloads.workloadsIn(group.objects).find(({ manifest }) => manifest.kind === "Job");
+  if (job === undefined || hasOwnEgress(group)) return;
+
+  const pods: Pods = { workload: member, group, labels: workloads.labelsOf(job), routes: [], portNames: new Map() };
+  const policies = isolating(pods, "egress");
+  if (policies.length === 0 || mayReachDnsAndApi(rulesOf(policies, "egress"))) return;
+
+  const titles = policies.map(({ title }) => title).join(", ");
+  const problem = `${titles} may keep the certificate Job from the API server, and every pod waits for that Job.`;
+  report.found("job-egress", `group ${group.name}`, `${problem} Set networkPolicy.egress.enabled in --values.`);
+}
+
+/** The sidecar needs DNS and the API server. */
 function checkEgress(pods: Pods, report: Report): void {
+  if (hasOwnEgress(pods.group)) return;
+
   const policies = isolating(pods, "egress");
   const rules = rulesOf(policies, "egress");
   if (policies.length === 0 || mayReachDnsAndApi(withoutIpBlocks(rules))) return;

@@ -66,7 +66,7 @@ const RULES: readonly Rule[] = [
     isEffective: (name, { options }) => name === options.group,
   },
   {
-    keys: /^(?:workloads?|serviceAccount\.name)(?:\.|$)/u,
+    keys: /^(?:workloads?|serviceAccount\.(?:name|sidecarOnly))(?:\.|$)/u,
     remedy: "Set this in the workload's own manifest, or with the command's options.",
   },
   { keys: /^(?:inject|enabled)$/u, remedy: "The command always adds a group.", isEffective: (value) => value === true },

@@ -60,6 +60,13 @@ describe("the pods' service account", () => {
     expect(findingsOf((await injected([workload()])).report)).toEqual([]);
   });
 
+  it.each([
+    ["the command", {}, ["--group=lock", "--image=a"]],
+    ["the admission policy", { "tenure/inject": "lock" }, ["--check"]],
+  ])("is reported if it is the default account, for %s", async (_, labels, args) => {
+    expect(findingsOf((await injected([workload({ labels })], args)).report)).toEqual(["default-account"]);
+  });
+
   it("is checked for a workload that uses the admission policy", async () => {
     const labeled = workload({ pod, labels: { "tenure/inject": "lock" } });
     const check = async (annotations: object): Promise<string[]> =>

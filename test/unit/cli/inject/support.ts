@@ -4,7 +4,15 @@ import type { Environment } from "../../../../src/config/environment.ts";
 import { at, podOf, Rendering } from "../../../chart/support/helm.ts";
 import { runInject } from "../../../support/inject.ts";
 
-export const GROUP = ["--group=lock", "--image=registry.example.com/tenure:latest", "--ignore=short-lease"];
+/** Most tests omit the service account, to keep their input small. */
+export const DEFAULT_ACCOUNT = "--ignore=default-account";
+export const GROUP = [
+  "--group=lock",
+  "--image=registry.example.com/tenure:latest",
+  "--ignore=short-lease",
+  DEFAULT_ACCOUNT,
+];
+export const CHECK = ["--check", DEFAULT_ACCOUNT];
 /** Most tests omit the Service, to keep their input small. */
 export const NO_SERVICE = "--ignore=no-service";
 export const SINGLETON = [...GROUP, "--singleton", "--stop-signal=SIGTERM", NO_SERVICE];

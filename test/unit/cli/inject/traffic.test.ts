@@ -1,7 +1,18 @@
 /** Tests the warnings of `tenure inject` about a singleton's clients: its Service, its probes and its scrapes. */
 import { describe, expect, it } from "vitest";
 import { runInject } from "../../../support/inject.ts";
-import { findingsOf, GROUP, injected, LABELS, NO_SERVICE, object, service, SINGLETON, workload } from "./support.ts";
+import {
+  CHECK,
+  findingsOf,
+  GROUP,
+  injected,
+  LABELS,
+  NO_SERVICE,
+  object,
+  service,
+  SINGLETON,
+  workload,
+} from "./support.ts";
 
 const ARGS = SINGLETON.filter((argument) => argument !== NO_SERVICE);
 const POLICY = { "tenure/inject": "lock", "tenure/singleton": "true" };
@@ -18,7 +29,7 @@ describe("no-service", () => {
   const CASES: readonly Case[] = [
     ["a port without a Service", [workload()], true],
     ["a Service of other pods", [workload(), service({}, { selector: { a: "b" } })], true],
-    ["the policy without a relay", [workload({ labels: POLICY })], true, ["--check"]],
+    ["the policy without a relay", [workload({ labels: POLICY })], true, CHECK],
     ["a Service", [workload(), SERVICE], false],
     ["no port", [workload({ container: { ports: null } })], false],
     ["the sidecar alone", [workload()], false, GROUP],
@@ -65,7 +76,7 @@ describe("the delay of the probes", () => {
     [{ "tenure/probes": "off" }, false],
   ])("is judged for the policy with %j", (own, isExpected) => {
     const input = [workload({ container: SLOW, labels: POLICY, annotations: { "tenure/relay": "http", ...own } })];
-    return expectFinding("probe-delay", ["", input, isExpected, ["--check"]]);
+    return expectFinding("probe-delay", ["", input, isExpected, CHECK]);
   });
 });
 
