@@ -33,6 +33,7 @@ rollingUpdate: { maxSurge: 25%, maxUnavailable: 0 }
 
 # [workloads]
 tenure:
+  serviceAccount: { sidecarOnly: true }
   workloads:
     web: { serviceAccount: shop-web, locksOnly: true }
     worker: { serviceAccount: shop-worker }

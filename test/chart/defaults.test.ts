@@ -44,7 +44,7 @@ describe("the pods", () => {
     );
     const rendered = [render().get("StatefulSet"), render({ values: { inject: true } }).get("PodTemplate")];
     for (const text of [...rendered.map((object) => JSON.stringify(object)), ...copies]) {
-      expect(text.match(/(?<=expirationSeconds"?: ?)\d+/gu)).toEqual(["3607"]);
+      expect(new Set(text.match(/(?<=expirationSeconds"?: ?)\d+/gu))).toEqual(new Set(["3607"]));
     }
   });
 

@@ -13,7 +13,9 @@ import {
   type Injected,
   injected,
   LABELS,
+  networkPolicy,
   object,
+  service,
   SINGLETON,
   workload,
 } from "../unit/cli/inject/support.ts";
@@ -58,6 +60,24 @@ describe("--values", () => {
       "replicas verifyRollouts leaderService.publishNotReadyAddresses podDisruptionBudget.maxUnavailable image.tag " +
         "fullnameOverride workload.whenUnsatisfiable serviceAccount.name inject tests.enabled",
     );
+  });
+
+  it("adds the workload's nodes to the other placement of the Jobs", async () => {
+    const jobs = { priorityClassName: "high", affinity: { podAntiAffinity: { rule: 1 } } };
+    const pod = { nodeSelector: { pool: "a" }, affinity: { nodeAffinity: { rule: 2 } } };
+    const spec = podSpecOf((await withValues({ jobs }, [workload({ pod })])).output.get("Job"));
+    expect(spec).toMatchObject(jobs);
+    expect(spec).toMatchObject(pod);
+  });
+
+  it("can allow all traffic of a singleton, its witnesses and its Jobs where all traffic is denied", async () => {
+    const denial = networkPolicy({ podSelector: {}, policyTypes: ["Ingress", "Egress"] });
+    const input = [workload(), service({ targetPort: "http" }), denial];
+    expect(findingsOf((await withValues({}, input, "--network-policy")).report)).toEqual(["egress", "job-egress"]);
+
+    const egress = { enabled: true, apiServer: { ports: [8443] } };
+    const values = { witness: { enabled: true }, networkPolicy: { enabled: true, egress } };
+    expect(findingsOf((await withValues(values, input)).report)).toEqual([]);
   });
 
   it("does not report a key with which the result agrees", async () => {

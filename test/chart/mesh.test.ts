@@ -41,10 +41,11 @@ function problemsOf(workload: KubeObject, injector: Injector): readonly string[]
   const initContainers = (at(podSpecOf(workload), "initContainers") ?? []) as readonly unknown[];
   const awaitsProbe = initContainers.some((container) => at(container, "startupProbe", "httpGet") !== undefined);
   const excluded = annotations[injector.exclusion]?.split(",") ?? [];
+  const ports = at(sidecarOf(workload), "ports") as readonly { containerPort: number }[];
   const checks = {
     "stays in Init": awaitsProbe && injector.rewritesProbes(annotations) && !injector.isProxyNative(annotations),
     "connects through the proxy": at(sidecarOf(workload), "securityContext", "runAsUser") !== injector.proxyUser,
-    "accepts through the proxy": !["7400", "9464"].every((port) => excluded.includes(port)),
+    "accepts through the proxy": !ports.every(({ containerPort }) => excluded.includes(String(containerPort))),
   };
   return Object.entries(checks).flatMap(([problem, isFound]) =>
     isFound ? [`${workload.metadata.name} ${problem}`] : [],
@@ -71,8 +72,11 @@ describe("the table of service meshes", () => {
     ["Istio before 1.24, with injection", istio(23)],
     ["Linkerd 2.15 or later", LINKERD],
   ])("lets the pods and the witnesses start and connect with %s", (mesh, injector) => {
-    const { values, annotations } = meshRow(mesh);
-    expect(install(values, annotations, injector)).toEqual({ problems: [], warnings: [] });
+    const { values, annotations } = meshRow(mesh, "7400,9465");
+    expect(install([...values, "sidecar.ports.ops=9465"], annotations, injector)).toEqual({
+      problems: [],
+      warnings: [],
+    });
   });
 
   it("is needed for a regular Istio proxy, and the notes say so", () => {
@@ -80,6 +84,14 @@ describe("the table of service meshes", () => {
     expect(install(["sidecar.securityContext.runAsUser=1337"], annotations, istio(26))).toEqual({
       problems: ["app stays in Init"],
       warnings: [expect.stringContaining("the pods stay in Init")],
+    });
+  });
+
+  it("is needed for the configured operations port, and the notes say so", () => {
+    const { values, annotations } = meshRow("Linkerd 2.15 or later");
+    expect(install([...values, "sidecar.ports.ops=9465"], annotations, LINKERD)).toEqual({
+      problems: ["app accepts through the proxy"],
+      warnings: [expect.stringContaining("scrapes from outside the mesh")],
     });
   });
 

@@ -51,6 +51,47 @@ describe("a namespace-wide policy", () => {
     }
   });
 
+  it("against automatic tokens is satisfied by default", () => {
+    const pods = podsOf(render({ values: { witness: { enabled: true } } }));
+    expect(pods.map(({ spec }) => at(spec, "automountServiceAccountToken"))).toEqual([
+      false,
+      false,
+      false,
+      false,
+      false,
+    ]);
+  });
+
+  it("on placement can be satisfied with the same keys for Jobs and witnesses", () => {
+    const placement = {
+      tolerations: [{ key: "team" }],
+      nodeSelector: { pool: "a" },
+      affinity: { podAntiAffinity: { rule: 1 } },
+      priorityClassName: "high",
+    };
+    const jobs = { ...placement, podLabels: { team: "shop" }, podAnnotations: { owner: "me" } };
+    const pods = podsOf(
+      render({ values: { jobs, witness: { ...jobs, enabled: true }, workload: { enabled: false } } }),
+    );
+
+    expect(pods).toHaveLength(4);
+    for (const { kind, metadata, spec } of pods) {
+      expect(metadata, kind).toMatchObject({ labels: jobs.podLabels, annotations: jobs.podAnnotations });
+      expect(spec, kind).toMatchObject(placement);
+    }
+  });
+
+  it("on placement applies the workload's nodes to the Jobs, unless they have their own", () => {
+    const workload = { nodeSelector: { a: "1" }, affinity: { nodeAffinity: { rule: 1 } }, tolerations: [{ key: "a" }] };
+    const specWith = (jobs: object): unknown => podOf(render({ values: { workload, jobs } }).get("Job"))?.spec;
+    expect(specWith({})).toMatchObject(workload);
+
+    const spec = specWith({ nodeSelector: { b: "2" }, tolerations: [{ key: "b" }] });
+    expect(at(spec, "nodeSelector")).toEqual({ b: "2" });
+    expect(at(spec, "affinity")).toBeUndefined();
+    expect(at(spec, "tolerations")).toEqual([{ key: "b" }, { key: "a" }]);
+  });
+
   it("that injects a mesh proxy is disabled for pods that must run to completion", () => {
     const jobPods = podsOf(render()).filter(({ kind }) => kind !== "StatefulSet");
     expect(jobPods).toHaveLength(3);
@@ -95,7 +136,7 @@ describe("a string value", () => {
   const EVERYTHING = {
     commonLabels: { cost: "007" },
     monitoring: { podMonitor: { enabled: true }, prometheusRule: { enabled: true } },
-    networkPolicy: { enabled: true },
+    networkPolicy: { enabled: true, egress: { enabled: true } },
     leaderService: { ports: [{ port: 80 }] },
   };
 

@@ -9,6 +9,16 @@ rollback cannot restore an old one.
 {{- $t.Values.tls.secretName | default (printf "%s-peers-tls" (include "tenure.fullname" $t)) -}}
 {{- end -}}
 
+{{/* Selects the certificate jobs and their pods, for the egress policy and for troubleshooting. */}}
+{{- define "tenure.certificateSelector" -}}
+{{ dict "tenure/certificates" (include "tenure.fullname" .) | toYaml }}
+{{- end -}}
+
+{{/* Adds that label to metadata. Takes a list: the chart context and the metadata as YAML. */}}
+{{- define "tenure.certificateMetadata" -}}
+{{- merge (last . | fromYaml) (dict "labels" (include "tenure.certificateSelector" (first .) | fromYaml)) | toYaml -}}
+{{- end -}}
+
 {{/*
 The pod spec of the Job and the CronJob. Takes a list: the chart context, followed by additional program arguments.
 */}}
@@ -16,6 +26,7 @@ The pod spec of the Job and the CronJob. Takes a list: the chart context, follow
 {{- $t := index . 0 -}}
 restartPolicy: OnFailure
 serviceAccountName: {{ include "tenure.fullname" $t }}-certs
+automountServiceAccountToken: false
 {{ include "tenure.jobPlace" $t }}
 containers:
   - name: certificates
@@ -27,6 +38,17 @@ containers:
       {{- range rest . }}
       - {{ . }}
       {{- end }}
+    # Shows the program's error in `kubectl describe`.
+    terminationMessagePolicy: FallbackToLogsOnError
+    volumeMounts:
+      - { name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
+volumes:
+  - name: token
+    projected:
+      sources:
+        - serviceAccountToken: { path: token, expirationSeconds: 3607 }
+        - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
+        - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
 {{- end -}}
 
 {{- define "tenure.certificateRules" -}}
@@ -42,12 +64,13 @@ The CronJob rotates the certificate and its CA twice a year, on a day that depen
 */}}
 {{- define "tenure.certificateJob" -}}
 {{- $name := printf "%s-certs" (include "tenure.fullname" .) -}}
-{{- $jobMetadata := include "tenure.jobMetadata" . -}}
+{{- $jobMetadata := include "tenure.certificateMetadata" (list . (include "tenure.jobMetadata" .)) -}}
 {{- $pod := include "tenure.certificatePod" (list .) -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "tenure.metadata" (list . $name) | nindent 2 }}
+automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -67,10 +90,14 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "tenure.metadata" (list . (printf "%s-%s" $name (printf "%s\n%s" $jobMetadata $pod | sha256sum | trunc 8))) | nindent 2 }}
+    {{- include "tenure.certificateSelector" . | nindent 4 }}
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
     argocd.argoproj.io/compare-options: IgnoreExtraneous
 spec:
+  # Every pod waits for this Job, so it retries for days. By default, it would give up within minutes and delete its pod,
+  # together with the error.
+  backoffLimit: 1000
   template:
     metadata:
       {{- $jobMetadata | nindent 6 }}

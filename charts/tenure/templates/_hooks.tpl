@@ -22,6 +22,9 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "tenure.hookMetadata" (list .root .name -1002 .policy) | nindent 2 }}
+{{- if .root.Values.serviceAccount.sidecarOnly }}
+automountServiceAccountToken: false
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -45,15 +48,19 @@ subjects:
 {{- $name := printf "%s-hook-certs" (include "tenure.fullname" .) -}}
 {{- $policy := "before-hook-creation,hook-succeeded" -}}
 {{ include "tenure.hookRights" (dict "root" . "name" $name "rules" (include "tenure.certificateRules" .) "policy" $policy "accounts" list) }}
+{{- if .Values.networkPolicy.egress.enabled }}
+---
+{{ include "tenure.certificateEgress" (list . (include "tenure.hookMetadata" (list . $name -1002 $policy))) }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "tenure.hookMetadata" (list . $name -1000 $policy) | nindent 2 }}
+  {{- include "tenure.certificateMetadata" (list . (include "tenure.hookMetadata" (list . $name -1000 $policy))) | nindent 2 }}
 spec:
   template:
     metadata:
-      {{- include "tenure.jobMetadata" . | nindent 6 }}
+      {{- include "tenure.certificateMetadata" (list . (include "tenure.jobMetadata" .)) | nindent 6 }}
     spec:
       {{- set (include "tenure.certificatePod" (list .) | fromYaml) "serviceAccountName" $name | toYaml | nindent 6 }}
 {{- end -}}

@@ -23,17 +23,26 @@ enableServiceLinks: false
 imagePullSecrets:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .Values.workload.nodeSelector }}
+{{- $selector := .Values.jobs.nodeSelector }}
+{{- $affinity := .Values.jobs.affinity }}
+{{- /* The workload's choice of nodes applies as a whole or not at all, because a mixture could match no node. */}}
+{{- if not (or $selector $affinity.nodeAffinity) }}
+{{- $selector = .Values.workload.nodeSelector }}
+{{- with .Values.workload.affinity.nodeAffinity }}{{ $affinity = set (deepCopy $affinity) "nodeAffinity" . }}{{ end }}
+{{- end }}
+{{- with $selector }}
 nodeSelector:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .Values.workload.affinity.nodeAffinity }}
+{{- with $affinity }}
 affinity:
-  nodeAffinity:
-    {{- toYaml . | nindent 4 }}
+  {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .Values.workload.tolerations }}
+{{- with concat .Values.jobs.tolerations .Values.workload.tolerations | uniq }}
 tolerations:
   {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.jobs.priorityClassName }}
+priorityClassName: {{ . | quote }}
 {{- end }}
 {{- end -}}

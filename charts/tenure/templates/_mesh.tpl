@@ -26,10 +26,15 @@ This is the name of the annotation that excludes inbound ports from that mesh, o
 Warning: the pods stay in Init if Istio runs its proxy as a regular container, as it does by default before Istio 1.27 or
 Kubernetes 1.33. Add the pod annotation sidecar.istio.io/nativeSidecar: "true", or before Istio 1.24, set sidecar.native=false.
 {{- end }}
-{{- $port := toString .Values.sidecar.ports.peer }}
-{{- if and $exclusion (not (has $port (get $annotations $exclusion | nospace | splitList ","))) }}
+{{- $excluded := get $annotations $exclusion | nospace | splitList "," }}
+{{- $ports := .Values.sidecar.ports }}
+{{- if and $exclusion (not (has (toString $ports.peer) $excluded)) }}
 
 Warning: the sidecars run as the user of a mesh's proxy, so a mesh that requires mutual TLS rejects their connections.
-Add {{ $port }} to the pod annotation {{ $exclusion }}.
+Add {{ $ports.peer }},{{ $ports.ops }} to the pod annotation {{ $exclusion }}.
+{{- else if and $exclusion (not (has (toString $ports.ops) $excluded)) }}
+
+Warning: a mesh that requires mutual TLS rejects `helm test`, and scrapes from outside the mesh.
+Add {{ $ports.ops }} to the pod annotation {{ $exclusion }}.
 {{- end }}
 {{- end -}}

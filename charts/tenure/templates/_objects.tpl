@@ -67,6 +67,9 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "tenure.rightsMetadata" $t | nindent 2 }}
+{{- if $t.Values.serviceAccount.sidecarOnly }}
+automountServiceAccountToken: false
+{{- end }}
 ---
 {{ end -}}
 apiVersion: rbac.authorization.k8s.io/v1
@@ -123,9 +126,16 @@ install the chart.
 {{- else if ne $permission "none" }}{{ $permission }}{{ end -}}
 {{- end -}}
 
-{{/* Without IgnoreExtraneous, an object that Argo CD may not prune would leave its Application OutOfSync. */}}
 {{- define "tenure.rightsMetadata" -}}
-{{ include "tenure.metadata" (list . (include "tenure.fullname" .)) }}
+{{ include "tenure.keptMetadata" (list . (include "tenure.fullname" .)) }}
+{{- end -}}
+
+{{/*
+The metadata of an object that survives an uninstall. Takes a list: the chart context and the object name. Without
+IgnoreExtraneous, an object that Argo CD may not prune would leave its Application OutOfSync.
+*/}}
+{{- define "tenure.keptMetadata" -}}
+{{ include "tenure.metadata" . }}
 annotations:
   helm.sh/resource-policy: keep
   argocd.argoproj.io/sync-options: Prune=false

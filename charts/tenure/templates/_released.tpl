@@ -152,7 +152,7 @@ Whether to bind the Role to the `default` service account, because parent charts
 a chart has no leader Service or label, so `default` never receives permission to modify pods this way.
 */}}
 {{- define "tenure.bindsDefault" -}}
-{{- if not (or .Values.inject (include "tenure.runsWorkload" .) .Values.serviceAccount.name (include "tenure.leaderServicePorts" .) (include "tenure.marksLeader" .)) }}true{{ end -}}
+{{- if not (or .Values.serviceAccount.sidecarOnly .Values.inject (include "tenure.runsWorkload" .) .Values.serviceAccount.name (include "tenure.leaderServicePorts" .) (include "tenure.marksLeader" .)) }}true{{ end -}}
 {{- end -}}
 
 {{/* Templates of 0.1.0 that parent charts may still include. */}}

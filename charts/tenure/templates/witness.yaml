@@ -18,7 +18,7 @@ spec:
     metadata:
       labels:
         {{- /* A Service may select the application by its name and instance. */}}
-        {{- merge dict $selector $witness.podLabels (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
+        {{- merge dict $selector (include "tenure.egressLabel" . | fromYaml) $witness.podLabels (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
       annotations:
         {{- $annotations := include "tenure.podAnnotations" . | fromYaml }}
         {{- with include "tenure.meshExclusion" . }}

@@ -11,6 +11,7 @@ metadata:
     {{- include "tenure.podAnnotations" $root | nindent 4 }}
 spec:
   serviceAccountName: {{ include "tenure.serviceAccountName" (list $root $name) | quote }}
+  automountServiceAccountToken: false
   restartPolicy: {{ $isJob | ternary "Never" "Always" }}
   terminationGracePeriodSeconds: {{ include "tenure.terminationGracePeriodSeconds" $root }}
   initContainers:

@@ -34,6 +34,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.14.0
     helm.sh/chart: tenure-0.14.0
+automountServiceAccountToken: false
 ---
 # Source: tenure/templates/rights.yaml
 apiVersion: v1
@@ -376,21 +377,27 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.14.0
     helm.sh/chart: tenure-0.14.0
+    tenure/certificates: app
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
     argocd.argoproj.io/compare-options: IgnoreExtraneous
 spec:
+  # Every pod waits for this Job, so it retries for days. By default, it would give up within minutes and delete its pod,
+  # together with the error.
+  backoffLimit: 1000
   template:
     metadata:
+      annotations:
+        linkerd.io/inject: disabled
       labels:
         app.kubernetes.io/instance: app
         app.kubernetes.io/name: tenure
         sidecar.istio.io/inject: "false"
-      annotations:
-        linkerd.io/inject: disabled
+        tenure/certificates: app
     spec:
       restartPolicy: OnFailure
       serviceAccountName: app-certs
+      automountServiceAccountToken: false
       enableServiceLinks: false
       containers:
         - name: certificates
@@ -417,6 +424,17 @@ spec:
           args:
             - --secret=app-peers-tls
             - --service=app-peers.default.svc.cluster.local
+          # Shows the program's error in `kubectl describe`.
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - { name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
+      volumes:
+        - name: token
+          projected:
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 3607 }
+              - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
+              - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
 ---
 # Source: tenure/templates/certificate.yaml
 apiVersion: batch/v1
@@ -439,15 +457,17 @@ spec:
     spec:
       template:
         metadata:
+          annotations:
+            linkerd.io/inject: disabled
           labels:
             app.kubernetes.io/instance: app
             app.kubernetes.io/name: tenure
             sidecar.istio.io/inject: "false"
-          annotations:
-            linkerd.io/inject: disabled
+            tenure/certificates: app
         spec:
           restartPolicy: OnFailure
           serviceAccountName: app-certs
+          automountServiceAccountToken: false
           enableServiceLinks: false
           containers:
             - name: certificates
@@ -475,6 +495,17 @@ spec:
                 - --secret=app-peers-tls
                 - --service=app-peers.default.svc.cluster.local
                 - --rotate
+              # Shows the program's error in `kubectl describe`.
+              terminationMessagePolicy: FallbackToLogsOnError
+              volumeMounts:
+                - { name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
+          volumes:
+            - name: token
+              projected:
+                sources:
+                  - serviceAccountToken: { path: token, expirationSeconds: 3607 }
+                  - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
+                  - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
 ---
 # Source: tenure/templates/tests/holder.yaml
 apiVersion: v1

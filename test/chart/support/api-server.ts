@@ -123,9 +123,9 @@ export class ApiServer {
     writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 });
   }
 
-  async request(method: string, path: string, body?: unknown): Promise<ApiResponse> {
+  async request(method: string, path: string, body?: unknown, token = TOKEN): Promise<ApiResponse> {
     const ca = await readFile(join(this.directory, "certificates", "apiserver.crt"));
-    const headers = { authorization: `Bearer ${TOKEN}`, "content-type": "application/json" };
+    const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
     return new Promise((resolve, reject) => {
       const options = { host: "127.0.0.1", port: this.port, method, path, headers, ca, agent: false } as const;
       const outgoing = request(options, (response) => {

@@ -12,6 +12,30 @@ metadata:
 data:
   holder.mjs: |
     {{- .Files.Get "scripts/holder.mjs" | nindent 4 }}
+{{- if .Values.networkPolicy.egress.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "tenure.metadata" (list . $name) | nindent 2 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  podSelector:
+    matchLabels:
+      tenure/test: {{ include "tenure.fullname" . | quote }}
+  policyTypes: [Egress]
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              {{- include "tenure.selectorLabels" . | nindent 14 }}
+      ports:
+        - { protocol: TCP, port: {{ .Values.sidecar.ports.ops }} }
+    {{- include "tenure.dnsEgress" . | nindent 4 }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Pod
