@@ -9,6 +9,7 @@ import type { Configuration } from "../core/raft/entry.ts";
 import { ownerOf } from "../core/raft/tickets.ts";
 import type { CoreView, PeerView } from "../core/raft/view.ts";
 import type { ClusterMember, PastTenure } from "../ports/application.ts";
+import { isWitnessOf } from "../ports/members.ts";
 import type { GroupRecord } from "../ports/group-lease.ts";
 import type { ApplicationActivity } from "./client-liveness.ts";
 import type { HolderWatch } from "./holder-watch.ts";
@@ -141,4 +142,10 @@ export function historyOf({ history }: CoreView, watch: HolderWatch, now: Now): 
     };
     return { name: holder.name, id: holder.id, token, term, end, ...observed };
   });
+}
+
+/** Call this in a witness, because no other member knows that it is one unless its name shows that. */
+export function describeMisnamedWitness(group: string, members: readonly ClusterMember[]): string | null {
+  if (!members.some((member) => member.self && !member.voter && !isWitnessOf(group, member))) return null;
+  return `this witness has no vote, because its pod's name does not begin with "${group}-witness-". Rename its workload`;
 }

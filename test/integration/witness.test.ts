@@ -235,6 +235,16 @@ describe("a witness", () => {
     await world.until("the witness votes", () => world.roles() === `app-0 ${witnessNameOf(FIRST_WITNESS)}`);
   });
 
+  it("reports a name that keeps it from its vote", async () => {
+    const { world } = await Deployment.of(3, 0);
+    world.prepare(FIRST_WITNESS, { ...OPTIONS, witness: true });
+    world.machine(FIRST_WITNESS).name = "arbiter-0";
+    await world.start(FIRST_WITNESS);
+    await world.run(5_000);
+    const node = world.node(FIRST_WITNESS);
+    expect(new NodeOverview(node, new NodeApplication(node)).cluster().trouble).toContain('"simulated-witness-"');
+  });
+
   it("does not report a missing application", async () => {
     const node = (await Deployment.of(1, 1)).world.node(FIRST_WITNESS);
     expect(new NodeOverview(node, new NodeApplication(node)).cluster().trouble).toBeNull();
