@@ -94,6 +94,25 @@ describe("an application without tenure-run", () => {
     expect([cluster.verdicts("v2"), cluster.drains("trial")]).toEqual([["proven"], 1]);
   });
 
+  it.each([
+    { blockedMs: 90_000, verdict: "untried" },
+    { blockedMs: 140_000, verdict: "failed" },
+  ])("is $verdict after blocking for $blockedMs ms, with a timeout of 2 minutes", async ({ blockedMs, verdict }) => {
+    const options = { applicationTimeoutMs: 120_000 };
+    const cluster = await RolloutCluster.of(1, { ...V1, kind: "library", options });
+    cluster.workload.template = { ...SILENT, options };
+    await cluster.until("a new pod", () => cluster.podsOf("v2").length > 0);
+    const api = present(cluster.podOf("v2").api, "the new pod has a sidecar");
+    api.trackConnection("worker");
+    await cluster.until("the trial", () => api.leader("worker").isLeader);
+    await cluster.run(1_000);
+    api.leader("worker");
+
+    await cluster.run(blockedMs);
+    expect(cluster.verdicts("v2")).toEqual([verdict]);
+    expect(api.leader("worker").isLeader).toBe(verdict === "untried");
+  });
+
   it("gets its trial as a poller without an application timeout", async () => {
     const poller = { kind: "poller", options: { applicationTimeoutMs: 0 } } as const;
     const cluster = await RolloutCluster.of(2, { ...V1, ...poller });

@@ -106,11 +106,14 @@ export class Trial {
     return finding?.kind !== "healthy" && this.#reported.has("healthy") ? null : finding;
   }
 
-  #judgeRequests({ activeAtMs, hasClientId }: Conduct, startedAtMs: number, nowMs: number): Finding | null {
+  #judgeRequests({ activeAtMs, hasClientId, wantsLock }: Conduct, startedAtMs: number, nowMs: number): Finding | null {
     const sinceMs = this.#firstActiveAtMs;
     // The kubelet's first restart is immediate, so two runs of a poller can look like one.
     const requiredMs = hasClientId ? this.#durationMs : 2 * this.#durationMs + UNNOTICED_PAUSE_MS;
     if (sinceMs !== null && activeAtMs !== null && activeAtMs - sinceMs >= requiredMs) return { kind: "healthy" };
+
+    // A connected client may be blocked in its work for the whole application timeout, which then ends its tenure.
+    if (hasClientId && wantsLock && activeAtMs !== null) return null;
     if (nowMs - (activeAtMs ?? startedAtMs) < DEFAULT_TIMEOUT_MS) return null;
     const reason = `the application did not use its leadership within ${DEFAULT_TIMEOUT_MS / 1_000} s`;
     return { kind: "timedOut", reason };
