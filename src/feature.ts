@@ -4,7 +4,7 @@
  * A feature declares the types of its peer messages, events and status fields by augmenting the interfaces of
  * src/ports, so that the election imports none of them.
  */
-import type { CreateRoutes } from "./adapters/api/routes.ts";
+import type { Routes } from "./adapters/api/routes.ts";
 import type { PodWarning } from "./adapters/kubernetes/pod-warnings.ts";
 import type { LogLine } from "./adapters/ops/log-lines.ts";
 import type { ExtraMetrics } from "./adapters/ops/metrics.ts";
@@ -15,7 +15,7 @@ import type { NodeEvent } from "./ports/observer.ts";
 export interface Feature {
   readonly hooks: Hooks;
   readonly messages: MessageFormat;
-  readonly routes?: CreateRoutes;
+  readonly routes?: Routes;
   readonly metrics?: ExtraMetrics;
   /** Returns null for an event that is not the feature's own. */
   readonly logLineFor: (event: NodeEvent) => LogLine | null;

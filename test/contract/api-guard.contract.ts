@@ -197,6 +197,13 @@ describe("bodies", () => {
   });
 });
 
+it("responds to a URL that the router cannot parse", async () => {
+  const { api, faults } = await startApiFixture();
+  const client = await openRawConnection(api.port, GET.replace("/leader", "ws://[localhost/leader"));
+  expect(await client.until(/\}\}$/)).toMatch(/^HTTP\/1\.1 404 .*not_found/s);
+  expect(faults).toEqual([]);
+});
+
 describe("readJson", () => {
   it("does not mistake the unread body of a closed connection for an empty body", async () => {
     const req = new IncomingMessage(new Socket().destroy());

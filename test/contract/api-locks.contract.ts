@@ -28,7 +28,7 @@ describe("requesting a named lock", () => {
 
   it("accepts any text as a name, including unencoded slashes", async () => {
     const { request: send, locks } = await startApiFixture();
-    const names = ["orders/7", "a b", "Bericht für März", "x/leader", "//", "%", "nightly.report:v2?"];
+    const names = ["orders/7", "a b", "Bericht für März", "x/leader", "//", "%", "order#7", "nightly.report:v2?"];
     for (const name of names) {
       for (const path of new Set([encodeURIComponent(name), encodeURI(name).replace("?", "%3F")])) {
         expect((await send(put(`/locks/${path}/leader`))).status, path).toBe(200);

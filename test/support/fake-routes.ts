@@ -1,5 +1,5 @@
 /** The routes of all features, over fakes. */
-import type { CreateRoutes } from "../../src/adapters/api/routes.ts";
+import type { Routes } from "../../src/adapters/api/routes.ts";
 import { jobRoutes } from "../../src/features/jobs/routes.ts";
 import { type LockRouteLimits, lockRoutes } from "../../src/features/locks/routes.ts";
 import { operatorRoutes } from "../../src/features/operator/routes.ts";
@@ -12,7 +12,7 @@ export function fakeRoutes(
   application: FakeApplication,
   locks: FakeLocks,
   limits: Partial<LockRouteLimits> = {},
-): readonly CreateRoutes[] {
+): readonly Routes[] {
   return [
     jobRoutes({ list: () => application.jobs() }),
     lockRoutes(locks, limits),

@@ -41,7 +41,7 @@ export function parse<Output>(schema: v.GenericSchema<unknown, Output> & { messa
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
 
 /**
- * Express's raw body parser, which also works on the routes that bypass express. `express.json()` does not fit the
+ * Express's raw body parser. `express.json()` does not fit the
  * released API: it accepts invalid UTF-8, and rejects a charset parameter such as ISO-8859-1 even on an empty body.
  */
 const parseRawBody = express.raw({

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { parse, Token, Transfer } from "../../adapters/api/body.ts";
 import { PARAMETERS, readParameters } from "../../adapters/api/parameters.ts";
 import { sendJson } from "../../adapters/api/reply.ts";
-import { type CreateRoutes, route } from "../../adapters/api/routes.ts";
+import { route, type Routes } from "../../adapters/api/routes.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
 import { isLockName } from "../../base/lock-name.ts";
@@ -16,10 +16,10 @@ const Revocation = v.strictObject(
 );
 const JobName = v.strictObject({ name: Name }, 'an object with "name" (a job name)');
 
-export function operatorRoutes(operator: Operator): CreateRoutes {
-  return () => ({
-    addTo(app) {
-      route(app, "/cluster/locks", "GET, HEAD").get(async (req, res) => {
+export function operatorRoutes(operator: Operator): Routes {
+  return {
+    addTo(router) {
+      route(router, "/cluster/locks", "GET, HEAD").get(async (req, res) => {
         const { query } = await readParameters(req, { query: ["prefix"] });
         const prefix = query.get("prefix") ?? "";
         if (Buffer.byteLength(prefix) > MAX_LOCK_NAME_BYTES) {
@@ -27,21 +27,21 @@ export function operatorRoutes(operator: Operator): CreateRoutes {
         }
         sendJson(res, 200, await operator.locks(prefix));
       });
-      route(app, "/cluster/revoke", "POST").post(async (req, res) => {
+      route(router, "/cluster/revoke", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, { query: [], body: Revocation.entries });
         const { name, token } = parse(Revocation, body);
         sendJson(res, 200, await operator.revoke(name, token));
       });
-      route(app, "/jobs/forget", "POST").post(async (req, res) => {
+      route(router, "/jobs/forget", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, { query: [], body: JobName.entries });
         const { name } = parse(JobName, body);
         await operator.forgetJob(name);
         sendJson(res, 200, { forgotten: true, name });
       });
-      route(app, "/cluster/transfer", "POST").post(async (req, res) => {
+      route(router, "/cluster/transfer", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, PARAMETERS.transfer);
         sendJson(res, 200, await operator.transfer(parse(Transfer, body).to));
       });
     },
-  });
+  };
 }

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { parse, Token } from "../../adapters/api/body.ts";
 import { readParameters, type RouteParameters } from "../../adapters/api/parameters.ts";
 import { sendJson } from "../../adapters/api/reply.ts";
-import { type CreateRoutes, route } from "../../adapters/api/routes.ts";
+import { route, type Routes } from "../../adapters/api/routes.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_NAME_LENGTH } from "../../base/limits.ts";
 import type { OwnProgramReport, ProgramReports } from "./api.ts";
@@ -33,11 +33,11 @@ const PARAMETERS = {
   workload: { query: [], body: Workload.entries },
 } as const satisfies Readonly<Record<string, RouteParameters>>;
 
-export function programRoutes(reports: ProgramReports): CreateRoutes {
-  return () => ({
-    addTo(app) {
+export function programRoutes(reports: ProgramReports): Routes {
+  return {
+    addTo(router) {
       const accept = (name: keyof typeof PARAMETERS, record: (body: unknown) => void): void => {
-        route(app, `/${name}`, "PUT").put(async (req, res) => {
+        route(router, `/${name}`, "PUT").put(async (req, res) => {
           record((await readParameters(req, PARAMETERS[name])).body);
           sendJson(res, 200, { recorded: true });
         });
@@ -46,7 +46,7 @@ export function programRoutes(reports: ProgramReports): CreateRoutes {
       accept("workload", (body) => reports.reportWorkload(parse(Workload, body).name));
       accept("relay", (body) => reports.reportRelay(parse(Relay, body)));
     },
-  });
+  };
 }
 
 /** Throws `body_invalid`. */
