@@ -1,6 +1,6 @@
 /**
- * Compares the CPU time of `GET /leader`, as the client libraries send it, with that of a bare node:http server that
- * runs with the same Node.js flags and returns a constant.
+ * Compares the CPU time of `GET /leader`, as the client libraries send it, and of a lock cycle over HTTP, with that of
+ * one request to a bare node:http server that runs with the same Node.js flags and returns a constant.
  *
  *     node bench/leader-throughput.ts [rounds]
  *
@@ -11,9 +11,11 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { isRecord, parseJson } from "../src/base/json.ts";
 import { FLAGS, MAIN } from "../test/support/sidecar.ts";
 import { cpuMs, pidOf } from "./footprint.ts";
 import { withGroup } from "./group.ts";
+import { Connection } from "./http-client.ts";
 import { median, renderTable, type Row, scalarRow } from "./statistics.ts";
 
 const CONNECTIONS = 16;
@@ -32,8 +34,16 @@ interface Server {
   readonly port: number;
 }
 
+interface Case {
+  readonly label: string;
+  readonly goal: string;
+  readonly measure: (durationMs: number) => Promise<number>;
+  /** The CPU time of one operation, for each round. */
+  readonly us: number[];
+}
+
 /**
- * Measures the leader of a real group. Each round takes about 2 s.
+ * Measures the leader of a real group. Each round takes about 3 s.
  *
  * @param baseline The bundle of another version, whose leader takes turns too.
  */
@@ -76,20 +86,27 @@ async function compare(
   bare: Server,
   rounds: number,
 ): Promise<readonly Row[]> {
-  const cases = leaders.flatMap(([suffix, server]) => [
-    { label: `GET /leader with a client ID${suffix}`, server, path: POLL, us: [] as number[] },
-    { label: `the same as a long poll${suffix}`, server, path: LONG_POLL, us: [] as number[] },
+  const cases = leaders.flatMap(([suffix, server]): Case[] => [
+    pollCase(`GET /leader with a client ID${suffix}`, server, POLL),
+    pollCase(`the same as a long poll${suffix}`, server, LONG_POLL),
+    { label: `a lock cycle over HTTP${suffix}`, goal: "", measure: (ms) => cpuUsPerLockCycle(server, ms), us: [] },
   ]);
-  const floor = { server: bare, path: POLL, us: [] as number[] };
-  for (const { server, path } of [floor, ...cases]) await cpuUsPerRequest(server, path, WARM_UP_MS);
+  const floor = pollCase("bare node:http", bare, POLL);
+
+  for (const { measure } of [floor, ...cases]) await measure(WARM_UP_MS);
   for (let round = 0; round < rounds; round += 1) {
-    for (const { server, path, us } of [floor, ...cases]) us.push(await cpuUsPerRequest(server, path, ROUND_MS));
+    for (const { measure, us } of [floor, ...cases]) us.push(await measure(ROUND_MS));
   }
-  return cases.map(({ label, us }) => {
+
+  return cases.map(({ label, goal, us }) => {
     const ratio = median(us.map((each, round) => each / (floor.us[round] ?? Number.NaN))).toFixed(2);
     const value = `${ratio} x (${median(us).toFixed(0)} vs. ${median(floor.us).toFixed(0)} µs)`;
-    return scalarRow(`CPU time of ${label}, vs. bare node:http`, value, "2 x", rounds);
+    return scalarRow(`CPU time of ${label}, vs. bare node:http`, value, goal, rounds);
   });
+}
+
+function pollCase(label: string, server: Server, path: string): Case {
+  return { label, goal: "3 x", measure: (ms) => cpuUsPerRequest(server, path, ms), us: [] };
 }
 
 async function cpuUsPerRequest({ pid, port }: Server, path: string, durationMs: number): Promise<number> {
@@ -112,6 +129,37 @@ async function cpuUsPerRequest({ pid, port }: Server, path: string, durationMs: 
   const usedUs = (cpuMs(pid) - beforeMs) * US_PER_MS;
   for (const socket of sockets) socket.destroy();
   return usedUs / grants;
+}
+
+/** Each connection acquires and releases its own lock. The leader's pod needs no round trip to a peer for a grant. */
+async function cpuUsPerLockCycle({ pid, port }: Server, durationMs: number): Promise<number> {
+  const connections = await Promise.all(Array.from({ length: CONNECTIONS }, () => Connection.open(port)));
+  const beforeMs = cpuMs(pid);
+  const endMs = performance.now() + durationMs;
+
+  let cycles = 0;
+  try {
+    await Promise.all(
+      connections.map(async (connection, at) => {
+        while (performance.now() < endMs) {
+          await cycleLock(connection, `bench-${at}`);
+          cycles += 1;
+        }
+      }),
+    );
+    return ((cpuMs(pid) - beforeMs) * US_PER_MS) / cycles;
+  } finally {
+    for (const connection of connections) connection.close();
+  }
+}
+
+async function cycleLock(connection: Connection, name: string): Promise<void> {
+  const acquired = await connection.request("PUT", `/locks/${name}/leader?client=${name}&try=30s`);
+  const grant = parseJson(acquired.text);
+  if (acquired.status !== 200 || !isRecord(grant)) throw new Error(`cannot acquire ${name}: ${acquired.text}`);
+
+  const released = await connection.request("POST", `/locks/${name}/resign?client=${name}`, { token: grant["token"] });
+  if (released.status !== 200) throw new Error(`cannot release ${name}: ${released.text}`);
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

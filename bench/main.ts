@@ -106,7 +106,7 @@ async function etcd(): Promise<readonly Row[]> {
 }
 
 function leader(): Promise<readonly Row[]> {
-  log("GET /leader with keep-alive, alternating with a bare node:http server …");
+  log("GET /leader and lock cycles over HTTP, alternating with a bare node:http server …");
   return measureLeaderCost(quick ? 5 : 15, values.baseline);
 }
 
