@@ -1,4 +1,5 @@
 /** The phases of a pod's life. ARCHITECTURE.md has a diagram of them. */
+import { assert } from "../base/assert.ts";
 
 export type Phase =
   /** The pod reads its disk, which shows whether it is still a member. */
@@ -16,6 +17,17 @@ export type Phase =
   /** A fatal error has been reported. The pod holds no lock, and sends nothing to its peers. */
   | "failed";
 
+/** The phases that may follow each phase: the arrows of the diagram. */
+const TRANSITIONS: Readonly<Record<Phase, readonly Phase[]>> = {
+  starting: ["searching", "member", "leaving", "failed"],
+  searching: ["waiting", "changing", "leaving", "failed"],
+  waiting: ["searching", "changing", "leaving", "failed"],
+  changing: ["searching", "member", "leaving", "failed"],
+  member: ["changing", "leaving", "failed"],
+  leaving: ["failed"],
+  failed: [],
+};
+
 export class Lifecycle {
   #phase: Phase = "starting";
 
@@ -28,9 +40,11 @@ export class Lifecycle {
     return this.#phase === "searching" || this.#phase === "waiting";
   }
 
-  /** A leaving pod can only fail, and a failure is final, so the work that still completes then changes nothing. */
+  /** Work that has begun still completes in a pod that is leaving or has failed, but no longer changes its phase. */
   enter(phase: Phase): void {
-    if (this.#phase === "failed" || (this.#phase === "leaving" && phase !== "failed")) return;
-    this.#phase = phase;
+    if (TRANSITIONS[this.#phase].includes(phase)) this.#phase = phase;
+
+    const isEnding = this.#phase === "leaving" || this.#phase === "failed";
+    assert(this.#phase === phase || isEnding, `a pod cannot go from the phase ${this.#phase} to ${phase}`);
   }
 }
