@@ -40,7 +40,7 @@ export type StartDevSidecar = (settings: Settings) => Promise<DevSidecar>;
 export function runDev(args: readonly string[], start: StartDevSidecar): Promise<number> {
   return reportErrors(async () => {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });
-    if (values.help === true) return print(renderHelp());
+    if (values.help === true) return print(renderHelp("dev"));
     const replicas = parseInteger(values.replicas, 1, MAX_REPLICAS);
     if (replicas === null) return usageError(`--replicas must be a whole number from 1 to ${MAX_REPLICAS}`);
     const maxPort = MAX_PORT - replicas + 1;

@@ -24,9 +24,8 @@ export async function runLegacyCommand(argv: readonly string[], env: Environment
   const { remaining, address } = extractAddress(argv);
   const [command = "", ...args] = remaining;
   const clientEnv = { ...env, ...address };
-  // Legacy forms: `help COMMAND`, and sidecar flags before `--help`.
-  if (command === "help" || remaining.includes("--help") || remaining.includes("-h"))
-    return runCommand(["help"], clientEnv, version);
+  // Legacy commands and sidecar flags have no help of their own.
+  if (remaining.includes("--help") || remaining.includes("-h")) return runCommand(["help"], clientEnv, version);
   if (remaining.includes("--version") || remaining.includes("-v")) return runCommand(["--version"], clientEnv, version);
   return isClientCommand(command)
     ? reportErrors(() => dispatch(command, args, clientEnv))

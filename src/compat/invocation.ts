@@ -90,7 +90,12 @@ function readFlags(argv: readonly string[]): {
     const flag = flagName(arg);
     const variable = FLAGS.get(flag);
     if (variable === undefined) {
-      errors.push({ name: arg, given: null, problem: "unknown flag", allowed: "the variables listed by `help`" });
+      errors.push({
+        name: arg,
+        given: null,
+        problem: "unknown flag",
+        allowed: "the variables listed by `tenure help settings`",
+      });
       continue;
     }
     const inline = arg === flag ? null : arg.slice(flag.length + 1);

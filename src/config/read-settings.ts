@@ -26,7 +26,7 @@ export function readSettings(env: Environment, hostname: string): SettingsResult
   const usesFileLease = given.get("groupLease")?.startsWith(FILE_PREFIX) === true;
   if (usesFileLease && !given.has("service")) texts.set("service", "localhost");
   const errors = unknown.map((name) =>
-    configError(name, env[name], "unknown variable", "the variables listed by `help`"),
+    configError(name, env[name], "unknown variable", "the variables listed by `tenure help settings`"),
   );
 
   const draft: Draft = {};

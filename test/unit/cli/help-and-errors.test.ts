@@ -1,4 +1,5 @@
 /** The help text and the formatting of configuration errors. */
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { renderConfigErrors } from "../../../src/cli/config-errors.ts";
 import { renderHelp } from "../../../src/cli/help.ts";
@@ -6,14 +7,24 @@ import { readSettings } from "../../../src/config/read-settings.ts";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 
 describe("help", () => {
-  const help = renderHelp();
+  const commands = renderHelp().match(/(?<=^ {2})[a-z-]+/gmu) ?? [];
 
-  it("has an entry for every setting", () => {
-    expect(help.match(/(?<=^ {2})TENURE_\w+$/gmu)).toEqual(KEYS.map((key) => VARIABLES[key].name));
+  it("lists every command of the reference", () => {
+    const reference = readFileSync(new URL("../../../docs/reference/command-line.md", import.meta.url), "utf8");
+    expect(new Set([...commands, "help", "kubectl"])).toEqual(new Set(reference.match(/(?<=^\| `)[a-z-]+/gmu)));
   });
 
-  it("has no line longer than 100 columns", () => {
-    expect(help.split("\n").filter((line) => line.length > 100)).toEqual([]);
+  it.each(["", ...commands.filter((command) => command !== "inject")])("fits on one screen for %j", (command) => {
+    const help = renderHelp(command);
+    expect(help).toContain(`usage: tenure ${command}`);
+    expect(help.split("\n").length).toBeLessThan(24);
+    expect(help).not.toMatch(/.{81}/u);
+  });
+
+  it("has an entry for every setting", () => {
+    const help = renderHelp("settings");
+    expect(help.match(/(?<=^ {2})TENURE_\w+$/gmu)).toEqual(KEYS.map((key) => VARIABLES[key].name));
+    expect(help).not.toMatch(/.{81}/u);
   });
 });
 

@@ -245,9 +245,23 @@ describe("a command whose sidecar is slow", () => {
 });
 
 describe("argument parsing", () => {
-  it.each([["help"], ["--help"], ["-h"], ["transfer", "--help"]])("prints the help for %s %s", async (...argv) => {
-    const { status, out } = await run({}, ...argv);
-    expect([status, out]).toEqual([0, expect.stringContaining("\nusage: tenure ")]);
+  it.each([
+    ["help", "usage: tenure [COMMAND]"],
+    ["--help", "usage: tenure [COMMAND]"],
+    ["-h", "usage: tenure [COMMAND]"],
+    ["transfer --help", "usage: tenure transfer"],
+    ["resign app-1 --bogus -h", "usage: tenure resign"],
+    ["help jobs forget", "tenure jobs forget NAME"],
+    ["help settings", "TENURE_LEASE_DURATION"],
+  ])("prints the help for %s", async (line, text) => {
+    const { status, out, err } = await run({}, ...line.split(" "));
+    expect([status, out, err]).toEqual([0, expect.stringContaining(text), ""]);
+  });
+
+  it("names an unknown help topic, and lists the commands", async () => {
+    const { status, out, err } = await run({}, "help", "statsu");
+    expect([status, out]).toEqual([0, expect.stringContaining("usage: tenure [COMMAND]")]);
+    expect(err).toContain('no help for "statsu"');
   });
 
   it("prints the version", async () => {

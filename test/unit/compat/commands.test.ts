@@ -17,12 +17,17 @@ async function run(line: string, env: Readonly<Record<string, string>> = {}): Pr
 beforeEach(suspendCommandTimers);
 
 describe("legacy commands", () => {
-  it.each(["status --json", "transfer --to app-1", "jobs forget a --confirm a", "help", "--version"])(
-    "do not include %s",
-    (line) => {
-      expect(isCommand(line.split(" "))).toBe(true);
-    },
-  );
+  it.each([
+    "status --json",
+    "transfer --to app-1",
+    "jobs forget a --confirm a",
+    "help",
+    "help run",
+    "status -h",
+    "--version",
+  ])("do not include %s", (line) => {
+    expect(isCommand(line.split(" "))).toBe(true);
+  });
 
   it("members lists the members with their incarnations", async () => {
     const { api, application } = await holding();
@@ -52,12 +57,9 @@ describe("legacy commands", () => {
     expect(outcome).toEqual({ status, out: "", err: expect.stringContaining(err) as string });
   });
 
-  it.each(["help transfer", "help run", "members --help", "run --help", "--name app-0 --help"])(
-    "%s shows the help",
-    async (line) => {
-      expect(await run(line)).toMatchObject({ status: 0, out: expect.stringContaining("\nusage: ") as string });
-    },
-  );
+  it.each(["members --help", "run --help", "--name app-0 --help"])("%s shows the help", async (line) => {
+    expect(await run(line)).toMatchObject({ status: 0, out: expect.stringContaining("\nusage: ") as string });
+  });
 });
 
 describe("address flags", () => {
