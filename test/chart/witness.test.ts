@@ -129,18 +129,6 @@ describe("witness.enabled", () => {
     }
   });
 
-  it("warns at installation about a group that is too large", () => {
-    const notesOf = (replicas: number, maxMembers?: number): string =>
-      runHelm(
-        ["install", "app", CHART, "--dry-run=client", "-f", "-"],
-        JSON.stringify({ witness, replicas, maxMembers }),
-      ).stdout;
-    expect(notesOf(5)).toContain("Warning: witness.enabled does not protect 5 members");
-    expect(notesOf(4)).not.toContain("does not protect");
-    expect(notesOf(60, 16)).toContain("does not protect 16 members");
-    expect(notesOf(60, 3)).toMatch(/^(?![^]*does not protect)[^]*NOTES/u);
-  });
-
   it.each([
     [{ image: { tag: "0.9.0" } }, "requires 0.10.0 or later"],
     [{ lease: { fastRecovery: false } }, "needs fast recovery"],
@@ -163,23 +151,19 @@ describe("tenure inject with witness.enabled", () => {
   });
 
   it.each([
-    [1, [], 1, []],
-    [1, [autoscaler], 2, []],
-    [1, [{ ...autoscaler, spec: { scaleTargetRef: { kind: "StatefulSet", name: "wiki" } } }], 1, []],
-    [3, [], 2, []],
-    [5, [], 2, ["witness"]],
-  ])("counts the witnesses for %i replicas (%#)", async (replicas, more, count, findings) => {
+    [1, [], 1],
+    [1, [autoscaler], 2],
+    [1, [{ ...autoscaler, spec: { scaleTargetRef: { kind: "StatefulSet", name: "wiki" } } }], 1],
+    [3, [], 2],
+    [5, [], 2],
+  ])("counts the witnesses for %i replicas (%#)", async (replicas, more, count) => {
     const { output, report } = await injected([workload({ spec: { replicas } }), ...more], args, env());
     expect(at(output.get("Deployment", "lock-witness"), "spec", "replicas")).toBe(count);
-    expect(findingsOf(report)).toEqual(findings);
+    expect(findingsOf(report)).toEqual([]);
   });
 
-  it.each([
-    ["3", []],
-    ["16", ["witness"]],
-  ])("counts only the members of 60 replicas with the bound %s", async (bound, findings) => {
-    const input = [workload({ spec: { replicas: 60 }, labels: { "tenure/max-members": bound } })];
-    expect(findingsOf((await injected(input, args, env())).report)).toEqual(findings);
+  it("still accepts the name of a finding that 0.13.0 had for a large group", async () => {
+    expect(await runInject([workload()], [...args, "--ignore=witness"], env())).toMatchObject({ status: 0 });
   });
 
   it("gives the witness the workload's account and pull secrets, but not its nodes", async () => {

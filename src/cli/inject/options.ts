@@ -170,7 +170,8 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
   if (flags.command !== undefined && parseCommand(flags.command) === undefined) {
     return "--command is invalid: expected a command line with balanced quotes, or a JSON array of strings";
   }
-  const unknown = ignored.find((name) => !Object.hasOwn(FINDINGS, name));
+  // Pipelines may still ignore "witness", a finding of versions before 0.14.0.
+  const unknown = ignored.find((name) => !Object.hasOwn(FINDINGS, name) && name !== "witness");
   return unknown === undefined
     ? undefined
     : `--ignore contains "${unknown}": expected one of ${Object.keys(FINDINGS).join(", ")}`;
