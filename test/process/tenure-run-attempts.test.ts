@@ -27,8 +27,10 @@ const waitingFor = (file: string): string =>
 
 async function untilOutcome(group: LocalGroup, name: string, outcome: string): Promise<void> {
   await waitFor(async () => {
-    const { jobs } = JSON.parse((await group.member("app-0").request("GET", "/jobs")).text) as JobListResponse;
-    expect(jobs).toContainEqual(expect.objectContaining({ name, outcome }));
+    const { jobs } = JSON.parse(
+      (await group.member("app-0").request("GET", `/jobs?name=${name}`)).text,
+    ) as JobListResponse;
+    expect(jobs).toMatchObject([{ name, outcome }]);
   });
 }
 
@@ -97,7 +99,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
 
   it("shortens the pause of a job whose earlier runs were frequent", async () => {
     const dueAgo = (seconds: number, program: string): Singleton =>
-      run(["--lock", "frequent", "--try", "--attempts", "3", "--due", String(Number(DUE) - seconds), "--", program]);
+      run(["--lock", "a&b+c", "--try", "--attempts", "3", "--due", String(Number(DUE) - seconds), "--", program]);
     expect(await dueAgo(40, "true").exited).toBe(0);
     const caller = dueAgo(0, "false");
     await waitForOutput(caller, "the next attempt follows");

@@ -60,9 +60,11 @@ export class NodeJobs implements Hooks {
     this.operations.attach(null);
   }
 
-  list(): JobListResponse {
+  /** @param job selects one job, because the whole list can take megabytes. */
+  list(job: string | null = null): JobListResponse {
     const { group, name, clock } = this.#node.options;
-    return { group, self: name, now: unixMs(clock), jobs: listJobs(this.#records) };
+    const records = this.#records.filter((record) => job === null || record.name === job);
+    return { group, self: name, now: unixMs(clock), jobs: listJobs(records) };
   }
 
   sample(): JobSample {

@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"net/http"
+	"net/url"
 )
 
 // ListedJob is a job's last run.
@@ -16,10 +17,11 @@ type ListedJob struct {
 // LastRun returns the zero value if the job has no record, and after an error.
 func (c *Client) LastRun(ctx context.Context, name string) ListedJob {
 	var list struct{ Jobs []ListedJob }
-	call := httpCall{method: http.MethodGet, url: c.address + "/jobs", timeout: responseTimeout}
+	call := httpCall{method: http.MethodGet, url: c.address + "/jobs?name=" + url.QueryEscape(name), timeout: responseTimeout}
 	if call.send(ctx, oneShot, &list) != nil {
 		return ListedJob{}
 	}
+	// A sidecar before 0.14.0 lists every job.
 	for _, job := range list.Jobs {
 		if job.Name == name {
 			return job
