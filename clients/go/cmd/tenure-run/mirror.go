@@ -17,6 +17,9 @@ const (
 	spliceNonblock = 0x2
 	// mirrorSize is the smallest capacity of a pipe. Such a pipe is writable only when it is empty.
 	mirrorSize = 4096
+	// bulkSize is the capacity while the program reads faster than bulkByteTime, because each round costs CPU time.
+	bulkSize     = 1 << 16
+	bulkByteTime = 20 * time.Nanosecond
 	// maxMirrorWait limits a wait that no event ends.
 	maxMirrorWait = 50 * time.Millisecond
 )
@@ -27,8 +30,9 @@ type mirror struct {
 	descriptor, stream int
 	isSocket           bool
 	// Closing the second end of this pipe interrupts the waits.
-	cancel [2]int
-	buffer [mirrorSize]byte
+	cancel   [2]int
+	capacity int
+	buffer   [bulkSize]byte
 	// wasRead delivers the result when the copying has ended.
 	wasRead chan bool
 }
@@ -61,7 +65,7 @@ func isLocalConnection(descriptor int) bool {
 }
 
 func (m *mirror) replaceStream(reader, writer int) (err error) {
-	if _, err = fcntl(writer, syscall.F_SETPIPE_SZ, mirrorSize); err != nil {
+	if m.capacity, err = fcntl(writer, syscall.F_SETPIPE_SZ, mirrorSize); err != nil {
 		return err
 	}
 	if m.stream, err = fcntl(m.descriptor, syscall.F_DUPFD_CLOEXEC, 0); err != nil {
@@ -107,20 +111,32 @@ func (m *mirror) copyTo(writer int) (wasRead bool) {
 			break
 		}
 
+		offeredAt := time.Now()
 		taken := offered - m.awaitEmpty(writer)
+		m.resize(writer, time.Since(offeredAt) < time.Duration(taken)*bulkByteTime)
 		m.discard(m.stream, taken)
 		wasRead = wasRead || taken > 0
 	}
 	return wasRead
 }
 
+func (m *mirror) resize(writer int, isFast bool) {
+	size := mirrorSize
+	if isFast {
+		size = bulkSize
+	}
+	if capacity, err := fcntl(writer, syscall.F_SETPIPE_SZ, size); err == nil {
+		m.capacity = capacity
+	}
+}
+
 // offer copies the stream's first bytes into the empty pipe. It returns 0 at the end of the stream.
 func (m *mirror) offer(writer int) (int, error) {
 	if !m.isSocket {
-		count, err := syscall.Tee(m.stream, writer, 1<<20, spliceNonblock)
+		count, err := syscall.Tee(m.stream, writer, bulkSize, spliceNonblock)
 		return int(count), err
 	}
-	count, _, err := syscall.Recvfrom(m.stream, m.buffer[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	count, _, err := syscall.Recvfrom(m.stream, m.buffer[:min(m.capacity, bulkSize)], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 	if err != nil {
 		return 0, err
 	}
@@ -135,7 +151,7 @@ func (m *mirror) awaitEmpty(writer int) int {
 		if left := queuedBytes(writer); left == 0 || !isActive {
 			return left
 		}
-		// The program has enlarged the pipe, so no event shows when it is empty.
+		// No event shows when a larger pipe is empty.
 		isActive = m.sleep(min(time.Since(since)/4, maxMirrorWait))
 	}
 }
@@ -143,7 +159,7 @@ func (m *mirror) awaitEmpty(writer int) int {
 // discard does not wait for bytes that another reader of the stream has taken.
 func (m *mirror) discard(descriptor, count int) {
 	for count > 0 && queuedBytes(descriptor) > 0 {
-		read, _ := syscall.Read(descriptor, m.buffer[:min(count, mirrorSize)])
+		read, _ := syscall.Read(descriptor, m.buffer[:min(count, bulkSize)])
 		count -= max(read, 0)
 	}
 }

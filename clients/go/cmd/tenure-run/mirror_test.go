@@ -61,7 +61,7 @@ func TestAnAttemptConsumesExactlyWhatItReads(t *testing.T) {
 	data := make([]byte, 1<<20)
 	_, _ = rand.Read(data)
 
-	for _, capacity := range []int{mirrorSize, 1 << 16} {
+	for _, capacity := range []int{mirrorSize, bulkSize} {
 		for _, count := range []int{0, 1, mirrorSize, 300_001, len(data)} {
 			forEachStream(t, func(t *testing.T, reader, writer *os.File) {
 				taken := make([]byte, count)
