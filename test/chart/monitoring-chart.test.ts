@@ -182,12 +182,20 @@ describe("monitoring in the chart", () => {
     expect(alertIn(object, "TenureTwoHolders")?.annotations["description"]).toContain("{{ with $labels.pod }}");
   });
 
-  it("does not raise the severity of the warning that a healthy group can cause", () => {
-    const object = prometheusRule({ alerts: { TenureLeaderIdle: { severity: "page", for: "5m" } } });
-    expect(rulesIn(object).filter(({ alert }) => alert === "TenureLeaderIdle")).toMatchObject([
-      { for: "5m", labels: { severity: "page" } },
-      { for: "5m", labels: { severity: "warning" } },
-    ]);
+  it.each([
+    [{ severity: "page" }, ["page", "warning"]],
+    [{ severity: "info" }, ["info", "info"]],
+    [{ noPollingSeverity: "page" }, ["critical", "page"]],
+    [{ severity: "info", noPollingSeverity: "none" }, ["info", "none"]],
+  ])("gives the rules of TenureLeaderIdle with %j the severities %j", (override, severities) => {
+    const object = prometheusRule({ alerts: { TenureLeaderIdle: { ...override, for: "5m" } } });
+    const expected = severities.map((severity) => ({ for: "5m", labels: { severity } }));
+    expect(rulesIn(object).filter(({ alert }) => alert === "TenureLeaderIdle")).toMatchObject(expected);
+  });
+
+  it("rejects noPollingSeverity for another alert", () => {
+    const alerts = { TenureNoHolder: { noPollingSeverity: "page" } };
+    expect(() => prometheusRule({ alerts })).toThrow("applies only to TenureLeaderIdle");
   });
 
   it("renders no group that is too large for Mimir, even with many additional rules", () => {

@@ -1,7 +1,7 @@
 {{- /*
 Adapts files/rules.yaml to this release. `group!=""` is replaced with the release's namespace and group, a number before
-a `# monitoring.…` comment is replaced with that chart value, and the overrides in `alerts` are applied. If an alert
-has a second rule, that rule is a warning which a healthy group can raise, so it keeps its severity.
+a `# monitoring.…` comment is replaced with that chart value, and the overrides in `alerts` are applied. A healthy
+group can raise the second rule of TenureLeaderIdle, so the alert's `severity` applies to that rule only if it is below a warning.
 */ -}}
 {{- include "tenure.accept" . -}}
 {{- with .Values.monitoring.prometheusRule -}}
@@ -24,11 +24,17 @@ has a second rule, that rule is a warning which a healthy group can raise, so it
       {{- $rules = append $rules $rule -}}
     {{- else -}}
       {{- $override := get $settings.alerts .alert | default dict -}}
-      {{- if has .alert $known }}{{ $override = omit $override "severity" }}{{ end -}}
+      {{- $severity := $override.severity | default "" -}}
+      {{- if and (eq .alert "TenureLeaderIdle") (has .alert $known) -}}
+        {{- $isLower := has (lower $severity) (list "info" "none") -}}
+        {{- $severity = $override.noPollingSeverity | default ($isLower | ternary $severity "") -}}
+      {{- else if and $override.noPollingSeverity (ne .alert "TenureLeaderIdle") -}}
+        {{- fail (printf "monitoring.prometheusRule.alerts.%s has noPollingSeverity, which applies only to TenureLeaderIdle: use severity" .alert) -}}
+      {{- end -}}
       {{- $known = append $known .alert | uniq -}}
       {{- if or (not (hasKey $override "enabled")) $override.enabled -}}
         {{- with $override.for }}{{ $_ := set $rule "for" . }}{{ end -}}
-        {{- with $override.severity }}{{ $_ := set $rule.labels "severity" . }}{{ end -}}
+        {{- with $severity }}{{ $_ := set $rule.labels "severity" . }}{{ end -}}
         {{- $_ := set $rule "labels" (mergeOverwrite $rule.labels $settings.alertLabels) -}}
         {{- with $settings.runbookBaseUrl -}}
           {{- $_ := unset $rule.annotations "runbook" -}}
