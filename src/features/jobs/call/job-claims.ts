@@ -4,6 +4,7 @@ import { type LeaseTiming, namedLockTtlMs } from "../../../core/lease/timing.ts"
 import type { Clock } from "../../../ports/clock.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import type { JobOperations } from "../operations.ts";
+import { MissedRuns } from "./missed-runs.ts";
 import type { JobHost, JobLocks, PendingJob } from "./pending-job.ts";
 
 export interface JobClaimsOptions {
@@ -12,6 +13,7 @@ export interface JobClaimsOptions {
   readonly timing: LeaseTiming;
   readonly limits: { readonly maxLockRequests: number };
   readonly jobs: JobOperations;
+  readonly group: { hasEligibleMember(): boolean };
   readonly observe: (event: NodeEvent) => void;
 }
 
@@ -21,19 +23,27 @@ export class JobClaims implements JobHost {
   readonly jobs: JobOperations;
   readonly observe: (event: NodeEvent) => void;
   readonly requests: JobLocks;
+  readonly missed: MissedRuns;
+  readonly #group: JobClaimsOptions["group"];
   readonly #timing: LeaseTiming;
   readonly #maxParked: number;
   /** By lock name, oldest first. */
   readonly #parked = new Map<string, { readonly token: FencingToken; readonly job: PendingJob }>();
 
-  constructor({ podName, clock, timing, limits, jobs, observe }: JobClaimsOptions, requests: JobLocks) {
+  constructor({ podName, clock, timing, limits, jobs, group, observe }: JobClaimsOptions, requests: JobLocks) {
     this.podName = podName;
     this.clock = clock;
     this.jobs = jobs;
     this.observe = observe;
     this.requests = requests;
+    this.missed = new MissedRuns({ clock, jobs, observe });
+    this.#group = group;
     this.#timing = timing;
     this.#maxParked = limits.maxLockRequests;
+  }
+
+  get seesPromotedPod(): boolean {
+    return this.requests.rights.mayWork || this.#group.hasEligibleMember();
   }
 
   /** The longest time for which a crashed holder keeps a lock from the next one. It stretches with the lease (L9). */

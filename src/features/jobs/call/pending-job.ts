@@ -8,11 +8,12 @@ import type { TenureError } from "../../../base/errors.ts";
 import type { FencingToken, MonotonicMs, Now } from "../../../base/types.ts";
 import type { JobClaim } from "../../../core/job-records/operation.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { DrainCause } from "../../../ports/rights.ts";
+import type { Rights } from "../../../ports/rights.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
 import type { JobGrant, JobRequestOutcome, JobRun, JobSkip, Obstacle } from "../api.ts";
 import type { JobOperations } from "../operations.ts";
+import type { MissedRuns } from "./missed-runs.ts";
 import {
   denialOfCall,
   type DeniedCall,
@@ -24,9 +25,11 @@ import {
   patienceMs,
   type Refusal,
   refusalOfCall,
+  standsBy,
   stepWithLock,
 } from "./policy.ts";
 import { claimOf, validate } from "./request.ts";
+import { missedInMs } from "./standby.ts";
 import { afterReply, type CallFacts, type CallState, hasClaimed } from "./state.ts";
 
 interface JobHold {
@@ -36,7 +39,7 @@ interface JobHold {
 
 /** The pod's named locks, under which its jobs run. */
 export interface JobLocks {
-  readonly drainCause: DrainCause | null;
+  readonly rights: Rights;
   holdOf(name: string): JobHold | null;
   release(hold: JobHold, keepMs: number): void;
 }
@@ -47,6 +50,8 @@ export interface JobHost {
   readonly jobs: JobOperations;
   readonly requests: JobLocks;
   readonly jobWaitMs: number;
+  readonly missed: MissedRuns;
+  readonly seesPromotedPod: boolean;
   observe(event: NodeEvent): void;
   park(lock: string, token: FencingToken, job: PendingJob): void;
 }
@@ -87,6 +92,11 @@ export class PendingJob {
   /** The fields that the job adds to its grant. */
   get grant(): JobGrant {
     return grantOf(this.#facts());
+  }
+
+  /** If so, the request must not be offered the lock. */
+  get standsBy(): boolean {
+    return standsBy(this.#facts());
   }
 
   /** Returns true if the job may start under this token. Otherwise claims the run, unless that has been done. */
@@ -152,6 +162,9 @@ export class PendingJob {
     const record = facts.replica.latest;
     this.#host.jobs.stuck.onCall(this.#host.podName, this.#jobClaim, record, duplicateIn(record, facts) !== null);
 
+    const withinMs = standsBy(facts) ? missedInMs(facts) : null;
+    if (withinMs !== null) this.#host.missed.expect(this.#jobClaim, withinMs);
+
     this.#onChange = null;
     this.#unwatch();
   }
@@ -187,14 +200,21 @@ export class PendingJob {
   }
 
   #facts(): CallFacts {
-    const { podName, clock, jobs, requests } = this.#host;
+    const { podName, clock, jobs, requests, seesPromotedPod } = this.#host;
     const { driver } = jobs;
     const { name } = this.#jobClaim;
     return {
       state: this.#state,
       jobClaim: this.#jobClaim,
       wallMs: unixMs(clock),
-      pod: { name: podName, drainCause: requests.drainCause, isAmending: jobs.isAmending(name) },
+      waitedMs: clock.monotonic() - this.#receivedAt,
+      pod: {
+        name: podName,
+        rights: requests.rights,
+        token: requests.holdOf(this.#lock)?.token ?? null,
+        seesPromotedPod,
+        isAmending: jobs.isAmending(name),
+      },
       replica: {
         committed: driver?.committed(name),
         // This reads every uncommitted entry, and most decisions do not need it.

@@ -10,7 +10,7 @@ import { isNextAttempt } from "../../../core/job-records/attempts.ts";
 import { denialOf, isRepeated } from "../../../core/job-records/claim.ts";
 import { isInProgress } from "../../../core/job-records/outcome.ts";
 import { isRunning, type JobRecord, type RunOutcome } from "../../../core/job-records/table.ts";
-import type { DrainCause } from "../../../ports/rights.ts";
+import { awaitsPromotion, type DrainCause } from "../../../ports/rights.ts";
 import type { JobGrant, JobRequestOutcome, JobSkip, Obstacle, ReportedOutcome } from "../api.ts";
 import {
   type Duplicate,
@@ -22,6 +22,7 @@ import {
   tooLateWithoutRecord,
 } from "../job-skip.ts";
 import { needsRetention } from "../retention.ts";
+import { keepsStandingBy, skipOfStandby } from "./standby.ts";
 import { type CallFacts, hasClaimed, recordsOutcome, wasAnsweredInMixedGroup } from "./state.ts";
 
 /** How long a call waits for a change of the job's record that another pod has probably just sent to the leader. */
@@ -64,11 +65,25 @@ export function refusalOfCall(facts: CallFacts): Refusal | null {
   if (duplicate?.cause === "tooOld") return occurrenceIsTooOld(jobClaim);
   if (duplicate !== null && !awaitsOutcome(facts, duplicate)) return { holder: duplicate.pod, reason: "already-ran" };
 
-  if (pod.drainCause !== null) return { holder: null, reason: pod.drainCause };
+  if (!pod.rights.mayServe) return obstacleOfPod(facts);
+  if (standsBy(facts)) return keepsStandingBy(facts) ? null : obstacleOfPod(facts);
 
   // A run in an older pod leaves no record, and the keep time of its lock may have ended by now (J9).
   const isTooLate = wasAnsweredInMixedGroup(state) && keepMs > 0 && wallMs - calledAt > keepMs / 2;
   return isTooLate ? tooLateWithoutRecord(name) : null;
+}
+
+/**
+ * Whether the call has to wait for its pod's promotion. One that has claimed its run continues if the pod loses its
+ * promotion, because the other callers may already have been denied.
+ */
+export function standsBy({ state, pod }: CallFacts): boolean {
+  if (!awaitsPromotion(pod.rights) || state.kind === "invalid" || state.kind === "watching") return false;
+  return !hasClaimed(state) || state.kind === "denied" || state.token !== pod.token;
+}
+
+function obstacleOfPod({ pod }: CallFacts): Obstacle<DrainCause> {
+  return { holder: null, reason: pod.rights.cause ?? "ineligible" };
 }
 
 /** The next step of a call whose pod holds the lock under this token. */
@@ -117,7 +132,7 @@ export function denialOfCall<Reason extends string>(facts: CallFacts, obstacle: 
   const skip = { ...skipOf(facts, duplicate, obstacle), ...attemptSupport(facts) };
 
   // A standby repeats its request every second, so only its last one that could have started the job counts.
-  const isCounted = skip.attemptsLeft === undefined && state.kind !== "watching";
+  const isCounted = skip.attemptsLeft === undefined && skip.awaitsPromotion !== true && state.kind !== "watching";
   const outcome = duplicate !== null || obstacle.reason === "kept" ? "duplicate" : "busy";
   const countsAs = isCounted ? outcome : null;
 
@@ -198,13 +213,14 @@ function precedingAttempt({ jobClaim, replica: { latest } }: CallFacts): Duplica
   return { cause: "lastRun", state, attemptsLeft, pod };
 }
 
-function skipOf({ state, jobClaim, pod }: CallFacts, duplicate: Duplicate | null, obstacle: Obstacle): JobSkip {
-  if (duplicate === null) return skipOfObstacle(obstacle);
+function skipOf(facts: CallFacts, duplicate: Duplicate | null, obstacle: Obstacle): JobSkip {
+  const { state, jobClaim, pod } = facts;
+  if (duplicate === null) return standsBy(facts) ? skipOfStandby(facts) : skipOfObstacle(obstacle);
 
-  // A pod that cannot make the next attempt must not keep its caller waiting.
+  // A pod that cannot make the next attempt must not keep its caller waiting. An unpromoted one may yet make it.
   const keepsWaiting =
     duplicate.attemptsLeft !== undefined || (state.kind === "watching" && isRunning(duplicate.state));
-  if (keepsWaiting && pod.drainCause !== null) return skipOfObstacle({ holder: null, reason: pod.drainCause });
+  if (keepsWaiting && !pod.rights.mayServe) return skipOfObstacle(obstacleOfPod(facts));
 
   return { ...skipOfDuplicate(duplicate, jobClaim, pod.name), ...outcomeOfDuplicate(duplicate, jobClaim) };
 }

@@ -5,7 +5,7 @@ import type { FencingToken } from "../../../base/types.ts";
 import { denialOf } from "../../../core/job-records/claim.ts";
 import type { Denial, JobClaim } from "../../../core/job-records/operation.ts";
 import { type JobRecord, withoutDetails } from "../../../core/job-records/table.ts";
-import type { DrainCause } from "../../../ports/rights.ts";
+import type { Rights } from "../../../ports/rights.ts";
 import type { Duplicate } from "../job-skip.ts";
 import type { JobOutcome } from "../operations.ts";
 
@@ -40,14 +40,19 @@ export interface CallFacts {
   readonly jobClaim: JobClaim;
   /** The sidecar's wall clock. */
   readonly wallMs: number;
+  /** The time since the sidecar received the call. */
+  readonly waitedMs: number;
   readonly pod: PodFacts;
   readonly replica: ReplicaFacts;
 }
 
 interface PodFacts {
   readonly name: string;
-  /** Why the pod may start no job, or null if it may. */
-  readonly drainCause: DrainCause | null;
+  readonly rights: Rights;
+  /** The token under which the pod holds the job's lock, if it does. */
+  readonly token: FencingToken | null;
+  /** As far as this pod knows, some member may start jobs. */
+  readonly seesPromotedPod: boolean;
   /** The pod has submitted an amendment or an outcome that the job's record may not show yet. */
   readonly isAmending: boolean;
 }

@@ -19,7 +19,7 @@ import type { ClientSessions } from "../../../node/client-liveness.ts";
 import { DeadlineTimer, Debouncer } from "../../../node/timers.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
-import { ALL_RIGHTS, type DrainCause, type Rights } from "../../../ports/rights.ts";
+import { ALL_RIGHTS, type Rights } from "../../../ports/rights.ts";
 import type { LocalHold } from "../protocol/effect.ts";
 import { type Interest, isAcquiring, keyOf, mayAcquire, purposeOf, type Topic, topicOf } from "../protocol/interest.ts";
 import type { NamedLockDriver } from "./driver.ts";
@@ -103,11 +103,6 @@ export class PendingRequests {
 
   get rights(): Rights {
     return this.#rights;
-  }
-
-  /** Null while the pod may do background work. */
-  get drainCause(): DrainCause | null {
-    return this.#rights.cause;
   }
 
   has(interest: Interest): boolean {

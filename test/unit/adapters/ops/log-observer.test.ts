@@ -65,6 +65,7 @@ describe("log lines", () => {
     const kinds: Record<Exclude<NodeEvent["kind"], ElectionEvent["kind"]>, null> = {
       jobRequested: null,
       jobEnded: null,
+      jobMissed: null,
       jobAhead: null,
       jobForgotten: null,
       lockAwaitsLabel: null,
