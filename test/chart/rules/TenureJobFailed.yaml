@@ -1,4 +1,4 @@
-# TenureJobFailed: a run of a scheduled job failed or was interrupted.
+# TenureJobFailed: a run of a scheduled job failed, was interrupted or was missed.
 rule_files: [../../../charts/tenure/files/rules.yaml]
 evaluation_interval: 30s
 tests:
@@ -38,6 +38,27 @@ tests:
       - eval_time: 70m
         alertname: TenureJobFailed
         exp_alerts: []
+  - name: fires for a run that only a canary has called, even after the canary has been deleted
+    interval: 30s
+    input_series:
+      - series: 'tenure_job_missed_runs_total{namespace="shop",group="app",pod="app-2"}'
+        values: 0x8 1x2 stale
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-1"}'
+        values: 1x300
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TenureJobFailed
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: TenureJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app, outcome: missed }
+            exp_annotations:
+              runbook: docs/runbooks/TenureJobFailed.md
+              summary: A scheduled job of app did not succeed.
+              description: >-
+                A run of a scheduled job in shop/app ended as missed within the last hour. The command
+                "tenure jobs" shows the last run of each job.
   - name: fires if the Raft leader exits before its counter is scraped
     interval: 30s
     input_series:
