@@ -104,5 +104,6 @@ spec:
                   items:
                     - { path: namespace, fieldRef: { fieldPath: metadata.namespace } }
                     - { path: eligible, fieldRef: { fieldPath: "metadata.labels['tenure/eligible']" } }
+                    - { path: promoted, fieldRef: { fieldPath: "metadata.labels['tenure/promoted']" } }
         - name: tenure-tls
           secret: { secretName: app-peers-tls }

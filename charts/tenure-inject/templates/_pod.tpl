@@ -44,7 +44,7 @@ CEL variables that every policy derives from the variable `pod`, which is a pod 
 
 {{/* The labels and annotations that users set, without the prefix. */}}
 {{- define "tenure-inject.labelKeys" -}}
-['inject', 'singleton', 'locks-only', 'priority', 'verify-rollouts', 'max-members', 'eligible']
+['inject', 'singleton', 'locks-only', 'priority', 'verify-rollouts', 'max-members', 'eligible', 'promoted']
 {{- end -}}
 
 {{- define "tenure-inject.annotationKeys" -}}

@@ -147,6 +147,7 @@ Include under `containers:` if the cluster has no native sidecars. It starts and
           items:
             - { path: namespace, fieldRef: { fieldPath: metadata.namespace } }
             - { path: eligible, fieldRef: { fieldPath: "metadata.labels['tenure/eligible']" } }
+            - { path: promoted, fieldRef: { fieldPath: "metadata.labels['tenure/promoted']" } }
 {{- if ne $t.Values.tls.mode "none" }}
 - name: tenure-tls
   secret: { secretName: {{ include "tenure.tlsSecretName" $t | quote }} }
