@@ -63,7 +63,11 @@ export class HandoverDriver {
     const error = to === null ? null : targetError(core, to, false, now);
     if (error !== null) throw error;
     lock.noteResignation(current, isExpiring, now);
-    if (hasFailed && !isExpiring && !lock.draining) pod.recordFailure(current);
+    if (hasFailed && !isExpiring && !lock.draining) {
+      // `tenure-run` has already reported the failure of its program, which the status describes.
+      if (pod.failure?.token !== current) pod.failureStreak.record(now.monotonicMs);
+      pod.recordFailure(current);
+    }
     const cause = pod.failure?.token === current ? "failure" : lock.wasPreempted(current) ? "expiry" : "resign";
     lock.drainer.drain?.confirm();
     lock.drainer.wake();

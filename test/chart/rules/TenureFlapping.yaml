@@ -57,3 +57,14 @@ tests:
       - eval_time: 15m
         alertname: TenureFlapping
         exp_alerts: []
+  - name: keeps firing while the only pod fails after each of a library's longest pauses
+    interval: 15s
+    input_series:
+      - series: 'tenure_tenures_total{namespace="shop",group="app",pod="app-0"}'
+        values: 0+1x240
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="TenureFlapping",alertstate="firing"}[57m1s])
+        eval_time: 1h
+        exp_samples:
+          - labels: '{alertname="TenureFlapping",alertstate="firing",severity="warning",namespace="shop",group="app"}'
+            value: 229
