@@ -1,5 +1,5 @@
 /**
- * `tenure dev`: a throwaway group for local development, with default timing and no configuration.
+ * `tenure dev`: a throwaway group for local development, which needs no configuration.
  *
  * All replicas run in this process, so none survives a `kill -9`. Their state, including the group lease, is in a new
  * private directory. No earlier group can have granted a lock there, which is why the first leader may skip its grace
@@ -11,10 +11,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { TenureError } from "../base/errors.ts";
-import { readSettings } from "../config/read-settings.ts";
+import type { Environment } from "../config/environment.ts";
+import { readSettings, type SettingsResult } from "../config/read-settings.ts";
 import { type Settings, VARIABLES } from "../config/variables.ts";
 import { renderConfigErrors } from "./config-errors.ts";
-import { renderTable } from "./format.ts";
+import { printable, renderTable } from "./format.ts";
 import { renderHelp } from "./help.ts";
 import { EXIT, print, reportErrors, usageError } from "./run-command.ts";
 
@@ -29,15 +30,33 @@ const MAX_REPLICAS = 9;
 const MAX_PORT = 65_535;
 const READY_POLL_INTERVAL_MS = 10;
 
+/** Setting either of these restores the detection of frozen holders. */
+const TIMEOUTS = [VARIABLES.applicationTimeoutMs, VARIABLES.renewalTimeoutMs];
+/** The variables that apply. None of them can point the group at existing state, or expose it to other machines. */
+const HONORED: ReadonlySet<string> = new Set(
+  [
+    ...TIMEOUTS,
+    VARIABLES.drainTimeoutMs,
+    VARIABLES.leaseDurationMs,
+    VARIABLES.maxLeaseStretch,
+    VARIABLES.heartbeatIntervalMs,
+    VARIABLES.clockDrift,
+    VARIABLES.maxLocks,
+    VARIABLES.priority,
+    VARIABLES.priorityTakeoverDelayMs,
+    VARIABLES.logLevel,
+  ].map(({ name }) => name),
+);
+
 export interface DevSidecar {
   readonly ports: { readonly api: number; readonly ops: number };
   readonly ready: () => boolean;
 }
 
-export type StartDevSidecar = (settings: Settings) => Promise<DevSidecar>;
+export type StartDevSidecar = (settings: Settings, keepsPausedHolders: boolean) => Promise<DevSidecar>;
 
 /** Resolves to the exit status once the group is ready or has failed to start. After a failure, exit the process. */
-export function runDev(args: readonly string[], start: StartDevSidecar): Promise<number> {
+export function runDev(args: readonly string[], env: Environment, start: StartDevSidecar): Promise<number> {
   return reportErrors(async () => {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });
     if (values.help === true) return print(renderHelp("dev"));
@@ -47,17 +66,28 @@ export function runDev(args: readonly string[], start: StartDevSidecar): Promise
     const port = parseInteger(values.port, 0, maxPort);
     if (port === null) return usageError(`--port must be a whole number from 0 to ${maxPort}`);
 
+    const given = selectVariables(env);
     const directory = createStateDirectory();
-    const startReplica = async (ordinal: number): Promise<readonly string[]> => {
-      const settings = settingsOf(directory, `dev-${ordinal}`, port === 0 ? 0 : port + ordinal);
-      const { ports, ready } = await start(settings).catch(explainPortConflict);
+    const group: Settings[] = [];
+    for (let ordinal = 0; ordinal < replicas; ordinal += 1) {
+      const result = settingsOf(given, directory, `dev-${ordinal}`, port === 0 ? 0 : port + ordinal);
+      if (result.kind === "faults") {
+        console.error(renderConfigErrors(result.faults));
+        return EXIT.usage;
+      }
+      group.push(result.settings);
+    }
+
+    const keepsPausedHolders = TIMEOUTS.every(({ name }) => given[name] === undefined);
+    const startReplica = async (settings: Settings): Promise<readonly string[]> => {
+      const { ports, ready } = await start(settings, keepsPausedHolders).catch(explainPortConflict);
       while (!ready()) await delay(READY_POLL_INTERVAL_MS);
       return [settings.name, `http://${HOST}:${ports.api}/`, `http://${HOST}:${ports.ops}/metrics`];
     };
     // The first replica bootstraps the group, and the others find it in the group lease.
-    const first = await startReplica(0);
-    const others = await Promise.all(Array.from({ length: replicas - 1 }, (_, index) => startReplica(index + 1)));
-    print(renderTable([["POD", "API AND STATUS PAGE", "METRICS"], first, ...others]).join("\n"));
+    const first = await Promise.all(group.slice(0, 1).map(startReplica));
+    const others = await Promise.all(group.slice(1).map(startReplica));
+    print(renderTable([["POD", "API AND STATUS PAGE", "METRICS"], ...first, ...others]).join("\n"));
     return print("\nReady. For development only: all state is discarded on exit. Press Ctrl+C to stop.");
   });
 }
@@ -76,8 +106,15 @@ function createStateDirectory(): string {
   return directory;
 }
 
-/** The environment is ignored, so that it cannot point the group at existing state. */
-function settingsOf(directory: string, name: string, port: number): Settings {
+/** Returns the variables that apply, and reports the others. */
+function selectVariables(env: Environment): Environment {
+  const given = Object.entries(env).filter(([name, value = ""]) => name.startsWith("TENURE_") && value.trim() !== "");
+  const ignored = given.map(([name]) => name).filter((name) => !HONORED.has(name));
+  if (ignored.length > 0) console.error(printable(`tenure: dev ignores ${ignored.toSorted().join(", ")}`));
+  return Object.fromEntries(given.filter(([name]) => HONORED.has(name)));
+}
+
+function settingsOf(given: Environment, directory: string, name: string, port: number): SettingsResult {
   const variables = {
     TENURE_GROUP: "dev",
     TENURE_NAME: name,
@@ -91,9 +128,7 @@ function settingsOf(directory: string, name: string, port: number): Settings {
     TENURE_OPS_PORT: "0",
     TENURE_LOG_LEVEL: "warn",
   };
-  const result = readSettings(variables, name);
-  if (result.kind === "faults") throw new Error(renderConfigErrors(result.faults));
-  return result.settings;
+  return readSettings({ ...variables, ...given }, name);
 }
 
 function explainPortConflict(error: unknown): never {

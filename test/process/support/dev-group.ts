@@ -10,6 +10,7 @@ export interface DevGroup {
   /** The printed URL of each replica's API, with a trailing slash. */
   readonly urls: readonly string[];
   readonly temporaryDirectory: string;
+  readonly stderr: () => string;
 }
 
 export async function startDevGroup(
@@ -19,7 +20,7 @@ export async function startDevGroup(
   const directory = await createTemporaryDirectory();
   const child = spawn(process.execPath, [MAIN, "dev", "--port=0", ...args], {
     env: { TMPDIR: directory.path, ...env },
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
   const closed = once(child, "close");
   onTestFinished(async () => {
@@ -27,16 +28,18 @@ export async function startDevGroup(
     await closed;
     await directory.remove();
   });
+  let stderr = "";
+  child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
   let output = "";
   await new Promise<void>((resolve, reject) => {
     child.stdout.on("data", (chunk: Buffer) => {
       output += chunk.toString();
       if (output.includes("Ready.")) resolve();
     });
-    void closed.then(() => reject(new Error(`dev exited early: ${output}`)));
+    void closed.then(() => reject(new Error(`dev exited early: ${output}${stderr}`)));
   });
   const urls = [...output.matchAll(/^dev-\d +(\S+)/gmu)].map(([, url = ""]) => url);
-  return { child, urls, temporaryDirectory: directory.path };
+  return { child, urls, temporaryDirectory: directory.path, stderr: () => stderr };
 }
 
 /** Sends one request for a named lock. The connection stays open, so a granted lock is kept without polling. */

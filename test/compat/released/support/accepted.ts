@@ -78,7 +78,7 @@ async function isCommandAccepted(command: string, flag: string): Promise<boolean
 /** `dev` is not a client command. With `--help`, it parses its flags but starts no group. */
 async function isDevAccepted(flag: string): Promise<boolean> {
   const args = [...(flag === "" ? [] : [flag, "1"]), "--help"];
-  const { result } = await captureConsole(() => runDev(args, () => Promise.reject(new Error("unexpected start"))));
+  const { result } = await captureConsole(() => runDev(args, {}, () => Promise.reject(new Error("unexpected start"))));
   return result === 0;
 }
 
