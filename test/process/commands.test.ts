@@ -239,6 +239,11 @@ describe("dist/main.js", () => {
     const help = await runMain(["help"]);
     expect(help).toMatchObject({ status: 0, stderr: "" });
     expect(await runMain(["--help"])).toEqual(help);
+    for (const command of ["status", "dev", "inject"]) {
+      const own = await runMain([command, "--help"]);
+      expect(own.stdout).toContain(`tenure ${command} `);
+      expect(await runMain(["help", command])).toEqual(own);
+    }
     expect((await runMain(["--version"])).stdout).toMatch(/^tenure \d+\.\d+\.\d+(?:-\w+\.\d+)?\n$/u);
   });
 
