@@ -220,3 +220,10 @@ async function untilSettled(pod: Sidecar, path: string, body: object | string = 
     if (error !== undefined || reason === "holder") return error?.code ?? "holder";
   }
 }
+
+it.each(["TENURE_APPLICATION_TIMEOUT", "TENURE_RENEWAL_TIMEOUT"])("an idle connection outlasts %s", async (name) => {
+  const group = await startGroup({ size: 1, env: { TENURE_APPLICATION_TIMEOUT: "20s", [name]: "1h" } });
+  const client = await openRawConnection(group.member("app-0").ports.api, rawRequest("GET", "/leader?client=worker"));
+  expect(await client.until(/isLeader/u)).toContain("Keep-Alive: timeout=3605\r\n");
+  client.socket.destroy();
+});
