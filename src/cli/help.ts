@@ -129,6 +129,10 @@ usage: tenure dev [--replicas N] [--port PORT]
   --port PORT     the API port of the first sidecar (default: ${VARIABLES.httpPort.default.display}). The others
                   use the following ports, and 0 selects free ones.
 
+A process that is paused in a debugger keeps its locks, unless you set
+TENURE_APPLICATION_TIMEOUT or TENURE_RENEWAL_TIMEOUT. The command names any
+TENURE_ variable that it ignores.
+
 ${EXIT_STATUS}.`,
 };
 
