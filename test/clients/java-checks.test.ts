@@ -10,7 +10,7 @@ import { startGroup } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { waitFor } from "../support/timeout.ts";
 import { assertSafety } from "../support/violation.ts";
-import { compileTests, downloadJars, JAVAC_OPTIONS, JVM_OPTIONS, SPRING_AND_JUNIT } from "./java.ts";
+import { compileTests, downloadJars, JAVAC_OPTIONS, JVM_OPTIONS, OPTIONAL_SPRING, SPRING_AND_JUNIT } from "./java.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const JUNIT_TESTS = [
@@ -99,7 +99,7 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
     const jars = await downloadJars(SPRING_AND_JUNIT).catch(() => null);
     if (jars === null) return;
     hasDependencies = true;
-    classPath = compileTests(jars).join(delimiter);
+    classPath = (await compileTests(jars)).join(delimiter);
   });
 
   it("exempts only files that exist", () => {
@@ -110,7 +110,8 @@ describe.skipIf(missingProgram(["javac", "mvn"]) !== null)("the Java sources (ne
     context.skip(!hasDependencies, "Maven could not download the dependencies");
     const directory = await createTemporaryDirectory();
     onTestFinished(directory.remove);
-    const options = [...JAVAC_OPTIONS, "-Xlint:all", "-Werror", "-cp", classPath, "-d", directory.path];
+    const fullPath = [classPath, await downloadJars(OPTIONAL_SPRING)].join(delimiter);
+    const options = [...JAVAC_OPTIONS, "-Xlint:all", "-Werror", "-cp", fullPath, "-d", directory.path];
     expect(await execute("javac", [...options, ...checked])).toEqual({ ok: true, output: "" });
   });
 

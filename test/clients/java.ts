@@ -25,6 +25,11 @@ export const SPRING_AND_JUNIT = [
   "org.springframework:spring-tx:7.0.8",
   JUNIT,
 ];
+/** The Spring module is compiled against these too, but must run without them. */
+export const OPTIONAL_SPRING = [
+  "org.springframework.boot:spring-boot-actuator:4.0.7",
+  "org.springframework.integration:spring-integration-core:7.0.5",
+];
 
 function entryFor(inputs: unknown): string {
   return join(CACHE, createHash("sha256").update(JSON.stringify(inputs)).digest("hex").slice(0, 16));
@@ -113,17 +118,24 @@ export function compileLibrary({ root = ROOT, shedLock }: LibraryOptions = {}): 
   return [compileSources(sourcesOf("shedlock"), [client, shedLock]), client, shedLock];
 }
 
+/** Compiles all modules of the library, and returns their class path without any dependency. */
+export async function compileModules(root = ROOT): Promise<readonly string[]> {
+  const jars = await downloadJars(SPRING_AND_JUNIT);
+  const base = compileLibrary({ root, shedLock: jars });
+  const main = join(root, "clients/java/integrations/spring/src/main");
+  const spring = compileSources(globSync(join(main, "**/*.java")), [...base, await downloadJars(OPTIONAL_SPRING)]);
+  return [spring, join(main, "resources"), ...base.filter((entry) => entry !== jars)];
+}
+
 /**
  * Compiles all modules of the library and all programs in `drivers`. Returns their class path, whose first entry
  * contains the programs.
  *
  * @param jars the class path entry of `SPRING_AND_JUNIT`
  */
-export function compileTests(jars: string, root = ROOT): readonly [string, ...string[]] {
-  const sourcesOf = (pattern: string): readonly string[] => globSync(join(root, pattern));
-  const base = compileLibrary({ root, shedLock: jars });
-  const library = [compileSources(sourcesOf("clients/java/integrations/*/src/main/**/*.java"), base), ...base];
-  return [compileSources(sourcesOf("test/clients/drivers/*.java"), library), ...library];
+export async function compileTests(jars: string, root = ROOT): Promise<readonly [string, ...string[]]> {
+  const library = [...(await compileModules(root)), jars];
+  return [compileSources(globSync(join(root, "test/clients/drivers/*.java")), library), ...library];
 }
 
 /** The source of `SpringFence`, which needs neither ShedLock nor the rest of its module. */

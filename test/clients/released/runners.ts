@@ -129,7 +129,7 @@ async function runPython(workspace: Workspace): Promise<Report> {
 
 async function runJUnit(workspace: Workspace): Promise<Report> {
   const { root } = workspace;
-  const classes = compileTests(await downloadJars(SPRING_AND_JUNIT), root);
+  const classes = await compileTests(await downloadJars(SPRING_AND_JUNIT), root);
   const classPath = ["-cp", classes.join(delimiter)];
   const options = ["execute", `--scan-classpath=${classes[0]}`, "--reports-dir=.", "--disable-ansi-colors"];
   const run = await execute(workspace, "java", ...classPath, "org.junit.platform.console.ConsoleLauncher", ...options);

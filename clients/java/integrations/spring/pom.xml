@@ -6,7 +6,7 @@
   <artifactId>tenure-spring</artifactId>
   <version>0.14.0</version>
   <name>Spring integration for tenure</name>
-  <description>Fences Spring's transactions, and passes the due times of its tasks to the ShedLock provider</description>
+  <description>Leader election for Spring Boot, fenced transactions, and due times for the ShedLock provider</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -37,6 +37,25 @@
       <groupId>org.springframework</groupId>
       <artifactId>spring-tx</artifactId>
       <version>7.0.8</version>
+      <scope>provided</scope>
+    </dependency>
+    <!-- Only the election needs Spring Boot, and it uses the other two if they are present. -->
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-autoconfigure</artifactId>
+      <version>4.0.7</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-actuator</artifactId>
+      <version>4.0.7</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.integration</groupId>
+      <artifactId>spring-integration-core</artifactId>
+      <version>7.0.5</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>

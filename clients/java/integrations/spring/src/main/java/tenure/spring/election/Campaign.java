@@ -1,0 +1,154 @@
+package tenure.spring.election;
+
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.springframework.context.support.AbstractApplicationContext;
+import tenure.Election;
+import tenure.Hold;
+import tenure.Leader;
+import tenure.LeaderWatch;
+import tenure.TenureLock;
+
+/** Runs the election from one start of the application to its stop, and keeps each lock until the work has stopped. */
+final class Campaign {
+    static final String STOP_TIMEOUT = "spring.lifecycle.timeout-per-shutdown-phase";
+    static final Logger LOG = System.getLogger("tenure");
+    /** Lets another pod take over before this one is a candidate again. */
+    private static final long YIELD_PAUSE_MS = 1_000;
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
+    private final AbstractApplicationContext context;
+    private final Duration stopTimeout;
+    private final LeaderWatch watch = new TenureLock().watchLeader(leader -> {});
+    private final Semaphore leaveRequests = new Semaphore(0);
+    /** Completes when the last event has been delivered. */
+    private final CompletableFuture<Void> notified = new CompletableFuture<>();
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+    private volatile Hold latestHold;
+    private volatile Thread listenerThread;
+    private volatile boolean hasExpired;
+    private volatile boolean isShuttingDown;
+    private volatile boolean haveBeansStopped;
+
+    Campaign(AbstractApplicationContext context, Duration stopTimeout) {
+        this.context = context;
+        this.stopTimeout = stopTimeout;
+    }
+
+    void start() {
+        ScheduledRuns.warnIfUnsupported(context);
+        Thread thread = new Thread(this::run, "tenure-campaign");
+        // A standby without a web server may have no other thread that keeps the JVM alive.
+        thread.setDaemon(false);
+        thread.start();
+    }
+
+    Optional<Hold> hold() {
+        return Optional.ofNullable(latestHold).filter(hold -> !hold.isLost());
+    }
+
+    Optional<Leader> leader() {
+        return watch.leader();
+    }
+
+    /** Ends the current term without a failure, and does not wait. */
+    void yieldTerm() {
+        if (hold().isPresent()) leaveRequests.release();
+    }
+
+    /** Leaves the election and waits for the listeners, but keeps the lock until {@link #end}. */
+    void beginShutdown() {
+        isShuttingDown = true;
+        leaveRequests.release();
+        if (isStoppedByListener()) return;
+        notified.completeOnTimeout(null, stopTimeout.toMillis(), TimeUnit.MILLISECONDS).join();
+    }
+
+    /** Leaves the election and allows the release of the lock. Returns what the caller should wait for. */
+    CompletableFuture<Void> end() {
+        haveBeansStopped = true;
+        isShuttingDown = true;
+        leaveRequests.release();
+        return isStoppedByListener() ? CompletableFuture.completedFuture(null) : ended;
+    }
+
+    private void run() {
+        try (watch) {
+            while (!isShuttingDown) {
+                Election election = new TenureLock().onOverrun(this::onOverrun).elect(this::onElected, this::onRevoked);
+                leaveRequests.acquireUninterruptibly();
+                election.close();
+
+                leaveRequests.drainPermits();
+                if (!isShuttingDown) leaveRequests.tryAcquire(YIELD_PAUSE_MS, TimeUnit.MILLISECONDS);
+            }
+        } catch (InterruptedException e) {
+            LOG.log(Level.ERROR, "tenure: this application has left the election because of an interrupt", e);
+        } finally {
+            notified.complete(null);
+            ended.complete(null);
+        }
+    }
+
+    private void onElected(Hold hold) {
+        listenerThread = Thread.currentThread();
+        latestHold = hold;
+        hasExpired = false;
+
+        LOG.log(Level.INFO, "tenure: leadership was granted with token " + hold.token());
+        Events.publish(context, new LeadershipGrantedEvent(hold));
+    }
+
+    private void onRevoked() {
+        LOG.log(Level.INFO, "tenure: leadership was revoked");
+        try {
+            Events.publishDespiteFailures(context, new LeadershipRevokedEvent(latestHold));
+        } finally {
+            awaitWork();
+        }
+    }
+
+    private void onOverrun() {
+        // This runs in a thread of its own, so the next term may have begun.
+        if (hold().isEmpty()) hasExpired = true;
+        LOG.log(Level.WARNING, "tenure: the application was still stopping its work at the last deadline of its "
+                + "leadership, so another pod may now lead. A planned handover waits for at most TENURE_DRAIN_TIMEOUT");
+    }
+
+    /**
+     * The end of the process limits the wait in a shutdown. Otherwise it needs a timeout, or a method that never
+     * returns would leave the group with a leader that does no work.
+     */
+    private void awaitWork() {
+        long startedAtNs = System.nanoTime();
+        ScheduledRuns runs = new ScheduledRuns(context);
+        if (!runs.haveEnded()) LOG.log(Level.INFO, "tenure: keeping the lock until these methods return: " + runs);
+
+        while (!hasExpired && (!runs.haveEnded() || isShuttingDown && !haveBeansStopped)) {
+            if (isShuttingDown) {
+                notified.complete(null);
+            } else if (System.nanoTime() - startedAtNs > stopTimeout.toNanos()) {
+                LOG.log(Level.WARNING, "tenure: releasing the lock although these methods are still running: " + runs
+                        + ". To wait longer, raise " + STOP_TIMEOUT);
+                return;
+            }
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+        }
+    }
+
+    /** A listener that closes the context or calls System.exit cannot return while the shutdown waits for it. */
+    private boolean isStoppedByListener() {
+        Thread thread = listenerThread;
+        if (thread == null) return false;
+        return thread == Thread.currentThread() || Arrays.stream(thread.getStackTrace()).anyMatch(frame ->
+                frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
+    }
+}

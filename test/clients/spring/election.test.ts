@@ -1,0 +1,136 @@
+/** The Spring module's leader election, in real applications on each major version of Spring Boot. */
+import { execFile } from "node:child_process";
+import { globSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { beforeAll, describe, expect, it } from "vitest";
+import { missingProgram } from "../../support/example-worker.ts";
+import { claimsOf, violationsOf } from "../../support/oracle.ts";
+import { startGroup } from "../../support/process-test.ts";
+import { checkSafetyAtEnd } from "../../support/safety.ts";
+import { waitFor } from "../../support/timeout.ts";
+import { compileModules, compileSources, downloadJars, JVM_OPTIONS } from "../java.ts";
+import { Application } from "./application.ts";
+
+const VERSIONS = [
+  { boot: "3.5.7", junit: "1.12.2" },
+  { boot: "4.0.7", junit: "6.0.3" },
+];
+const STARTER = "org.springframework.boot:spring-boot-starter";
+/** Spring's classes refer to annotations that are not on the class path. */
+const LINT = ["-Xlint:all,-classfile", "-Werror"];
+/** A successor would start within this time if the lock were released too early. */
+const TASK_MS = 3_000;
+
+/** Starts two services in a group of three pods, and returns once the first leads and the second is ready. */
+async function startServices(classPath: string): Promise<{ first: Application; second: Application; token: number }> {
+  const group = await startGroup({ size: 3, defaultTiming: true });
+  const holder = await group.untilFormed();
+  const first = new Application(holder, classPath, "Service");
+  const token = await first.seen("polled");
+
+  const second = new Application(group.member(holder.name === "app-0" ? "app-1" : "app-0"), classPath, "Service");
+  checkSafetyAtEnd(() => violationsOf(claimsOf([...first.actions, ...second.actions])));
+  await waitFor(async () => expect(await second.request("/actuator/info")).toEqual(infoOf(first, false)));
+  return { first, second, token };
+}
+
+function infoOf(leader: Application, isLeader: boolean): unknown {
+  return { leaderElection: { leaderId: leader.sidecar.name, role: "reports", isLeader } };
+}
+
+/** Ends the leader's term during its scheduled method, which continues for a while. */
+async function duringTask(leader: Application, token: number, endTerm: () => unknown): Promise<void> {
+  leader.set("slow", true);
+  await leader.seen("reporting", token);
+
+  const ended = endTerm();
+  await leader.seen("revoked", token);
+  await delay(TASK_MS);
+  leader.set("slow", false);
+  await ended;
+}
+
+const describeWithJava = describe.skipIf(missingProgram(["javac", "mvn"]) !== null);
+
+describeWithJava.each(VERSIONS)("the election in Spring Boot $boot (needs javac and mvn)", ({ boot, junit }) => {
+  let classPath = "";
+  let minimalClassPath = "";
+
+  beforeAll(async () => {
+    const modules = await compileModules();
+    const starters = ["web", "actuator", "integration", "test"].map((name) => `${STARTER}-${name}:${boot}`);
+    const jars = await downloadJars([...starters, `org.junit.platform:junit-platform-console:${junit}`]);
+    const programs = compileSources(globSync(join(import.meta.dirname, "*.java")), [...modules, jars], LINT);
+    classPath = [programs, ...modules, jars].join(delimiter);
+    minimalClassPath = [programs, ...modules, await downloadJars([`${STARTER}:${boot}`])].join(delimiter);
+  });
+
+  it("starts once the service is ready, and lets a task finish in a transfer and in a deletion", async () => {
+    const { first, second, token } = await startServices(classPath);
+    expect(first.events[0]?.kind).toBe("ready");
+    expect(await first.request("/actuator/info")).toEqual(infoOf(first, true));
+    expect(await second.request("/actuator/health")).toMatchObject({ status: "UP" });
+    expect(await second.request("/actuator/health/readiness")).toEqual({ status: "UP" });
+    expect(second.events.map(({ kind }) => kind)).toEqual(["ready"]);
+
+    await duringTask(first, token, () => first.sidecar.request("POST", "/transfer"));
+    const pollCount = first.events.filter(({ kind }) => kind === "polled").length;
+    const secondToken = await second.seen("polled", token + 1);
+
+    await duringTask(second, secondToken, () => second.child.kill("SIGTERM"));
+    await first.seen("polled", secondToken + 1);
+    expect(first.events.filter(({ kind, value }) => kind === "polled" && value === token)).toHaveLength(pollCount);
+    await expect.poll(() => second.child.exitCode).toBe(143);
+    expect([...first.log, ...second.log].filter((line) => /(?:WARN|ERROR).*tenure: /u.test(line))).toEqual([]);
+  });
+
+  it("moves on after a yield, a failing listener and a crash", async () => {
+    const { first, second, token } = await startServices(classPath);
+
+    second.set("broken", true);
+    await first.request("/yield", "POST");
+    const failedToken = await second.seen("revoked", token + 1);
+    const nextToken = await first.seen("polled", failedToken + 1);
+    await expect.poll(() => second.log.join("\n")).toContain("the broker is down");
+    expect(await second.request("/actuator/health")).toMatchObject({ status: "UP" });
+
+    second.set("broken", false);
+    first.child.kill("SIGKILL");
+    await first.sidecar.crash();
+    await second.seen("polled", nextToken + 1);
+    await expect.poll(() => second.request("/actuator/info")).toEqual(infoOf(second, true));
+  });
+
+  it("needs no optional dependency, keeps the JVM alive, and lets a listener exit", async () => {
+    const sidecar = await (await startGroup({ size: 1, defaultTiming: true })).untilFormed();
+    const worker = new Application(
+      sidecar,
+      minimalClassPath,
+      "Worker",
+      "--spring.lifecycle.timeout-per-shutdown-phase=1h",
+    );
+    await worker.seen("granted");
+    await delay(1_000);
+    expect(worker.log.join("\n")).not.toContain("revoked");
+
+    await sidecar.crash();
+    await expect.poll(() => worker.child.exitCode).toBe(3);
+  });
+
+  it.for(["LeadershipTest", "NoSidecarTest"])("passes %s", async (testClass, { signal }) => {
+    // The address of a stopped sidecar keeps the test away from one that a developer runs on the default port.
+    const sidecar = await (await startGroup({ size: 1 })).untilFormed();
+    const env = { ...process.env, TENURE_URL: `http://127.0.0.1:${sidecar.ports.api}` };
+    await sidecar.crash();
+
+    const launcher = [...JVM_OPTIONS, "-cp", classPath, "org.junit.platform.console.ConsoleLauncher", "execute"];
+    const options = ["--select-class", testClass, "--fail-if-no-tests", "--disable-ansi-colors"];
+    const failure = await new Promise((resolve) => {
+      execFile("java", [...launcher, ...options], { env, signal }, (error, stdout, stderr) =>
+        resolve(error === null ? null : stdout + stderr),
+      );
+    });
+    expect(failure).toBeNull();
+  });
+});
