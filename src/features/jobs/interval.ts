@@ -1,6 +1,6 @@
 /**
- * Estimates a job's interval from the due times in its record, because cron does not pass its schedule. The gaps between
- * them differ if the schedule is irregular, or if a run was missed or started by hand.
+ * Estimates a job's interval from the due times in its record, because cron does not pass its schedule. The gaps
+ * between them differ if the schedule is irregular, or if a run was missed or started by hand.
  */
 import type { JobRecord } from "../../core/job-records/table.ts";
 

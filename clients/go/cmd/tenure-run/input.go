@@ -21,7 +21,7 @@ type input struct {
 	offset int64
 	// unread is the number of bytes in a stream, or -1 if more can arrive, which hides whether any have been read.
 	unread int
-	// mirror stands in for an open stream during the attempt, and isIntact is true if it has found that none was read.
+	// mirror stands in for an open stream during the attempt, and isIntact is true if it has found that no byte was read.
 	mirror   *mirror
 	isIntact bool
 }

@@ -1,8 +1,9 @@
 package main
 
-// This file finds out whether the program reads from a stream that is still open. The stream's length does not show that,
-// because data can arrive and be read unnoticed. The program therefore inherits a pipe with a copy of the stream's first
-// bytes, which are removed from the stream only once it has read them. The rest remains for the next command of a script.
+// This file finds out whether the program reads from a stream that is still open. The stream's length does not show
+// that, because data can arrive and be read unnoticed. The program therefore inherits a pipe with a copy of the
+// stream's first bytes, which are removed from the stream only once it has read them. The rest remains for the next
+// command of a script.
 
 import (
 	"errors"
