@@ -63,7 +63,7 @@ describe("an unpromoted pod", () => {
     const client = new SessionClient(pods, CANARY, "a");
     for (let id = 1; id <= 30; id += 1) {
       client.send({ op: "acquire", id, name: "x", fifo: true });
-      await client.until("granted", id);
+      await world.until(`grant ${id}`, () => client.all("granted", id).length > 0, D);
       client.send({ op: "release", id });
       await world.run(D / 2);
     }

@@ -16,6 +16,7 @@ const KINDS = {
   poller: {},
   idle: { wantsLock: false },
   excluded: { eligible: false },
+  unpromoted: { eligible: false, hasClientId: true },
   locksOnly: { eligible: false, locksOnly: true },
   witness: { eligible: false, wantsLock: false },
 } satisfies Record<string, Peer>;
@@ -55,7 +56,7 @@ function draw(prng: Prng): Group {
 
   // A leader hands over to any pod with more demand.
   const leader = podOf("a", prng.pick(["library", "library", "poller", "idle"]));
-  const possible: Kind[] = [...ELIGIBLE.slice(ELIGIBLE.indexOf(leader.kind)), "excluded", "locksOnly"];
+  const possible: Kind[] = [...ELIGIBLE.slice(ELIGIBLE.indexOf(leader.kind)), "excluded", "unpromoted", "locksOnly"];
   const kinds: [Kind, ...Kind[]] = [leader.kind, ...possible.filter(() => prng.happens(0.5))];
   const others = [
     ...Array.from("bcdefghijk".slice(0, prng.below(11)), (id) => podOf(id, prng.pick(kinds))),
@@ -147,6 +148,12 @@ const RULES: Record<string, (group: Group) => boolean> = {
     const hasOutsider = LEVELS.some((level) => mostVotes(voters, level) === voters.length - 1);
     const owed = quorum - Number(hasOutsider && count(voters, "witness") > 0);
     return count(voters, "library", "poller") >= Math.min(owed, count(pods, "library", "poller"));
+  },
+
+  "unpromoted and excluded pods never keep eligible ones from that quorum, even idle ones": ({ pods, voters }) => {
+    const hasOutsider = LEVELS.some((level) => mostVotes(voters, level) === voters.length - 1);
+    const owed = Math.floor(voters.length / 2) + 1 - Number(hasOutsider && count(voters, "witness") > 0);
+    return count(voters, ...ELIGIBLE) >= Math.min(owed, count(pods, ...ELIGIBLE));
   },
 
   "among pods of equal demand, no priority leaves a node or zone an avoidable majority": (group) => {
