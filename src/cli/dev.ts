@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { TenureError } from "../base/errors.ts";
+import { MAX_GROUP_LEASE_DURATION_MS } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
 import { readSettings, type SettingsResult } from "../config/read-settings.ts";
 import { type Settings, VARIABLES } from "../config/variables.ts";
@@ -75,7 +76,9 @@ export function runDev(args: readonly string[], env: Environment, start: StartDe
         console.error(renderConfigErrors(result.faults));
         return EXIT.usage;
       }
-      group.push(result.settings);
+      // No deadline exceeds the group lease, so its default would leave a long leader lease unusable.
+      const groupLeaseDurationMs = VARIABLES.leaseDurationMs.name in given ? MAX_GROUP_LEASE_DURATION_MS : null;
+      group.push({ ...result.settings, groupLeaseDurationMs });
     }
 
     const keepsPausedHolders = TIMEOUTS.every(({ name }) => given[name] === undefined);
