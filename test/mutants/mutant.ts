@@ -3,7 +3,7 @@
  *
  * Each mutant in a list starts with `== name` and `breaks: …` (the rule that it violates, or the published bug that it
  * reproduces). Each of its patches has a `file: …` line, the old lines prefixed with `- ` and the new lines prefixed
- * with `+ `. The old text must occur exactly once in the file.
+ * with `+ `. A lone `-` or `+` is a blank line. The old text must occur exactly once in the file.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -40,11 +40,12 @@ export function parse(text: string): readonly Mutant[] {
 function parsePatches(name: string, lines: readonly string[]): readonly Patch[] {
   const patches: { readonly file: string; readonly old: string[]; readonly fresh: string[] }[] = [];
   for (const line of lines) {
-    const [mark, rest] = [line.slice(0, 2), line.slice(2)];
+    const mark = line.slice(0, 2).trimEnd();
+    const rest = line.slice(2);
     const last = patches.at(-1);
     if (line.startsWith("file: ")) patches.push({ file: line.slice("file: ".length), old: [], fresh: [] });
-    else if (mark === "- " && last !== undefined) last.old.push(rest);
-    else if (mark === "+ " && last !== undefined) last.fresh.push(rest);
+    else if (mark === "-" && last !== undefined) last.old.push(rest);
+    else if (mark === "+" && last !== undefined) last.fresh.push(rest);
     else assert(false, `mutant "${name}" has an unrecognized line: ${line}`);
   }
   assert(patches.length > 0, `mutant "${name}" must have a patch`);
