@@ -158,7 +158,10 @@ export function pendingSuccessor(state: CoreState, to: string | null, now: Now):
   return others.find((progress) => canTakeOver(state, progress, to, now))?.member ?? null;
 }
 
-/** A member that has never replied is not silent. Each caller handles that case itself. */
+/**
+ * Whether the member is an acceptable successor and has not stopped replying. A member that has yet to reply to this
+ * leader can pass, so a caller that needs a reachable member must also check `lastContactAt`.
+ */
 function canTakeOver(state: CoreState, progress: Progress, to: string | null, now: Now): boolean {
   const { member, eligible, leaving } = progress;
   // A leaving leader cannot remove itself, so an ineligible member may lead until an eligible one is available.
