@@ -25,7 +25,8 @@ export function renewLease(
   now: Now,
   out: Outbox,
 ): void {
-  const [before, start] = [leaseEnd(state), leadership.lease.start(state.voterIds)];
+  const before = leaseEnd(state);
+  const start = leadership.lease.start(state.voterIds);
   const acked = leadership.lease.ackedAt(from.id);
   leadership.lease.acknowledge(from.id, round);
   // A stall that has cost the second voter its seat must still stretch the lease, or the next one would do the same.

@@ -431,7 +431,8 @@ export class CoreState {
   /** Returns the lease terms that this leader sends with an append or a snapshot. */
   leaseTerms(now: Now): LeaseTerms {
     const longGrantsMs = this.promise.longGrantsEnd - now.monotonicMs;
-    const [leaseDurationMs, baseLeaseMs] = [this.leaderLeaseMs, this.timing.leaseDurationMs];
+    const leaseDurationMs = this.leaderLeaseMs;
+    const baseLeaseMs = this.timing.leaseDurationMs;
     const stretched = leaseDurationMs > baseLeaseMs && { baseLeaseMs };
     return { leaseDurationMs, ...stretched, ...(longGrantsMs > 0 && { longGrantsMs }) };
   }

@@ -162,7 +162,8 @@ function isGroupLeaseExpired(state: CoreState, now: Now): boolean {
 function heldNow(state: CoreState, now: Now): LockView["held"] {
   const claim = heldClaim(state, now);
   if (claim === null) return null;
-  const [end, tenure] = [lockEnd(state), tenureOf(state, claim)];
+  const end = lockEnd(state);
+  const tenure = tenureOf(state, claim);
   return end === null || tenure === null ? null : { tenure, end };
 }
 

@@ -86,7 +86,8 @@ export class HandoverMachine {
     this.#dispatch(input, pod);
     if (this.#pending !== null) this.#advancePending(this.#pending, pod);
     if (this.#active?.phase === "seating") this.#resignWhenReady(this.#active, pod);
-    const [pending, active] = [this.#pending, this.#active];
+    const pending = this.#pending;
+    const active = this.#active;
     assert(active === null || (active.preparation !== null) === (active.phase === "seating"), "only seating waits");
     assert(active?.phase !== "parked" || pod.isStopping, "only a stopping pod waits after its drain");
     assert(active === null || pending?.intents[0].cause !== "priority", "a takeover never overlaps another handover");
@@ -122,7 +123,9 @@ export class HandoverMachine {
   }
 
   #submit(intent: Intent, pod: PodFacts): void {
-    const [{ cause, target }, pending, { leaseDurationMs }] = [intent, this.#pending, this.#timing];
+    const { cause, target } = intent;
+    const pending = this.#pending;
+    const { leaseDurationMs } = this.#timing;
     const { isAutomatic = false, seat, log } = CAUSES[cause];
     if (isAutomatic && (pending ?? this.#active) !== null)
       return this.#settle([intent], unknownTarget("another handover is in progress"));
