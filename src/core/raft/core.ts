@@ -77,15 +77,18 @@ export class Core {
     const before = captureBaseline(state, this.#lastNow);
     this.#lastNow = now;
     const out = new Outbox();
+
     observeOwnStall(state, now);
     // Before `expire`, because the deadline of a leader that steps down now already counts from the end of the wait.
     if (input.kind === "waitedForDisk") extendElectionTimeout(state, input.waitedMs);
     expire(state, now, out);
     expectBacklogIfLate(state, now);
+
     this.#dispatch(input, now, out);
     changeTickets(state, now, out);
     runLeaderTasks(state, now, out);
     compactWhenDue(state, out);
+
     checkState(state);
     checkTransition(before, state, now);
     return out.finish(state.hardState);
@@ -95,6 +98,7 @@ export class Core {
   wakeAt(now: Now): MonotonicMs {
     const { leadership, electionDeadline } = this.#state;
     if (leadership === null) return electionDeadline;
+
     const { resignation, claimState, issuedDeadline } = leadership;
     const deadlines: number[] = [leadership.nextRoundAt];
     // Compare with the time of the last step, not with `now`: a deadline that passed since then is still unhandled.
@@ -104,6 +108,7 @@ export class Core {
     if (resignation !== null && resignation.stepsDownAt !== null) deadlines.push(resignation.stepsDownAt);
     const fallbackAt = resignation === null ? -Infinity : fallbackTime(this.#state, resignation);
     if (fallbackAt > last.monotonicMs) deadlines.push(fallbackAt);
+
     const { groupLeaseEnd } = this.#state;
     if (!claimState.held && issuedDeadline !== null && issuedDeadline > last.monotonicMs)
       deadlines.push(issuedDeadline);
@@ -112,6 +117,7 @@ export class Core {
     for (const end of [leaseEnd(this.#state), groupLeaseEnd, cover, partner, quorumDeadline(this.#state)]) {
       if (end !== null && end > last.holderMs) deadlines.push(now.monotonicMs + (end - now.holderMs));
     }
+
     return monotonicMs(Math.min(...deadlines));
   }
 
@@ -372,6 +378,7 @@ export class Core {
       progress.revision ??= assumedPodRevision;
     }
     if (state.voters.length === 2 && state.isVoter(from.id)) state.tickets.otherVoterContactAt = now.monotonicMs;
+
     switch (message.kind) {
       case "preVoteRequest":
         return onPreVoteRequest(state, from, message, now, out);

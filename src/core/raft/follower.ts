@@ -57,11 +57,13 @@ export function acceptLeaderMessage(
   }
   // The message was reordered, or was sent before its sender handed the term over.
   if (message.term === state.term && message.round < state.round) return false;
+
   assert(state.leadership === null || message.term > state.term, "a term has one leader at a time (Raft paper, 5.2)");
   if (message.term === state.term && state.round > 0) observeHeartbeat(state, now);
   const isAlreadyFollower = message.term === state.term && state.role === "follower";
   if (isAlreadyFollower) state.setLeader(from.id, out);
   else becomeFollower(state, message.term, from.id, now, out);
+
   state.round = message.round;
   state.lastAppendAt = now.monotonicMs;
   state.leaderLeaseMs = message.leaseDurationMs;
@@ -153,6 +155,7 @@ function reply(
   const origin = { bootId: state.bootId, at: now.holderMs };
   const failedAgoMs = Math.round(now.monotonicMs - (state.failedAt ?? -Infinity));
   const stall = state.stretch.reportAt(now.monotonicMs);
+
   const status = {
     eligible,
     ...(state.locksOnly && { locksOnly: state.locksOnly }),
@@ -168,6 +171,7 @@ function reply(
     groupLeaseLeftMs,
     origin,
   };
+
   const pledge = state.tickets.isPledgeRequested ? { pledge: pledgeReplyOf(state, now) } : {};
   out.send(to, { kind: "appendReply", term, round, accepted, matchIndex, ...status, tokenCeiling, ...pledge });
 }

@@ -32,16 +32,19 @@ export function handOver(
   const { term, round, log, commitIndex } = state;
   const { lastIndex } = log;
   if (origin === null || match !== lastIndex || commitIndex !== lastIndex) return;
+
   // The successor measures the remainder from its origin timestamp, so measure it from that timestamp's receipt. Cap it
   // at the usable lease, because no promise lasts longer than that from the round that obtained it.
   const leftMs = (leaseEnd(state) ?? originReceivedAt) - originReceivedAt;
   const leaseLeftMs = Math.max(0, Math.min(leftMs, usableLeaseMs(state.leaderLeaseMs, state.timing.clockDrift)));
+
   const cause = state.leadership?.resignation?.cause ?? null;
   const why = { ...(cause === "transfer" && { isManual: true as const }), ...(cause !== null && { cause }) };
   if (waitMs > MAX_LEASE_DURATION_MS) return;
   const wait = waitMs > 0 && { waitMs };
   out.send(member, { kind: "handover", term, round, lastIndex, leaseLeftMs, ...wait, origin, ...why });
   out.event({ kind: "transferStarted", target: member, term });
+
   // The message may be lost, so the successor is not recorded as the leader until it sends an append.
   becomeFollower(state, term, null, now, out);
   state.handedOverTo = member;
@@ -61,19 +64,23 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   // The message was meant for a previous process of this node, which may already have acted on it.
   const { bootId, at: originAt } = origin;
   if (bootId !== state.bootId) return;
+
   commitTo(state, lastIndex, out);
   const previous = state.lock.latest;
+
   // New voters and new tickets back the old deadline only if this node's rounds request enough to outlast it (L11).
   state.stretch.cover(waitMs, now.monotonicMs);
   const uncoveredMs = Math.max(0, waitMs - state.timing.leaseDurationMs * state.stretch.factorAt(now.monotonicMs));
   // The old leader's lease duration may be longer than this node's.
   const leftMs = Math.min(leaseLeftMs, usableMs(state, now));
   const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
+
   const leadership = initLeadership(state, monotonicMs(now.monotonicMs + uncoveredMs), { round, end }, now, out);
   leadership.inheritedDeadline = monotonicMs(now.monotonicMs + waitMs);
   if (waitMs > 0) out.event({ kind: "waiting", term, waitMs });
   leadership.isManual = message.isManual === true;
   leadership.cause = message.cause ?? (leadership.isManual ? "transfer" : null);
+
   appendClaim(state, leadership, now, out);
   if (previous?.holder.id === from.id && previous.term === term && !previous.released)
     appendRelease(state, previous.claim, out);

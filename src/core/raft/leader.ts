@@ -62,6 +62,7 @@ export function initLeadership(
   const { timing, self, log } = state;
   const usableMs = usableLeaseMs(timing.leaseDurationMs, timing.clockDrift);
   const stretch = state.stretch.factorAt(now.monotonicMs);
+
   state.leaderships += 1;
   const leadership: Leadership = {
     number: state.leaderships,
@@ -90,6 +91,7 @@ export function initLeadership(
     backlogUntil: now.monotonicMs,
     resignation: null,
   };
+
   state.leadership = leadership;
   state.attempts = 0;
   state.leaderlessTerms = 0;
@@ -106,6 +108,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   if (leadership === null || reply.term < state.term) return;
   const progress = leadership.progress.get(from.id);
   if (progress === undefined) return;
+
   progress.lastContactAt = now.monotonicMs;
   progress.eligible = reply.eligible;
   progress.locksOnly = reply.locksOnly ?? false;
@@ -122,6 +125,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   if (reply.stall !== undefined) state.stretch.observeReport(reply.stall, now.monotonicMs);
   progress.origin = reply.origin;
   progress.originReceivedAt = now.holderMs;
+
   if (!reply.accepted) {
     // A reordered rejection must not move `next` back over entries that are known to match.
     const before = progress.next;
@@ -131,10 +135,12 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
     if (progress.next < before) sendAppend(state, progress, now, out);
     return;
   }
+
   observeDurableIndex(leadership, from.id, reply.matchIndex);
   renewLease(state, leadership, from, reply.round, now, out);
   adoptGroupLease(state, leadership, reply);
   onPledgeReply(state, leadership, progress, reply);
+
   const hasAdvanced = reply.matchIndex > progress.match;
   if (hasAdvanced) {
     assert(reply.matchIndex <= state.log.lastIndex, "a follower's match index is within the leader's log");
@@ -143,6 +149,7 @@ export function onAppendReply(state: CoreState, from: Member, reply: AppendReply
   }
   trackLag(state, progress, hasAdvanced, now);
   advanceCommit(state, leadership, now, out);
+
   const hasMoreToSend = progress.match < state.log.lastIndex && progress.match >= progress.sent;
   if ((hasMoreToSend || needsWaiver) && state.leadership !== null) sendAppend(state, progress, now, out);
 }

@@ -29,10 +29,12 @@ export function renewLease(
   const start = leadership.lease.start(state.voterIds);
   const acked = leadership.lease.ackedAt(from.id);
   leadership.lease.acknowledge(from.id, round);
+
   // A stall that has cost the second voter its seat must still stretch the lease, or the next one would do the same.
   const isPartner = state.voterIds.length === 1 && leadership.progress.get(from.id)?.locksOnly === false;
   if (isPartner && acked !== null && now.holderMs - acked < state.timing.leaseDurationMs)
     observeRenewal(state, acked, now);
+
   const after = leaseEnd(state);
   if (after === before) return;
   out.event({ kind: "renewed" });

@@ -41,6 +41,7 @@ export function trackedMembers(state: CoreState, leadership: Leadership): readon
   return members.map((member) => {
     const existing = leadership.progress.get(member.id);
     if (existing !== undefined) return existing;
+
     const initial: Progress = {
       member,
       match: logIndex(0),
@@ -84,8 +85,10 @@ export function sendAppend(
   if (prevIndex < state.log.baseIndex) return sendSnapshot(state, progress, now, out);
   const prevTerm = state.log.termAt(prevIndex);
   assert(prevTerm !== null, "the entry before an append is in the log");
+
   const entries = state.log.slice(progress.next, state.limits.maxAppendEntries, state.limits.maxAppendCharacters);
   progress.sent = logIndex(prevIndex + entries.length);
+
   const cause = state.leadership?.cause ?? null;
   out.send(progress.member, {
     kind: "appendRequest",

@@ -284,19 +284,23 @@ export class CoreState {
     this.revision = options.revision ?? null;
     this.eligible = !this.locksOnly;
     this.prng = new Prng(options.seed);
+
     this.log = new RaftLog(options.base, options.entries);
     this.lock = new LockRegister(options.tokenBase, options.lock, this.limits.maxHistory);
     this.jobs = new JobTable(options.jobs);
+
     const { largestPromiseMs } = options.hardState;
     this.promise = new VoterPromise(options.bootedAt.monotonicMs, largestPromiseMs, options.promisedUntil);
     this.earlierPromiseEnd = this.promise.deadline;
     this.stretch = new LeaseStretch(options.timing, options.stalls);
     this.tickets = new TicketState(options.ticketPolicy ?? null);
+
     this.bootedAt = options.bootedAt;
     this.bootId = options.seed;
     this.tokenBase = options.tokenBase;
     this.tokenCeiling = options.tokenBase;
     if (options.groupLeaseEnd !== null) this.extendGroupLease(options.groupLeaseEnd, ceilingOf(options));
+
     // A node that has just joined has a snapshot from a term in which it has never voted.
     const isSnapshotNewer = options.hardState.term < options.base.term;
     this.term = isSnapshotNewer ? options.base.term : options.hardState.term;
@@ -306,6 +310,7 @@ export class CoreState {
     this.removed = options.removed;
     this.leaderLeaseMs = options.timing.leaseDurationMs;
     assert(this.log.lastTerm <= this.term, "no entry is newer than the current term");
+
     // A new group has no outstanding promises, so its first election need not wait for an election timeout.
     const initialDelayMs = this.largestPromiseMs === 0 ? 0 : this.electionTimeoutMs;
     const isOnlyVoter = this.voters.length === 1 && this.isVoter(this.self.id);

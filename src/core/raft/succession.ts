@@ -38,6 +38,7 @@ export class Ranking {
       // The newest member is the least likely to be replaced soon.
       ["it joined most recently", ({ joinOrder }) => joinOrder],
     ];
+
     const members = [...(state.leadership?.progress.values() ?? [])];
     const revision = members.toSorted((a, b) => this.compare(a, b))[0]?.revision ?? null;
     if (revision !== state.revision) newRevision = revision;

@@ -191,18 +191,21 @@ export function ticketPlanOf(state: CoreState, now: Now): TicketPlan | null {
   if (leadership === null) return null;
   const { lease, progress, revoking, waitUntil } = leadership;
   if (now.holderMs >= (lease.end(voterIds) ?? -Infinity)) return null;
+
   const outstanding = outstandingTickets(state, leadership);
   const revoke = namesOf(outstanding.filter(({ ticket }) => revoking.has(ticket)));
   const keep = outstanding.filter(({ ticket }) => !revoking.has(ticket));
   // The wait can outlast a pledge. Removing a ticket is always safe, and keeps its owner from replacing the group (R4).
   if (now.monotonicMs < waitUntil)
     return revoke.length > 0 ? { leadership: null, keep: namesOf(keep), publish: [], revoke, mustWrite: false } : null;
+
   // Every future leader has the list once it is committed, and no configuration of an earlier term can replace it.
   const isCommitted = commitIndex >= log.configurationIndex && log.termAt(commitIndex) === term;
   // The promise that came with this acknowledgement covers all deadlines that were issued without the owner's pledge.
   const hasAcknowledged = (id: MemberId): boolean =>
     id === self.id || (lease.ackedAt(id) !== null && (progress.get(id)?.match ?? 0) >= log.configurationIndex);
   const publish = namesOf(keep.filter(({ owner }) => isCommitted && hasAcknowledged(owner)));
+
   const mustWrite = revoke.length > 0 || mayBeInLegacyPair(state, leadership);
   return { leadership: leadershipId(state, leadership), keep: namesOf(keep), publish, revoke, mustWrite };
 }

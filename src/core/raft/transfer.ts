@@ -59,11 +59,13 @@ export function handOverWhenDue(
   const leftMs = Math.max(actsForMs, waitEnd(leadership) - now.monotonicMs);
   const haveTenuresEnded = leftMs <= 0;
   const mayPassWait = state.leaving && now.monotonicMs >= leadership.waitUntil;
+
   // The preferred successor may have just failed. Any voter that is ready is then better than an election.
   const isLate = now.monotonicMs >= fallbackTime(state, resignation);
   const candidates = rankSuccessors(state, isLate ? null : to, now);
   const choices = isLate ? candidates.filter(({ match }) => match === state.log.lastIndex) : candidates.slice(0, 1);
   const successor = choices.find((progress) => !mayHaveFailed(state, progress, now));
+
   if (successor !== undefined && (haveTenuresEnded || (mayPassWait && successor.supportsEarlyHandover))) {
     const ranking = new Ranking(state, now);
     handOver(state, successor, leftMs, now, out);
@@ -73,16 +75,19 @@ export function handOverWhenDue(
       return out.event({ kind: "successorChosen", target: successor.member, cause: resignation.cause, why });
     }
   }
+
   if (stepsDownAt !== null) {
     resignation.stepsDownAt = monotonicMs(Math.max(stepsDownAt, neededUntil(state, leadership, startedAt, now)));
     if (now.monotonicMs >= resignation.stepsDownAt) becomeFollower(state, state.term, null, now, out);
     return;
   }
+
   const mayFindSuccessor = (transferTarget(state, null, now) ?? pendingSuccessor(state, to, now)) !== null;
   // An election would have to wait for the current, possibly stretched, promises.
   if (mayFindSuccessor && now.monotonicMs < startedAt + state.leaderLeaseMs) return;
   // Its winner would also have to commit this log, after a quorum of the same disks has synced the votes.
   if (mayFindSuccessor && state.commitIndex < state.log.lastIndex) return;
+
   // No successor is available. Try to commit the release, then step down and let an election decide.
   if (claim !== null && haveTenuresEnded) appendRelease(state, claim, out);
   openRound(state, leadership, now, out);

@@ -65,6 +65,7 @@ function takesPrecedence(state: CoreState, from: Member, request: PreVoteRequest
 /** Handles a vote request (Raft paper, 5.2 and 5.4.1). A repeated request is granted again (nebula#2419). */
 export function onVoteRequest(state: CoreState, from: Member, request: VoteRequest, now: Now, out: Outbox): void {
   if (request.term > state.term) becomeFollower(state, request.term, null, now, out);
+
   const granted =
     request.term === state.term &&
     // A leader that took over this term by handover has not voted for itself, but must not vote for another node.
@@ -77,11 +78,13 @@ export function onVoteRequest(state: CoreState, from: Member, request: VoteReque
       state.votedFor = from.id;
       out.hardStateChanged();
     }
+
     // After granting a vote, give the candidate time to establish itself (Raft paper, 5.2).
     const delayMs = state.timing.heartbeatIntervalMs + ((state.electionBackoff - 1) * state.leaderLeaseMs) / 2;
     const nextAttemptAt = state.nextAttemptAt(now.monotonicMs, delayMs);
     state.electionDeadline = monotonicMs(Math.max(state.electionDeadline, nextAttemptAt));
   }
+
   out.send(from, {
     kind: "voteReply",
     term: state.term,

@@ -147,6 +147,7 @@ export class HandoverMachine {
       this.#pending = null;
       return this.#settle(intents, tenureEnded());
     }
+
     const readiness = preparation.advance(this.#group, pod.now);
     if (isOvertaken && (isAutomatic || readiness === "catchingUp"))
       return this.#reject("had not caught up when another handover started; try again");
@@ -157,6 +158,7 @@ export class HandoverMachine {
     const seconds = (CATCH_UP_LEASES * this.#timing.leaseDurationMs) / 1_000;
     if (readiness === "lagging" && log === "required")
       return this.#reject(`has not caught up with the leader's log in ${seconds} s; ${ADVICE}`);
+
     this.#pending = null;
     for (const intent of intents) this.#admit(intent, pod);
   }
