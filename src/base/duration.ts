@@ -22,7 +22,8 @@ const TERM = /(\d{1,12}(?:\.\d{1,12})?|\.\d{1,12}) *(ms|s|m|h) */gy;
 export function parseDuration(input: string): number {
   const text = input.trim();
   if (text === "0") return 0;
-  let [totalMs, parsedLength] = [0, 0];
+  let totalMs = 0;
+  let parsedLength = 0;
   // Every long poll has a duration, and `matchAll` would copy the expression. The final, failed match resets it.
   for (let match = TERM.exec(text); match !== null; match = TERM.exec(text)) {
     const [term, amount, unit = ""] = match;
