@@ -33,7 +33,8 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
   yield* checkMemberBound(draft);
   const { insecurePeers, tlsDir, groupLease } = draft;
   // Running without TLS must be an explicit choice.
-  const [{ name: tls, type: kind }, { name: insecure }] = [VARIABLES.tlsDir, VARIABLES.insecurePeers];
+  const { name: tls, type: kind } = VARIABLES.tlsDir;
+  const { name: insecure } = VARIABLES.insecurePeers;
   if (insecurePeers === true && typeof tlsDir === "string") {
     yield ["insecurePeers", `cannot be combined with ${tls}`, `either ${tls} or ${insecure}`];
   } else if (insecurePeers === false && tlsDir === null) {

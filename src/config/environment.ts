@@ -66,7 +66,8 @@ export function podRevisionOf(env: Environment): string | null {
 
 /** The pod's `spec.nodeName` and zone label. They lack the prefix too, and are empty if Kubernetes has no value. */
 export function locationOf(env: Environment): Location | undefined {
-  const [node, zone] = [env["POD_NODE_NAME"] ?? "", env["POD_ZONE"] ?? ""];
+  const node = env["POD_NODE_NAME"] ?? "";
+  const zone = env["POD_ZONE"] ?? "";
   return LOCATION_NAME.test(node) ? { node, zone: LOCATION_NAME.test(zone) ? zone : null } : undefined;
 }
 
