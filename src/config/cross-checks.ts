@@ -18,11 +18,13 @@ const PORTS = [
 /** `isGiven` is true for a setting that was set explicitly, which is blamed in preference to a default. */
 export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInPod: boolean): Generator<Finding> {
   yield* checkDurations(draft);
+
   for (const [first, second] of PORTS) {
     if (draft[first] === undefined || draft[first] === 0 || draft[first] !== draft[second]) continue;
     const [key, other] = isGiven(second) ? [second, first] : [first, second];
     yield [key, `conflicts with ${VARIABLES[other].name}`, "a port that no other setting uses, or 0"];
   }
+
   if (draft.witness === true && draft.locksOnly === true) {
     yield [
       "witness",
@@ -31,6 +33,7 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
     ];
   }
   yield* checkMemberBound(draft);
+
   const { insecurePeers, tlsDir, groupLease } = draft;
   // Running without TLS must be an explicit choice.
   const { name: tls, type: kind } = VARIABLES.tlsDir;
@@ -41,6 +44,7 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
     const allowed = `${kind.allowed}; or ${insecure}=true to disable TLS`;
     yield ["tlsDir", "required unless TLS between peers is disabled", allowed];
   }
+
   if (!isInPod && groupLease?.kind === "object") {
     const problem = "a Lease cannot be used outside a Kubernetes pod";
     const allowed = "file:PATH, one directory for all members of the group, such as file:/run/tenure/group";

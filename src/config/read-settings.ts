@@ -37,6 +37,7 @@ export function readSettings(env: Environment, hostname: string): SettingsResult
   for (const [key, problem, allowed] of crossChecks(draft, isGiven, isInPod)) {
     errors.push(configError(VARIABLES[key].name, given.get(key), problem, allowed));
   }
+
   if (errors.length > 0) return { kind: "faults", faults: errors };
   assert(isComplete(draft), "settings without errors must be complete");
   return { kind: "settings", settings: draft };
