@@ -22,6 +22,7 @@ export function implicitGroupLease(
   const path = makeDirectory(dirname(resolve(dataDir)), `${group}.group-lease`);
   // The initial pods of a StatefulSet: app-0, app-1, and so on.
   const initialPods = Array.from({ length: replicas }, (_, ordinal) => name.replace(/(?:-\d+)?$/u, `-${ordinal}`));
+
   let isShared = false;
   const check = (): void => {
     if (isShared) return;
@@ -32,6 +33,7 @@ export function implicitGroupLease(
     const remedy = "to avoid this wait, set TENURE_GROUP_LEASE to a directory that all members share";
     throw new TenureError("group_lease_unavailable", `${problem}; ${remedy}`);
   };
+
   const guard = (store: GroupLeaseStore): GroupLeaseStore => ({
     async read() {
       check();
@@ -43,6 +45,7 @@ export function implicitGroupLease(
     },
     close: () => store.close(),
   });
+
   return { path, guard };
 }
 

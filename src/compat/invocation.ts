@@ -36,11 +36,13 @@ export function parseInvocation(argv: readonly string[], env: Environment, hostn
   const [first = "run"] = argv;
   const isSidecar = first === "run" || FLAGS.has(flagName(first));
   if (!isSidecar || argv.some((arg) => HELP_AND_VERSION_FLAGS.has(arg))) return { kind: "command" };
+
   const { given, errors } = readFlags(first === "run" ? argv.slice(1) : argv);
   const variables: Environment = { ...env, ...given };
   const replicas = replicasOf(variables);
   const isInPod = (env["KUBERNETES_SERVICE_HOST"] ?? "") !== "";
   const needsDirectory = replicas !== null && !isInPod && (env["TENURE_GROUP_LEASE"] ?? "") === "";
+
   // The directory is derived from the other settings, so read those first with a placeholder.
   const result = readSettings(
     { ...migrateSettings(variables), ...(needsDirectory ? { TENURE_GROUP_LEASE: "file:." } : {}) },
@@ -49,10 +51,12 @@ export function parseInvocation(argv: readonly string[], env: Environment, hostn
   if (result.kind === "faults" || errors.length > 0) {
     return { kind: "faults", faults: [...errors, ...(result.kind === "faults" ? result.faults : [])] };
   }
+
   const { settings } = result;
   const ignored = REMOVED_SETTINGS.filter(({ setting }) => (variables[setting] ?? "") !== "");
   const legacy = { ignored, events: replicas === null ? {} : EVENTS, replicas };
   if (!needsDirectory) return { kind: "sidecar", settings, legacy };
+
   const { path, guard } = implicitGroupLease(settings, replicas);
   const groupLease = { kind: "file", path } as const;
   return { kind: "sidecar", settings: { ...settings, groupLease }, legacy: { ...legacy, guard } };
@@ -98,6 +102,7 @@ function readFlags(argv: readonly string[]): {
       });
       continue;
     }
+
     const inline = arg === flag ? null : arg.slice(flag.length + 1);
     const value = inline ?? (flag === BARE_FLAG ? "true" : args.next().value);
     if (value === undefined) {
@@ -109,6 +114,7 @@ function readFlags(argv: readonly string[]): {
       });
     } else if (value !== "") given[variable] = value;
   }
+
   return { given, errors };
 }
 
