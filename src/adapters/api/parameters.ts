@@ -89,7 +89,8 @@ function moveToBody(
   const { name } = parameter;
   const text = singleValue(query, name);
   if (text === null) return;
-  const [value, inBody] = [decode(parameter, text), fields.get(name)];
+  const value = decode(parameter, text);
+  const inBody = fields.get(name);
   // An unset shell variable leaves an empty value. A request without a token could release another process's lock.
   if (text === "" && (name !== "token" || !isUnset(name, inBody))) return;
   if (!isUnset(name, inBody) && inBody !== value) throw conflict(name, text, inBody);

@@ -44,7 +44,8 @@ class PeerErrorAges {
   isTransient(event: NodeEvent, nowMs: () => number): boolean {
     if (event.kind === "peerConnected") this.#failing.delete(event.peer);
     if (event.kind !== "fault" || (event.code !== "peer_unreachable" && event.code !== "peer_timeout")) return false;
-    const [last, lastMs] = [this.#failing.get(event.where), nowMs()];
+    const last = this.#failing.get(event.where);
+    const lastMs = nowMs();
     const sinceMs = last !== undefined && lastMs - last.lastMs < PERSISTENT_PEER_ERROR_MS ? last.sinceMs : lastMs;
     setNewest(this.#failing, event.where, { sinceMs, lastMs }, MAX_SUPPRESSED_ERRORS);
     return lastMs - sinceMs < PERSISTENT_PEER_ERROR_MS;

@@ -46,7 +46,8 @@ export interface OpsServer {
 /** Throws `listen_failed`. */
 export async function startOpsServer(options: OpsServerOptions): Promise<OpsServer> {
   const { host, port, onFault } = options;
-  const [renderAll, sparse] = [coalesceScrapes(options.metrics), new SparseSeries()];
+  const renderAll = coalesceScrapes(options.metrics);
+  const sparse = new SparseSeries();
   const renderMetrics = async (scraper: string): Promise<string> => sparse.filter(await renderAll(), scraper);
   const limits = { maxConnections: MAX_OPS_CONNECTIONS, maxRequests: 1, lifetimeMs: OPS_EXCHANGE_TIMEOUT_MS };
   const http = createHttpPort({ name: "operations port", onFault, isSingleRequest: true, ...limits }, (req, res) => {
