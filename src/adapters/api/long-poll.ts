@@ -92,6 +92,7 @@ export function handleLeaderPoll(
       };
     },
   };
+
   respondWhenReady(res, source, query.index, query.waitMs, waiters);
 }
 
@@ -126,6 +127,7 @@ export function respondWhenReady(
   const staleIndex = seenIndex === null || first.hasGrant ? seenIndex : Math.min(seenIndex, first.index);
   const isReady = ({ index, isKnown, isRenewed = false }: Reading): boolean =>
     isRenewed || (isKnown && index !== staleIndex);
+
   // A contended lock changes holders constantly. At first, a queued client is woken only by a grant or a refusal.
   let isMuted = seenIndex !== null && first.isQueued;
   if ((isReady(first) && !isMuted) || waitMs === 0) return first.send();
@@ -137,6 +139,7 @@ export function respondWhenReady(
     clearTimeout(timeout);
     clearTimeout(muteTimer);
   };
+
   const check = (isFinal: boolean): void => {
     if (isFinished) return;
     const reading = readOrError(source);
@@ -146,6 +149,7 @@ export function respondWhenReady(
     reading.send();
     if (isFinal && reading.isQueued) source.onQueueTimeout?.();
   };
+
   const isRelevant = (event: PollEvent): boolean =>
     event === "grant" || event === "refusal" || (!isMuted && (event === "change" || seenIndex === null));
   const waiter = {
@@ -155,6 +159,7 @@ export function respondWhenReady(
       check(true);
     },
   };
+
   let removeWaiter: () => void;
   try {
     removeWaiter = waiters.add(waiter, (changed) => source.subscribe((event) => void (isRelevant(event) && changed())));
@@ -162,6 +167,7 @@ export function respondWhenReady(
     source.onAbort?.();
     throw error;
   }
+
   const unmute = (): void => {
     isMuted = false;
     check(false);

@@ -89,16 +89,19 @@ function moveToBody(
   const { name } = parameter;
   const text = singleValue(query, name);
   if (text === null) return;
+
   const value = decode(parameter, text);
   const inBody = fields.get(name);
   // An unset shell variable leaves an empty value. A request without a token could release another process's lock.
   if (text === "" && (name !== "token" || !isUnset(name, inBody))) return;
   if (!isUnset(name, inBody) && inBody !== value) throw conflict(name, text, inBody);
+
   const [issue] = v.safeParse(schema, value).issues ?? [];
   if (issue !== undefined) {
     const isLength = issue.type.endsWith("_length");
     throw invalidParameter(name, text, `${isLength ? "a length " : ""}${issue.expected ?? `a valid ${name}`}`);
   }
+
   fields.set(name, value);
 }
 

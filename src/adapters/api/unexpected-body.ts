@@ -25,6 +25,7 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 export async function readUnexpectedBody(req: IncomingMessage, names: readonly string[]): Promise<object> {
   const name = `(${names.join("|")})`;
   const assignment = new RegExp(String.raw`[{,&?]\s*\\?["']?${name}\\?["']?\s*[:=]|; name="?${name}["\r]`, "u");
+
   const chunks: Buffer[] = [];
   let size = 0;
   let window = "&";
@@ -35,11 +36,13 @@ export async function readUnexpectedBody(req: IncomingMessage, names: readonly s
     window = window.slice(-OVERLAP_LENGTH) + chunk.toString("latin1");
     found ??= assignment.exec(window)?.slice(1).join("");
   });
+
   const error = await finished(req).catch((cause: unknown) => cause);
   // A long poll must not start after a disconnect, because its response would never emit "close" again.
   if (error !== undefined || req.socket.destroyed) {
     throw new TenureError("body_not_json", "the connection closed before the body was read");
   }
+
   const fields = size > MAX_BODY_BYTES ? null : parseFields(Buffer.concat(chunks).toString().trim());
   if (fields !== null || found === undefined) return fields ?? {};
   const expected = `a JSON object or a URL-encoded form of at most ${MAX_BODY_BYTES} bytes`;

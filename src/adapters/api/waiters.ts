@@ -27,6 +27,7 @@ export interface Waiters {
 export function createWaiters(maxWaiters: number): Waiters {
   const waiting = new Set<Waiter>();
   let closed = false;
+
   return {
     add(waiter, subscribe) {
       if (closed) throw new TenureError("shutting_down", "the sidecar is stopping");
@@ -36,6 +37,7 @@ export function createWaiters(maxWaiters: number): Waiters {
           `the limit of ${maxWaiters} waiting requests has been reached; retry later`,
         );
       }
+
       waiting.add(waiter);
       const unsubscribe = subscribe(() => waiter.changed());
       return () => {

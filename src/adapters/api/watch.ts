@@ -39,6 +39,7 @@ export function watch(
     endWait?.();
     clearInterval(keepAliveTimer);
   };
+
   const write = (text: string): void => {
     // Check before writing: Node flushes at the end of the tick, so right after a write all data appears unread.
     if (res.writableLength <= limits.maxWatchQueueBytes) {
@@ -48,6 +49,7 @@ export function watch(
       res.destroy();
     }
   };
+
   const writeState = (): void => {
     const status = application.leader(client);
     if (status.index === sentIndex) return;
@@ -55,6 +57,7 @@ export function watch(
     sentIndex = status.index;
     write(`event: leadership\nid: ${status.index}\ndata: ${JSON.stringify(status)}\n\n`);
   };
+
   const waiter: Waiter = {
     changed: writeState,
     closing() {
@@ -65,6 +68,7 @@ export function watch(
   const removeWaiter = waiters.add(waiter, (changed) => application.onChange(changed));
   const endWait = client === null ? application.trackWait(null) : null;
   const keepAliveTimer = setInterval(() => write(":\n\n"), limits.watchCommentIntervalMs);
+
   res.once("close", finish);
   writeState();
 }

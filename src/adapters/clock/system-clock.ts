@@ -97,6 +97,7 @@ export class SystemClock implements Clock {
       }, delayMs);
       return () => clearTimeout(timer);
     }
+
     let immediate: NodeJS.Immediate | null = null;
     const poll = (): void => {
       if (this.monotonic() >= at) callback();
@@ -104,6 +105,7 @@ export class SystemClock implements Clock {
     };
     const timer = delayMs > SPIN_WINDOW_MS ? setTimeout(poll, delayMs - SPIN_WINDOW_MS) : null;
     if (timer === null) immediate = setImmediate(poll);
+
     return () => {
       if (timer !== null) clearTimeout(timer);
       if (immediate !== null) clearImmediate(immediate);

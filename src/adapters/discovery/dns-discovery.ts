@@ -38,6 +38,7 @@ export function createDnsDiscovery(
     } catch (error) {
       failure = error;
     }
+
     const hosts = [...new Set(await client.addresses(service))];
     // After a failed SRV query, an empty result does not prove that there are no peers.
     if (hosts.length === 0 && failure instanceof Error) throw failure;

@@ -54,6 +54,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     });
     return connection;
   };
+
   const startLoop = (where: string, work: () => Promise<void>): ReturnType<typeof startReconcileLoop> =>
     startReconcileLoop(work, (error) => {
       const isKnown = error instanceof TenureError;
@@ -75,6 +76,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     const events = new ElectionEvents({ ...options, api, lease });
     loops.push(startLoop(`Events of Lease ${lease}`, () => events.update()));
   }
+
   const problems = lease === null ? null : new PodWarnings({ ...options, api, lease });
   const problemsLoop = problems === null ? null : startLoop("Events of the leader's program", () => problems.update());
   const marks = options.marks === undefined ? null : new LeaderMarks({ ...options, ...options.marks, api });
@@ -87,6 +89,7 @@ export function startAnnouncer(options: AnnouncerOptions): Announcer {
     marksLoop?.schedule(0);
   };
   reconcile();
+
   return {
     warn: (warning) => {
       problems?.record(warning);

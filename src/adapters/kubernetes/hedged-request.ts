@@ -50,6 +50,7 @@ async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResp
   const inFlight = new Set<AbortController>();
   let refusal: HttpResponse | null = null;
   let noHedgeBeforeMs = 0;
+
   const onFailure = (error?: unknown): void => {
     if (inFlight.size > 0) return;
     if (refusal === null) reject(error);
@@ -61,6 +62,7 @@ async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResp
     noHedgeBeforeMs = performance.now() + throttleMsOf(response);
     onFailure();
   };
+
   const attempt = (isHedge: boolean): void => {
     const controller = new AbortController();
     inFlight.add(controller);
@@ -68,10 +70,12 @@ async function firstResponse(send: Send, timeout: AbortSignal): Promise<HttpResp
       .finally(() => inFlight.delete(controller))
       .then(onResponse, onFailure);
   };
+
   attempt(false);
   const hedgeTimer = setInterval(() => {
     if (performance.now() >= noHedgeBeforeMs) attempt(true);
   }, KUBERNETES_HEDGE_DELAY_MS);
+
   try {
     return await promise;
   } finally {

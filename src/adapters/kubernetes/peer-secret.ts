@@ -45,6 +45,7 @@ export async function ensurePeerSecret(
 ): Promise<void> {
   const existing = await read(options);
   if (existing === null) return create(options);
+
   const current = new X509Certificate(existing.data["tls.crt"]);
   if (current.checkHost(options.service, { subject: "never" }) === undefined) {
     // Pods with different service names cannot connect to each other anyway, so a phased rotation would not help.
@@ -52,10 +53,12 @@ export async function ensurePeerSecret(
     await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"], "tls.crt": certificate, "tls.key": key });
     return options.log(`Secret ${options.name} now has a certificate for ${options.service}`);
   }
+
   if (current.validToDate.getTime() - Date.now() < CERTIFICATE_MIN_REMAINING_MS) {
     options.log(`Secret ${options.name} exists, but its certificate expires on ${current.validTo}`);
     return rotatePeerSecret(options, waitForPropagation);
   }
+
   if (!isAnnotated(existing)) await write(options, existing, {});
   options.log(`Secret ${options.name} is up to date`);
 }

@@ -26,6 +26,7 @@ export async function makePeerCertificate(service: string): Promise<PeerCertific
     notAfter: new Date(now + CERTIFICATE_VALIDITY_MS),
     signingAlgorithm: ALGORITHM,
   };
+
   const ca = await x509.X509CertificateGenerator.createSelfSigned({
     ...common,
     // The name must be unique, because peers trust both the old and the new CA during a rotation.
@@ -37,6 +38,7 @@ export async function makePeerCertificate(service: string): Promise<PeerCertific
       await x509.SubjectKeyIdentifierExtension.create(caKeys.publicKey),
     ],
   });
+
   const certificate = await x509.X509CertificateGenerator.create({
     ...common,
     subject: "CN=tenure peer",
@@ -54,6 +56,7 @@ export async function makePeerCertificate(service: string): Promise<PeerCertific
       await x509.AuthorityKeyIdentifierExtension.create(caKeys.publicKey),
     ],
   });
+
   const key = x509.PemConverter.encode(await crypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
   return { ca: `${ca.toString("pem")}\n`, certificate: `${certificate.toString("pem")}\n`, key: `${key}\n` };
 }

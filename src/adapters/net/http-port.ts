@@ -100,12 +100,14 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
       req.socket.destroy();
       return;
     }
+
     client.requests += 1;
     client.totalRequests += 1;
     res.on("close", () => {
       client.requests -= 1;
       if (isClosing && client.requests === 0) req.socket.destroySoon();
     });
+
     // Node.js assigns the socket to a pipelined response once all earlier responses have finished.
     if (res.socket === null) res.once("socket", () => handler(req, res));
     else handler(req, res);

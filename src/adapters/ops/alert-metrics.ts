@@ -41,6 +41,7 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
     "Lease duration that the Raft leader last requested. It exceeds the configured one while stalls stretch the lease.",
   );
   gauge("clock_drift_bound_ratio", "Configured maximum clock rate error (TENURE_CLOCK_DRIFT).").set(clockDrift);
+
   const setMembers = memberMetrics(factory, options.group);
   const renewed = gauge(
     "group_lease_renewed_seconds",
@@ -50,6 +51,7 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
     "holding_since_timestamp_seconds",
     "Time at which this pod became the leader, in seconds since the Unix epoch, or 0 if it is not the leader.",
   );
+
   const delayP99 = gauge(
     "event_loop_delay_seconds",
     "99th percentile of the event loop delay over the last two minutes.",
@@ -58,8 +60,10 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
     "event_loop_delay_max_seconds",
     "Maximum event loop delay over the last two minutes. A delay close to the lease duration makes the lease expire.",
   );
+
   const setCertificate = certificateExpiry(factory);
   const setClocks = clockMetrics(factory, options.now());
+
   let tenureStart = { token: 0, atSeconds: 0 };
   return {
     observe(event: NodeEvent) {
@@ -88,11 +92,13 @@ function memberMetrics(factory: MetricFactory, group: string): (members: readonl
     "tenure_eligible_voters_connected",
     "Number of connected voters that can become the leader, which excludes witnesses and ineligible pods.",
   );
+
   const witnesses = factory.gauge("tenure_witnesses", "Number of witnesses among the group's members.");
   const votingWitnesses = factory.gauge(
     "tenure_witness_voters_connected",
     "Number of witnesses that are voters, and that this pod is connected to.",
   );
+
   const isWitness = (member: Member): boolean => isWitnessOf(group, member);
   return (members) => {
     const connected = members.filter((member) => member.voter && member.connected);

@@ -14,6 +14,7 @@ export function combineObservers(observers: readonly Observer[]): Observer {
       return messageOf(error);
     }
   };
+
   return {
     observe(event) {
       observers.forEach((observer) => {

@@ -47,12 +47,14 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
     "Duration of disk syncs. Votes and log commits wait for these syncs.",
     SYNC_BUCKETS,
   );
+
   const peers = new Set<string>();
   const observeRoundTrip = (peer: string, durationMs: number): void => {
     if (!peers.has(peer) && peers.size >= MAX_METRIC_PEERS) return;
     peers.add(peer);
     roundTrip.observe({ peer }, durationMs / 1_000);
   };
+
   return {
     observe(event: NodeEvent): void {
       if (event.kind !== "holding" || event.isForNextPoll !== true) countersByEvent[event.kind]?.inc();
@@ -97,16 +99,19 @@ function createCounters(factory: MetricFactory): Counters {
     transferStarted: counter("transfers_total", "Number of handovers that this pod attempted."),
     transferFailed: counter("transfer_failures_total", "Number of handover attempts by this pod that failed."),
   };
+
   const outcomes = factory.counter(
     "tenure_elections_total",
     "Number of elections this pod started, by outcome: won, lost, or refused (the PreVote did not reach a quorum).",
     ["outcome"],
   );
   for (const outcome of ELECTION_OUTCOMES) outcomes.inc({ outcome }, 0);
+
   const faults = factory.counter("tenure_faults_total", "Number of errors by code. See docs/reference/errors.md.", [
     "code",
   ]);
   // Initialize every series, so that the first error of a kind shows up as an increase and not as a new series.
   for (const code of Object.keys(ERRORS)) faults.inc({ code }, 0);
+
   return { countersByEvent, outcomes, faults };
 }

@@ -89,6 +89,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
     },
     destination,
   );
+
   const rateLimiter = new ErrorRateLimiter();
   const peerErrors = new PeerErrorAges();
   const last = new Map<NodeEvent["kind"], NodeEvent>();
@@ -98,6 +99,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
     const line = features.reduce<LogLine | null>((found, lineFor) => found ?? lineFor(event), null);
     return line ?? { level: "debug", text: event.kind };
   };
+
   let isEnded = false;
   return {
     addLines: (lineFor) => void features.push(lineFor),
@@ -105,12 +107,14 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       if (isEnded) return;
       const { level: defaultLevel, text } = lineOf(event);
       if (event.kind === "roleChanged") last.set(event.kind, event);
+
       const firstLevel: Level = peerErrors.isTransient(event, nowMs) ? "info" : defaultLevel;
       // The key includes the level, so that the line at `info` does not suppress the warning.
       const repeated =
         event.kind === "fault" ? rateLimiter.admit(`${firstLevel} ${event.code}`, event.where, nowMs()) : 0;
       const lineLevel: Level = repeated === null ? "debug" : firstLevel;
       if (!logger.isLevelEnabled(lineLevel)) return;
+
       const { kind, ...fields } = event;
       const repeatField = repeated === null || repeated === 0 ? {} : { repeated };
       const write = (name: string): void =>

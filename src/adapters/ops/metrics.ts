@@ -44,11 +44,13 @@ export interface Metrics extends Observer {
 export function createMetrics({ sample, ready, version, alerting: watch, extra = [] }: MetricsOptions): Metrics {
   const registry = new Registry();
   const factory = new MetricFactory(registry);
+
   const updateNode = createNodeMetrics(factory);
   const events = createEventMetrics(factory);
   const alerting = createAlertMetrics(factory, watch);
   const updateProcess = createProcessMetrics(factory, version);
   const others = extra.map((register) => register(factory));
+
   return {
     observe(event) {
       events.observe(event);

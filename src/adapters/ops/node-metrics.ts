@@ -15,6 +15,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
   const token = gauge("fencing_token", "Fencing token of the default lock if this pod is the leader, 0 otherwise.");
   const remaining = gauge("lease_remaining_seconds", "Time remaining on this pod's leader lease, or 0 if it has none.");
   const setGroupLease = createGroupLeaseMetrics(factory);
+
   const term = gauge("term", "Current Raft term. A rapid increase indicates frequent elections.");
   const role = factory.gauge("tenure_raft_role", "1 for this pod's current Raft role, 0 for the other roles.", [
     "role",
@@ -25,10 +26,12 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
   );
   const commitIndex = gauge("commit_index", "Index of the last Raft log entry that this pod knows to be committed.");
   const lastIndex = gauge("last_log_index", "Index of the last entry in this pod's Raft log.");
+
   const members = factory.gauge("tenure_members", "Number of group members by kind: voter or learner.", ["kind"]);
   const connected = factory.gauge("tenure_peer_connected", "1 if this pod is connected to the peer, 0 otherwise.", [
     "peer",
   ]);
+
   const eligible = gauge("eligible", "1 if this pod is eligible to hold locks, 0 if it was made ineligible.");
   const excluded = gauge("excluded_by_label", "1 while the label tenure/eligible makes this pod ineligible.");
   const locksOnly = gauge("locks_only", "1 if this pod uses only named locks and never becomes the leader.");
@@ -41,6 +44,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "application_silent_seconds",
     "Time since the application last polled for leadership, or 0 while a long poll is pending.",
   );
+
   const readiness = gauge(
     "ready",
     "1 once this pod has joined a group or waits outside it, 0 before that. Matches /readyz?wait.",
@@ -55,22 +59,26 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     token.set(sample.isLeader ? sample.token : 0);
     remaining.set(sample.leaseRemainingMs / 1_000);
     setGroupLease(sample);
+
     term.set(sample.term);
     for (const each of SAMPLE_ROLES) role.set({ role: each }, Number(sample.role === each));
     leaderless.reset();
     leaderless.inc(sample.leaderlessMs / 1_000);
     commitIndex.set(sample.commitIndex);
     lastIndex.set(sample.lastIndex);
+
     members.set({ kind: "voter" }, sample.members.voter);
     members.set({ kind: "learner" }, sample.members.learner);
     connected.reset();
     for (const peer of sample.peers) connected.set({ peer: peer.name }, Number(peer.connected));
+
     eligible.set(Number(sample.eligible));
     excluded.set(Number(sample.isExcludedByLabel));
     locksOnly.set(Number(sample.locksOnly));
     wantsLeadership.set(Number(sample.wantsLeadership));
     draining.set(Number(sample.draining));
     applicationIdle.set(sample.applicationIdleMs / 1_000);
+
     readiness.set(Number(ready));
     outside.set(Number(sample.isWaitingOutside));
   };
@@ -85,6 +93,7 @@ function createGroupLeaseMetrics(factory: MetricFactory): (sample: NodeSample) =
     "tenure_group_lease_failing_seconds",
     "Time for which this pod's requests for the group lease have been failing or waiting for a response, or 0.",
   );
+
   const tickets = factory.gauge(
     "tenure_recovery_tickets",
     "Number of voters that have a recovery ticket. At 0, a loss of quorum lasts until the group lease expires.",
@@ -93,6 +102,7 @@ function createGroupLeaseMetrics(factory: MetricFactory): (sample: NodeSample) =
     "tenure_recovery_tickets_expected",
     "Number of voters that should have a recovery ticket. 0 if a group of this size and with these settings uses none.",
   );
+
   return (sample) => {
     if (sample.groupLeaseLeftMs === null) groupLease.remove();
     else groupLease.set(sample.groupLeaseLeftMs / 1_000);

@@ -10,6 +10,7 @@ export function createProcessMetrics(factory: MetricFactory, version: string): (
   const resident = factory.gauge("process_resident_memory_bytes", "Resident memory of the process, in bytes.");
   const cpu = factory.counter("process_cpu_seconds_total", "Total user and system CPU time, in seconds.");
   const openFds = factory.gauge("process_open_fds", "Number of open file descriptors.");
+
   const startTime = factory.gauge(
     "process_start_time_seconds",
     "Start time of the process, in seconds since the Unix epoch.",
@@ -21,6 +22,7 @@ export function createProcessMetrics(factory: MetricFactory, version: string): (
   );
   build.set({ version, node: process.versions.node }, 1);
   startTime.set(Date.now() / 1_000 - process.uptime());
+
   return () => {
     resident.set(process.memoryUsage.rss());
     const used = process.cpuUsage();

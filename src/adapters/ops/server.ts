@@ -79,6 +79,7 @@ async function handle(
   if (method !== "GET" && method !== "HEAD") {
     return { status: 405, headers: { Allow: "GET, HEAD" }, body: "method not allowed; use GET or HEAD\n" };
   }
+
   if (path === "/healthz") return probe(live(), "not live\n");
   if (path === "/readyz") {
     const parameters = new URLSearchParams(query);
@@ -88,6 +89,7 @@ async function handle(
     const problem = parameters.has("wait") ? null : (objection?.() ?? null);
     return probe(problem === null, `${problem}\n`);
   }
+
   try {
     const { contentType, body } = negotiateFormat(headers.accept ?? "", await metrics(socket.remoteAddress ?? ""));
     return { status: 200, headers: { "Content-Type": contentType }, body };

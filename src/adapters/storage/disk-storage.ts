@@ -123,18 +123,21 @@ export class DiskStorage implements Storage {
       const wal = present(this.#wal, "the WAL must be open");
       const violation = log.validate(batch);
       assert(violation === null, `a batch must continue the log: ${violation}`);
+
       const record = encodeRecord(batch, this.#walBytes);
       const maxBytes = Math.max(WAL_REWRITE_BYTES, WAL_REWRITE_FACTOR * this.#liveBytes);
       if (this.#walBytes + record.length > maxBytes || log.shrinksPromise(batch)) {
         log.apply(batch);
         return this.#rewrite(log);
       }
+
       wal.write(record);
       await wal.dataSync();
       if (!wal.isLinked()) {
         const cause = new Error("it was removed or replaced while in use");
         throw unreadable("append to", this.#files.pathOf(WAL_FILE), cause);
       }
+
       this.#walBytes += record.length;
       log.apply(batch);
     });

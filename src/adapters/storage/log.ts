@@ -99,12 +99,14 @@ export class StoredLog {
       const isEmpty = truncateAfter === undefined && entries.length === 0;
       return isEmpty ? null : "the log has entries but no snapshot";
     }
+
     const last = snapshot.index + this.#entries.length;
     // A joining node receives a snapshot before it has stored a term, and adopts the snapshot's term.
     const newestTerm = Math.max(hardState.term, snapshot.term);
     if (truncateAfter !== undefined && (truncateAfter < snapshot.index || truncateAfter > last)) {
       return `the log ${snapshot.index}..${last} cannot be truncated after ${truncateAfter}`;
     }
+
     let index: number = truncateAfter ?? last;
     let term: number = this.#termAt(index) ?? 0;
     for (const entry of entries) {

@@ -61,6 +61,7 @@ export function readRecords(
 ): { readonly records: readonly WalRecord[]; readonly tornBytes: number } {
   const sealedBytes = decodeFileHeader(bytes, path, version);
   if (bytes.length < sealedBytes) throw corrupt(path, bytes.length, "the file ends inside its sealed part");
+
   const records: WalRecord[] = [];
   let position = FILE_HEADER_BYTES;
   while (position < bytes.length) {
@@ -72,6 +73,7 @@ export function readRecords(
     records.push({ payload: result.payload, position });
     position = result.end;
   }
+
   return { records, tornBytes: bytes.length - position };
 }
 

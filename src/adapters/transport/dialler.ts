@@ -126,6 +126,7 @@ export class Dialler {
   #connect(address: PeerAddress): Promise<boolean> {
     const { name, local, tls, events } = this.#options;
     this.#dialledHost = address.host;
+
     return new Promise((resolve) => {
       let wasEstablished = false;
       this.#connection = new OutboundConnection({
@@ -140,6 +141,7 @@ export class Dialler {
               this.#connection?.drop();
               return;
             }
+
             wasEstablished = true;
             this.#expectedPeer = null;
             this.#failedRounds = 0;
@@ -150,6 +152,7 @@ export class Dialler {
             this.#connection = null;
             resolve(wasEstablished);
             if (this.#isStopped) return;
+
             if (error !== null) events.failed(explain(error), hostPort(address));
             const wasNotified = this.#isConnectNotified;
             this.#isConnectNotified = false;

@@ -42,6 +42,7 @@ function explainTls(code: string): TenureError {
       : "the remote end presented no certificate";
     return new TenureError("peer_certificate", `${message} (${code})`);
   }
+
   if (/UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION/.test(code)) {
     return new TenureError("peer_protocol", `no common TLS version: peers require TLS 1.3 (${code})`);
   }
@@ -53,5 +54,6 @@ function explainTls(code: string): TenureError {
       `the remote end does not use TLS: check whether it has TENURE_INSECURE_PEERS set (${code})`,
     );
   }
+
   return new TenureError("peer_unreachable", `TLS failed: ${code}`);
 }

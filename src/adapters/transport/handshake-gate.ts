@@ -71,12 +71,14 @@ export class HandshakeGate extends Duplex {
       if (!this.push(chunk)) this.#socket.pause();
       return;
     }
+
     this.#receivedBytes += chunk.length;
     if (this.#receivedBytes > MAX_TLS_HANDSHAKE_BYTES) {
       const message = `certificate chain too long: the TLS handshake exceeded ${MAX_TLS_HANDSHAKE_BYTES} bytes`;
       this.destroy(new TenureError("peer_certificate", message));
       return;
     }
+
     this.#socket.pause();
     this.#queuedStep = {
       address: this.#address,

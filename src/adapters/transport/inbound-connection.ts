@@ -125,16 +125,19 @@ export class InboundConnection {
       // This process dialled itself. The welcome lets the dialler detect that and skip the address without an error.
       return this.#welcomeAndEnd(local, hello);
     }
+
     const { admit, probed } = this.#options.events;
     const error =
       certificateError ??
       validateHandshake(local, hello, null) ??
       (hello.to === null ? null : admit(hello.from, hello.groupId));
     if (error !== null) return this.#refuse(error);
+
     if (hello.to === null) {
       probed(hello.from, hello.groupId);
       return this.#welcomeAndEnd(local, hello);
     }
+
     this.#member = hello.from;
     this.#groupId = agreedGroupId(local, hello);
     this.#protocolRevision = protocolRevisionOf(hello.version);

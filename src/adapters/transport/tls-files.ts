@@ -145,6 +145,7 @@ function readText(path: string): string {
 function parseMaterial(directory: string, { cert, key, ca }: Contents): TlsMaterial {
   const certPath = join(directory, FILES.cert);
   const keyPath = join(directory, FILES.key);
+
   const chain = parseCertificates(certPath, cert);
   const chainBytes = chain.reduce((sum, { raw }) => sum + raw.length, 0);
   if (chainBytes > MAX_CERTIFICATE_CHAIN_BYTES) {
@@ -152,10 +153,12 @@ function parseMaterial(directory: string, { cert, key, ca }: Contents): TlsMater
     throw unusable(certPath, `contains ${chainBytes} bytes of certificates, but ${limit}`);
   }
   const cas = parseCertificates(join(directory, FILES.ca), ca);
+
   if (ENCRYPTED_KEY.test(key)) throw unusable(keyPath, "has a passphrase: store the key without one");
   const privateKey = attempt(keyPath, "contains no private key in PEM format", () => createPrivateKey(key));
   const leaf = chain.find((each) => each.checkPrivateKey(privateKey));
   if (leaf === undefined) throw unusable(keyPath, `does not match any certificate in ${FILES.cert}`);
+
   const options: TlsMaterial["options"] = {
     // OpenSSL requires the leaf certificate first, and accepts the rest in any order.
     cert: [leaf, ...chain.filter((each) => each !== leaf)].join(""),
