@@ -17,7 +17,8 @@ function missingAnnotations(account: Manifest | undefined, { name, objects }: Gr
   const role = objects.find((object) => titleOf(object) === `Role/${name}`);
   const existing = account?.as(AnyObject).metadata.annotations ?? {};
   return Object.entries(role?.as(AnyObject).metadata.annotations ?? {}).flatMap(([key, wanted]): [string, string][] => {
-    const [current, value] = [existing[key], String(wanted)];
+    const current = existing[key];
+    const value = String(wanted);
     if (typeof current !== "string" || current === "") return [[key, value]];
     // Argo CD's annotations are lists of options.
     const options = current.split(",").map((option) => option.split("=")[0]?.trim());

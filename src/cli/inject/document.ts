@@ -178,7 +178,8 @@ export class ManifestDocument {
 
   /** The parser's own message does not reveal these two causes. */
   #explain({ pos, message }: yaml.YAMLError): TenureError {
-    const [directive, carriageReturn] = [this.#text.search(/^%(?:YAML|TAG) /mu), this.#text.indexOf("\r")];
+    const directive = this.#text.search(/^%(?:YAML|TAG) /mu);
+    const carriageReturn = this.#text.indexOf("\r");
     if (directive >= 0) return this.#invalidAt(directive, "kubectl and Helm do not accept a YAML directive. Remove it");
     if (carriageReturn >= 0) return this.#invalidAt(carriageReturn, "a line ends with CR alone. Use LF or CRLF");
     return this.#invalidAt(pos[0], `invalid YAML: ${message}`);

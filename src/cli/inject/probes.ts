@@ -29,7 +29,8 @@ function timingOf(options: readonly string[], kind: string): (field: string) => 
  */
 export function checkProbes({ title }: Workload, options: readonly string[], remedy: string, report: Report): void {
   if (["startup", "readiness"].every((kind) => valueOf(options, `${kind}-probe`) === undefined)) return;
-  const [startup, readiness] = [timingOf(options, "startup"), timingOf(options, "readiness")];
+  const startup = timingOf(options, "startup");
+  const readiness = timingOf(options, "readiness");
   const delay = Math.max(startup("initialDelaySeconds"), readiness("initialDelaySeconds"));
   const repeats = Math.max(readiness("successThreshold") - 1, 0);
   const isEarly = !/^(?:0|f|false)$/iu.test(valueOf(options, "probe-early") ?? "false");

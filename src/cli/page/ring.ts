@@ -68,7 +68,8 @@ export class Ring {
     this.pods = Array.from({ length: count }, (_, position) => createDial(positionOf(position, count)));
     for (let from = 0; from < count; from += 1) {
       for (let to = -1; to < from; to += 1) {
-        const [a, b] = [positionOf(from, count), positionOf(to, count)];
+        const a = positionOf(from, count);
+        const b = positionOf(to, count);
         this.#links.push({ from, to, line: svgElement("line", { x1: a.x, y1: a.y, x2: b.x, y2: b.y }) });
       }
     }
