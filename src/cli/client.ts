@@ -61,6 +61,7 @@ export async function callSidecar<Path extends keyof Responses>(
 ): Promise<Responses[Path]> {
   const { target: address, variable } = sidecarAddress(env);
   const location = "host" in address ? `${address.host}, port ${address.port}` : `the socket ${address.socketPath}`;
+
   let value: unknown;
   try {
     const signal = body === undefined ? { signal: AbortSignal.timeout(COMMAND_TIMEOUT_MS) } : {};
@@ -75,6 +76,7 @@ export async function callSidecar<Path extends keyof Responses>(
     const message = `cannot reach the sidecar at ${location}: ${reason}; ${hint}`;
     throw new TenureError("sidecar_unreachable", message, { cause: error });
   }
+
   if (v.is(ErrorResponse, value)) throw new TenureError(value.error.code, value.error.message);
   if (isResponse(path, value)) return value;
   throw new TenureError("sidecar_unreachable", `the server at ${location} is not a compatible tenure sidecar`);

@@ -42,6 +42,7 @@ export function renderStatus(
       history.tenures.slice(0, SHOWN_TENURES).map((tenure) => tenureRow(tenure, holder !== null)),
     ),
   ].map(printable);
+
   for (const { kind, text, hints } of diagnose(cluster)) {
     const body = wrapText(printable(text), INDENT, TERMINAL_WIDTH).join("\n").slice(LABEL_WIDTH);
     lines.push("", styleText(kind === "trouble" ? "red" : "yellow", kind.padEnd(LABEL_WIDTH) + body));
@@ -115,6 +116,7 @@ function holderLine(holder: Holder | null, self: string): string {
 
 function podStatusLine(cluster: ClusterResponse): string {
   if (cluster.waitingOutside === true) return "waiting outside the group, which is full";
+
   const { standing, leaseDurationMs, currentLeaseDurationMs, self } = cluster;
   const { reason, remainingMs, client, excludedBy } = standing;
   const ofLease = currentLeaseDurationMs > leaseDurationMs ? "" : ` of the ${leaseDurationMs} ms lease`;

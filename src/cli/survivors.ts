@@ -34,6 +34,7 @@ export function describeLeaderRisk(
   if (view.groupId !== null && !view.members.some(({ self }) => self)) {
     return `${view.self} is joining or leaving the lost group, so it cannot count the survivors. Use another pod`;
   }
+
   const [first, ...others] = survivors;
   if (first === undefined) return null;
   if (others.length > 0) {
@@ -43,12 +44,14 @@ export function describeLeaderRisk(
       `stop ${namesOf(others)} and repeat the command once their containers have exited`
     );
   }
+
   if (view.groupId !== null) {
     const isOnlyVoter = view.members.every(({ voter, self }) => voter === self);
     // A Raft leader can still demote the other of two voters.
     if (!isOnlyVoter && view.leader !== view.self) return null;
     return `${view.self} is the Raft leader or the only voter, and may continue the group by itself. Check with status`;
   }
+
   // Only a Raft leader can make itself the only voter.
   const wasLeader = (record.leader !== null && first.address === record.leader) || first.name === record.holder?.name;
   if (!wasLeader) return null;

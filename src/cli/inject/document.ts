@@ -131,6 +131,7 @@ export class ManifestDocument {
   constructor(source: Source, expansion = 0) {
     this.source = source;
     this.#text = source.text.replaceAll("\r\n", "\n");
+
     try {
       // The failsafe schema leaves every scalar as text. Like kubectl, it lets a repeated key replace the earlier one.
       this.#parsed = yaml.parseDocument(this.#text, {
@@ -147,6 +148,7 @@ export class ManifestDocument {
       if (error instanceof RangeError) throw invalidInput(source, `nested too deeply: ${messageOf(error)}`);
       throw error;
     }
+
     const allowance = MAX_ALIAS_FACTOR * (this.#nodes + 1);
     this.#maxSteps = Math.min(MAX_VALUES, MAX_VALUES - expansion + allowance);
     this.value = this.#read(this.#parsed.contents, 0);
@@ -231,10 +233,12 @@ export class ManifestDocument {
       if (!yaml.isScalar(key))
         throw this.#invalid(key ?? map, "a key is not a string. Is this an unrendered template?");
       if (key.value === "" && key.type === "PLAIN") throw this.#invalid(key, "a key is empty");
+
       if (key.value !== "<<" || key.type !== "PLAIN") {
         entries.set(String(key.value), pair);
         continue;
       }
+
       const merged = this.#follow(pair.value);
       for (const item of yaml.isSeq(merged) ? merged.items.toReversed() : [merged]) {
         const other = this.#follow(item);

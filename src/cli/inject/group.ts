@@ -54,19 +54,23 @@ export function createGroup(rendered: readonly unknown[], { name, namespace, ima
     .replaceAll(GROUP_PLACEHOLDER, name)
     .replaceAll(NAMESPACE_PLACEHOLDER, namespace ?? NAMESPACE_PLACEHOLDER);
   const { objects } = new Manifests(Buffer.from(text));
+
   const template = objects.find(({ kind }) => kind === "PodTemplate")?.as(PodTemplate).template;
   const sidecar = template?.spec.initContainers?.find((container) => container.name === "tenure");
   const run = template?.spec.containers[0];
   assert(template !== undefined && sidecar !== undefined && run !== undefined, "the chart renders a pod template");
+
   for (const container of [template, ...workloadsIn(objects).map(({ pod }) => pod)].flatMap(allContainers)) {
     if (image !== undefined) container.image = image;
     deferNamespace(container);
   }
+
   const portOf = (key: string): number =>
     Number(sidecar.env?.find((each) => each.name === `TENURE_${key}_PORT`)?.value);
   const relay = run.ports?.[0]?.containerPort;
   if (relay === undefined) throw new TenureError("manifest_invalid", "sidecar.ports.relay repeats another port");
   const ports = { peer: portOf("PEER"), lock: portOf("HTTP"), ops: portOf("OPS"), relay };
+
   return {
     name,
     namespace,
@@ -106,6 +110,7 @@ function hasBudget(workload: Workload): boolean {
 /** Adapts the group's objects to its members, and returns those to add to the manifests. */
 export function supportingObjects(group: Group, members: readonly Workload[]): Manifest[] {
   grantAccess(group, members);
+
   const pullSecrets = members.flatMap(({ pod }) => pod.spec.imagePullSecrets ?? []).map(({ name }) => name);
   for (const { manifest, pod } of workloadsIn(group.objects)) {
     // The Jobs run the sidecar's image, so they need the credentials with which the members pull it.
@@ -115,6 +120,7 @@ export function supportingObjects(group: Group, members: readonly Workload[]): M
     const hash = createHash("sha256").update(toJson(pod)).digest("hex").slice(0, 8);
     if (manifest.kind === "Job") manifest.as(AnyObject).metadata.name = manifest.name.replace(/[^-]+$/u, hash);
   }
+
   const objects = group.objects.filter(({ kind }) => kind !== "PodDisruptionBudget" || !members.some(hasBudget));
   for (const manifest of objects) {
     const object = manifest.as(AnyObject);

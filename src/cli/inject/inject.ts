@@ -60,15 +60,18 @@ export async function inject(args: readonly string[], host: Host): Promise<Resul
   if (invocation.kind === "help") return { status: EXIT.ok, stdout: `${USAGE}\n`, stderr: "" };
   if (invocation.kind === "invalid") return failure(EXIT.usage, `${invocation.problem}\nSee tenure inject --help.`);
   if (host.stdin.isTTY) return failure(EXIT.usage, "expected manifests on standard input, as from helm template");
+
   const { options } = invocation;
   try {
     const manifests = new Manifests(await readInput(host.stdin));
     const report = new Report(options.ignored);
     const added = transform(manifests.objects, { options, rendered: render(options, host), env: host.env, report });
+
     const lines = report.lines().map(printable);
     if (options.isCheck && !report.isRefused) lines.push("The check found no errors.");
     const stderr = lines.map((line) => `${line}\n`).join("");
     if (report.isRefused) return { status: EXIT.refused, stdout: "", stderr };
+
     // Printing can reject the input, so a check prints too.
     const output = manifests.print(added);
     return { status: EXIT.ok, stdout: options.isCheck ? "" : output, stderr };

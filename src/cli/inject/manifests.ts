@@ -27,6 +27,7 @@ const Header = v.object({
 function manifestsIn(document: ManifestDocument, value: unknown): Manifest[] {
   if (value === null) return [];
   if (!isRecord(value)) throw document.invalid(value, [], "expected a Kubernetes object with apiVersion and kind");
+
   const as: Manifest["as"] = (schema) => {
     if (v.is(schema, value)) return value;
     const [issue] = v.safeParse(schema, value, { abortEarly: true }).issues ?? [];
@@ -34,9 +35,11 @@ function manifestsIn(document: ManifestDocument, value: unknown): Manifest[] {
     const problem = issue?.input === undefined ? "is missing" : `is ${issue.received}: expected ${issue.expected}`;
     throw document.invalid(value, path, `${path.join(".")} ${problem}`);
   };
+
   const { apiVersion, kind, metadata } = as(Header);
   const items = value["items"];
   if (kind.endsWith("List") && Array.isArray(items)) return items.flatMap((item) => manifestsIn(document, item));
+
   const group = apiVersion.slice(0, Math.max(apiVersion.indexOf("/"), 0));
   const manifest = {
     kind,

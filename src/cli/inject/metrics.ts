@@ -51,6 +51,7 @@ export function checkMetrics(workload: Workload, group: Group, report: Report): 
   const { spec, pod, title, input } = workload;
   const replicas = spec.replicas ?? 1;
   if (replicas < 2) return;
+
   // Each sidecar has its own metrics.
   const isSidecar = (port: unknown): boolean => port === "ops" || Number(port) === group.ports.ops;
   const hasLabel = group.sidecar.env?.some(({ name, value }) => name === "TENURE_LEADER_LABEL" && value === "true");
@@ -60,12 +61,14 @@ export function checkMetrics(workload: Workload, group: Group, report: Report): 
   const isAnnotated = (object: unknown): boolean =>
     fieldOf(object, "metadata", "annotations", "prometheus.io/scrape") === "true" &&
     !isSidecar(fieldOf(object, "metadata", "annotations", "prometheus.io/port"));
+
   const annotated = [pod, ...servicesOf(workload).map((service) => service.as(Anything))];
   const sources = [
     ...input.filter((monitor) => endpointsOf(monitor, workload).some(isRepeated)).map(titleOf),
     ...(annotated.some(isAnnotated) ? ["prometheus.io/scrape"] : []),
   ];
   if (sources.length === 0) return;
+
   const problem =
     `Because of ${sources.join(", ")}, Prometheus scrapes all ${replicas} pods. It counts the program ${replicas} ` +
     "times on a relayed port, and finds the standby pods down on any other.";

@@ -170,11 +170,13 @@ function peerGaps(pods: Pods): Gap[] {
       (port) =>
         !rules.some((rule) => mayMatchPods(rule, { ...pods, labels }) && matchesPort(rule, port, pods.portNames)),
     );
+
   return DIRECTIONS.flatMap((direction) => {
     const policies = isolating(pods, direction);
     const existing = rulesOf(policies, direction);
     const blocked = blockedBy(withoutIpBlocks(existing));
     if (policies.length === 0 || blocked.length === 0) return [];
+
     const allow = (port: number): NetworkRule => ({
       [direction === "ingress" ? "from" : "to"]: [{ podSelector: { matchLabels } }],
       ports: [{ protocol: "TCP", port }],

@@ -159,6 +159,7 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
   if (flags.singleton && (flags.workload ?? []).length > 1) {
     return "each singleton needs its own group: pipe the manifests through one tenure inject for each --workload";
   }
+
   for (const [flag, pattern, expected] of FORMATS) {
     const value = flags[flag];
     if (value !== undefined && !pattern.test(value)) return `--${flag} is "${value}": expected ${expected}`;
@@ -170,6 +171,7 @@ function problemWith(flags: Flags, ignored: readonly string[]): string | undefin
   if (flags.command !== undefined && parseCommand(flags.command) === undefined) {
     return "--command is invalid: expected a command line with balanced quotes, or a JSON array of strings";
   }
+
   // Pipelines may still ignore "witness", a finding of versions before 0.14.0.
   const unknown = ignored.find((name) => !Object.hasOwn(FINDINGS, name) && name !== "witness");
   return unknown === undefined

@@ -50,6 +50,7 @@ function completeFromImage({ title }: Workload, container: Container, known: Pro
   const { env, report } = context;
   const hasCommand = known.command.length > 0;
   if (hasCommand && known.stopSignal !== undefined) return known;
+
   const hasArgs = (container.args ?? []).length > 0;
   const image = inspectImage(container.image ?? "", env);
   if (typeof image === "string") {
@@ -60,6 +61,7 @@ function completeFromImage({ title }: Workload, container: Container, known: Pro
     else report.needs(title, `${problem} Pass --command with ${expected}.`);
     return known;
   }
+
   const command = hasCommand
     ? known.command
     : [...image.Entrypoint, ...(hasArgs ? [] : image.Cmd)].map(escapeVariables);
@@ -91,16 +93,19 @@ export function checkProgram(
 ): void {
   const { pod, title } = workload;
   const words = [...command, ...(container.args ?? [])];
+
   const executable = words.find((word) => !["env", "exec"].includes(basename(word))) ?? "";
   if (INIT_SYSTEMS.test(executable)) {
     const problem = `The entrypoint ${executable} is an init system that must be PID 1, which tenure-run has to be.`;
     report.found("pid-1", title, `${problem} Start the program itself instead, with --command.`);
   }
+
   const election = words.find((word) => OWN_ELECTION.test(word));
   if (election !== undefined && !words.some((word) => NO_ELECTION.test(word))) {
     const problem = `The program has its own leader election (${election}), which delays every failover.`;
     report.found("own-election", title, `${problem} Turn it off.`);
   }
+
   const others = runningContainers(pod)
     .filter((each) => each !== container)
     .map(({ name }) => name);
@@ -108,6 +113,7 @@ export function checkProgram(
     const problem = `Only ${container.name} is a singleton. These run in every pod: ${others.join(", ")}.`;
     report.found("other-containers", title, `${problem} Check that they, and their probes, work without the program.`);
   }
+
   for (const autoscaler of autoscalersOf(workload)) {
     const problem = `${titleOf(autoscaler)} would remove the idle standby pods, and cannot add capacity.`;
     report.found("autoscaler", title, `${problem} Disable it.`);

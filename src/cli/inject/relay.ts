@@ -33,11 +33,13 @@ export interface Route {
 export function findTargets(workload: Workload, program: Container, report: Report): Target[] {
   const containers = workloads.runningContainers(workload.pod);
   const others = workloads.workloadsIn(workload.neighbors).filter(({ manifest }) => manifest.group === "apps");
+
   const targets: Target[] = [];
   for (const manifest of workloads.servicesOf(workload)) {
     const { selector, ports, clusterIP } = manifest.as(Service).spec;
     const selects = (each: Workload): boolean => workloads.selects({ matchLabels: selector }, workloads.labelsOf(each));
     const service = workloads.titleOf(manifest);
+
     for (const servicePort of ports ?? []) {
       const target = servicePort.targetPort || servicePort.port;
       const declared = containers
@@ -45,6 +47,7 @@ export function findTargets(workload: Workload, program: Container, report: Repo
         .filter((port) => workloads.isTcp(port) === workloads.isTcp(servicePort))
         .find(({ name, containerPort }) => name === target || containerPort === target);
       const port = typeof target === "number" ? target : declared?.containerPort;
+
       if (port === undefined) {
         const problem = `${service} targets the port name ${target}, which no container declares. It is not relayed.`;
         report.found("unknown-port", workload.title, `${problem} If the pods serve that port, declare it.`);
@@ -91,15 +94,18 @@ function routePort(targets: readonly Target[], { from, to }: Route, program: Con
   const retargeted = targets.filter(
     ({ isHeadless, isShared, name }) => !isHeadless && !isShared && (name === undefined || name !== movedName),
   );
+
   for (const { service, servicePort } of retargeted) {
     servicePort.targetPort = from;
     report.changed(service, `port ${servicePort.port} now targets the relay's port ${from} instead of ${to}`);
   }
+
   for (const { service, isHeadless } of fixed) {
     const reason = isHeadless ? "It is headless" : "It also selects other pods";
     const effect = `its clients connect to port ${to} itself, which the leader's pod refuses while the program starts`;
     report.found("same-port", service, `${reason}, so ${effect}. Clients that cannot retry need a separate Service.`);
   }
+
   const routes = fixed.length > 0 ? [{ from: to, to }] : [];
   if (movedName === undefined && retargeted.length === 0) return routes;
   for (const port of program.ports ?? []) if (port.name === movedName) delete port.name;
@@ -121,6 +127,7 @@ export function addRelay(
     .tcpPortsOf(program)
     .map(({ containerPort }) => containerPort)
     .filter((port) => !targets.some((target) => target.port === port));
+
   let from = FIRST_RELAY_PORT;
   const routes = [...Map.groupBy(targets, ({ port }) => port)].flatMap(([to, each]) => {
     while (taken.has(from)) from++;
@@ -130,9 +137,11 @@ export function addRelay(
     report.changed(title, "added no relay, because no Service in the input has a TCP port for these pods");
     return routes;
   }
+
   (program.ports ??= []).push(...(group.run.ports ?? []));
   program.startupProbe = group.run.startupProbe;
   Object.assign(((pod.metadata ??= {}).labels ??= {}), { "tenure/relay": "true" });
+
   const list = routes.map((route) => `${route.from} to ${route.to}`);
   report.changed(title, `every pod relays these ports to the leader: ${list.join(", ")}`);
   if (unserved.length > 0) {

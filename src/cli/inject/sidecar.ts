@@ -34,14 +34,17 @@ export function checkSidecar({ pod, title }: Workload, group: Group, servedPorts
     const remedy = `Set sidecar.ports.${key} to a free port in the group's values (--values).`;
     report.found("port-clash", title, `The pod uses port ${port}, which tenure needs. ${remedy}`);
   }
+
   if (pod.spec.hostNetwork) {
     const problem = "The pod uses the node's network, where every process could call the lock API and ports can clash.";
     report.found("host-network", title, `${problem} Turn off hostNetwork.`);
   }
+
   if (["requests", "limits"].some((key) => !isEmpty(fieldOf(pod.spec.resources, key)))) {
     const problem = "The pod sets spec.resources, and Kubernetes rejects it unless they also cover the sidecar's.";
     report.found("pod-resources", title, `${problem} Check that they leave room for sidecar.resources of the group.`);
   }
+
   const dnsPolicy = pod.spec.dnsPolicy || "ClusterFirst";
   if (dnsPolicy !== "ClusterFirstWithHostNet" && (dnsPolicy !== "ClusterFirst" || pod.spec.hostNetwork)) {
     const remedy = `Set dnsPolicy to ${pod.spec.hostNetwork ? "ClusterFirstWithHostNet" : "ClusterFirst"}`;
@@ -70,6 +73,7 @@ export function addSidecar(workload: Workload, group: Group, isSingleton: boolea
   for (const [key, value] of Object.entries(metadata?.annotations ?? {})) {
     (pod.metadata.annotations ??= {})[key] = [annotationOf(workload, key), value].filter(Boolean).join(",");
   }
+
   (pod.spec.initContainers ??= []).push(...containers);
   (pod.spec.volumes ??= []).push(...volumes);
   for (const secret of spec.imagePullSecrets ?? []) {
@@ -77,6 +81,7 @@ export function addSidecar(workload: Workload, group: Group, isSingleton: boolea
       (pod.spec.imagePullSecrets ??= []).push(secret);
   }
   report.changed(title, `added the sidecar of the group ${group.name}`);
+
   const neededSeconds = gracePeriodSecondsOf(group.template);
   if (gracePeriodSecondsOf(pod) < neededSeconds) {
     pod.spec.terminationGracePeriodSeconds = neededSeconds;

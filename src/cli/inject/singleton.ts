@@ -52,6 +52,7 @@ function moveHandlers({ pod, title }: Workload, container: Container, report: Re
     options.push(`${flag}=${json}`);
     moved.push(key);
   };
+
   for (const [key, flag] of PROBES) {
     move(key, flag, container[key]);
     delete container[key];
@@ -61,6 +62,7 @@ function moveHandlers({ pod, title }: Workload, container: Container, report: Re
     delete container.lifecycle?.[key];
   }
   if (Object.keys(container.lifecycle ?? {}).length === 0) delete container.lifecycle;
+
   if (moved.length > 0) report.changed(title, `moved ${moved.join(", ")} to tenure-run`);
   return options;
 }
@@ -119,17 +121,20 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
   const stopping = program.stopSignal === undefined ? "" : `, and is stopped with ${program.stopSignal}`;
   const shown = [...program.command, ...(container.args ?? [])][0];
   report.changed(title, `${shown} in the container ${container.name} now runs only on the leader${stopping}`);
+
   const flags = [...moveHandlers(workload, container, report), ...stopOptions(singleton, options, report)];
   const routes = addRelay(workload, container, targets, group, report);
   flags.push(...routes.map(({ from, to }) => `--relay=${from === to ? "" : `${from}:`}${to}`));
   // If another program is given the same group by mistake, its clients must not reach this one.
   if (routes.length > 0) flags.push(`--relay-peer-port=${group.ports.relay}`, "--relay-isolate");
+
   if (routes.length > 0 && options.runOptions.some((option) => /^--?lock=./u.test(option))) {
     report.needs(title, "The pods' Services need the relay, which works only with the default lock. Remove --lock.");
   }
   if (routes.length > 0) {
     checkProbes(workload, [...flags, ...options.runOptions], "pass --run-option=--probe-early", report);
   }
+
   const wrapper = group.run.command ?? [];
   container.command = [...wrapper.slice(0, -1), ...flags, ...options.runOptions, "--", ...program.command];
   const env = (container.env ??= []);
@@ -147,6 +152,7 @@ export function makeSingleton(singleton: Singleton, group: Group, options: Optio
     const value = `${Math.min(gracePeriodSecondsOf(pod), MAX_DRAIN_SECONDS)}s`;
     variables?.push({ name: "TENURE_DRAIN_TIMEOUT", value });
   }
+
   setReplicas(workload, group, options, report);
   return routes;
 }

@@ -81,6 +81,7 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
     const problem = `volumeClaimTemplates gives each pod its own volume ${name}, so a failover changes the data.`;
     report.found("per-pod-storage", title, `${problem} ${REMEDY}`);
   }
+
   const shared: Volume[] = [];
   const local: string[] = [];
   for (const volume of (pod.spec.volumes ?? []).filter(
@@ -91,6 +92,7 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
     if (DISKS.has(type)) {
       report.found("read-write-once", title, `The ${type} volume ${volume.name} attaches to one node. ${REMEDY}`);
     }
+
     if (volume.persistentVolumeClaim || DISKS.has(type) || NETWORK_FILE_SYSTEMS.has(type)) shared.push(volume);
     else if (!PROVIDED.has(type)) {
       const mounts = (program.volumeMounts ?? []).filter(({ name, readOnly }) => name === volume.name && !readOnly);
@@ -98,12 +100,14 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
       if (paths.length > 0) local.push(`${paths.join(", ")} (${type})`);
     }
   }
+
   checkOtherWriters(workload, program, shared, report);
   const hasSharedData = templates.length > 0 || shared.some((volume) => writes(program, volume));
   if (!hasSharedData && fieldOf(program, "securityContext", "readOnlyRootFilesystem") !== true) {
     local.push(...unmountedPathsOf(program).map((path) => `${path} (in its container)`));
     report.changed(title, "the program has no shared volume, so the next leader does not see the files that it writes");
   }
+
   if (local.length > 0) {
     const problem = `The next leader does not see what the program writes to ${local.join(", ")}.`;
     report.found("local-data", title, `${problem} ${REMEDY}`);

@@ -24,15 +24,18 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
   const shown = tenures.slice(0, MAX_ROWS);
   const oldest = shown.findLast(({ firstSeenMs }) => firstSeenMs !== null);
   const timelineMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + elapsedMs);
+
   return shown.map((tenure, index) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
     const isCurrent = isHeld && end === "current";
     const outcome = outcomeOf(tenure) ?? endOf(tenure, shown[index - 1]);
     const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
     const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
+
     const bar = element("i");
     bar.style.width = `${((100 * heldMs) / timelineMs).toFixed(1)}%`;
     bar.style.right = `${((100 * endMs) / timelineMs).toFixed(1)}%`;
+
     const isSeen = firstSeenMs !== null;
     const cells = [
       name,
@@ -41,6 +44,7 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
       isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not observed by this pod",
       String(token),
     ];
+
     const isFailure = tenure.program !== undefined && hasFailed(tenure.program);
     return element(
       "tr",
