@@ -222,8 +222,7 @@ describe("monitoring in the chart", () => {
   });
 
   it("accepts the values in the monitoring guide", () => {
-    const pages = ["operations/monitoring.md", "reference/prometheus.md"];
-    const guide = pages.map((page) => readFileSync(join(ROOT, "docs", page), "utf8")).join("");
+    const guide = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
     const shown = [...guide.matchAll(/(?<=^```yaml\n)monitoring:[^]*?(?=^```)/gmu)].map(
       ([block]) => parse(block) as object,
     );

@@ -32,7 +32,7 @@ import { watchOptions } from "../support/watch-options.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";
 
 const skipReason = missingPromtool();
-const GUIDE = readFileSync(join(ROOT, "docs", "reference", "prometheus.md"), "utf8");
+const GUIDE = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
 
 const asRules = (exprs: readonly string[]): unknown => ({
   groups: [{ name: "queries", rules: exprs.map((expr, index) => ({ record: `query:${index}`, expr })) }],

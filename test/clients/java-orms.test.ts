@@ -1,4 +1,4 @@
-/** Runs the Java fence with the ORMs that the gate leaves out. docs/reference/fencing-recipes.md names the versions. */
+/** Runs the Java fence with the ORMs that the gate leaves out. docs/guides/fencing-recipes.md names the versions. */
 import { describe, it, onTestFinished } from "vitest";
 import { Postgres } from "../process/support/postgres.ts";
 import { DEFAULT_FRAMEWORKS, expectTestsToPass, missing, springWithHibernate } from "./fence/java-cases.ts";

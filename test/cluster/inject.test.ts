@@ -1,5 +1,5 @@
 /**
- * Tests docs/reference/admission-policy.md: labels add leader election to an unmodified chart from `helm create`, whose
+ * Tests docs/install/admission-policy.md: labels add leader election to an unmodified chart from `helm create`, whose
  * program is also unaware of tenure.
  */
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** Tests the example in docs/reference/leader-service.md: a client outside the group reaches the current leader. */
+/** Tests the example in docs/guides/leader-service.md: a client outside the group reaches the current leader. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -145,7 +145,7 @@ describe("a resignation", () => {
 
 /** The lease duration and the tolerated pause from each row of the first table in the tuning guide. */
 function documentedPauses(): readonly (readonly [number, number])[] {
-  const page = readFileSync(join(import.meta.dirname, "../../docs/reference/timing.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../docs/operations/tuning.md"), "utf8");
   const rows = page.matchAll(/^\| (?<lease>[\d.]+) s \| \d+ ms \| \d+ ms \| (?<pause>\d+) ms \|/gmu);
   return [...rows].map(({ groups }) => [1_000 * Number(groups?.["lease"]), Number(groups?.["pause"])]);
 }

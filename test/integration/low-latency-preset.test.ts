@@ -1,4 +1,4 @@
-/** The chart's low-latency preset does what docs/reference/timing.md states. */
+/** The chart's low-latency preset does what docs/operations/tuning.md states. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";

@@ -1,4 +1,4 @@
-/** The openssl commands in docs/reference/certificates.md produce certificates that a real group accepts. */
+/** The openssl commands in docs/install/certificates.md produce certificates that a real group accepts. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
-const PAGE = join(import.meta.dirname, "..", "..", "docs", "reference", "certificates.md");
+const PAGE = join(import.meta.dirname, "..", "..", "docs", "install", "certificates.md");
 
 describe("certificates created with openssl", () => {
   it("are accepted by peers when created as the guide describes", async (context) => {

@@ -1,6 +1,6 @@
 /**
  * Decides when a healthy leader hands over to a better pod: one with a higher priority, or one that can reach the API
- * server while the leader cannot (docs/reference/choosing-the-leader.md). Both rules are optional.
+ * server while the leader cannot (docs/guides/choosing-the-leader.md). Both rules are optional.
  *
  * A `TakeoverPolicy` lasts for one Raft leadership.
  */

@@ -30,7 +30,7 @@ export class Prometheus {
   }
 
   static async start(): Promise<Prometheus> {
-    const config = parseDocument(blockOf("docs/reference/prometheus.md", /^scrape_configs:/mu));
+    const config = parseDocument(blockOf("docs/operations/monitoring.md", /^scrape_configs:/mu));
     // This Prometheus runs outside a pod, so it has no service account.
     config.setIn(["scrape_configs", 0, "kubernetes_sd_configs", 0, "kubeconfig_file"], process.env["KUBECONFIG"]);
     // With the default of one minute, most scrapes would never be evaluated, and a false alert could go unnoticed.

@@ -1,4 +1,4 @@
-/** Tests what docs/reference/migrating.md states about `GET /`, with real sidecars and default HTTP clients. */
+/** Tests what docs/guides/migrating.md states about `GET /`, with real sidecars and default HTTP clients. */
 import { execFileSync, spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";

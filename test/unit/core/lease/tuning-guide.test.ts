@@ -1,4 +1,4 @@
-/** Checks the table of lease durations in docs/reference/timing.md against the code and the default settings. */
+/** Checks the table of lease durations in docs/operations/tuning.md against the code and the default settings. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -6,7 +6,7 @@ import { readSettings } from "../../../../src/config/read-settings.ts";
 import type { Settings } from "../../../../src/config/variables.ts";
 import { usableLeaseMs } from "../../../../src/core/lease/timing.ts";
 
-const PAGE = join(import.meta.dirname, "..", "..", "..", "..", "docs", "reference", "timing.md");
+const PAGE = join(import.meta.dirname, "..", "..", "..", "..", "docs", "operations", "tuning.md");
 const ROW = /^\| (?<lease>[\d.]+) s \| (?<usable>\d+) ms \| (?<heartbeat>[\d.]+) ms \| (?<stall>\d+) ms \|$/gmu;
 
 /** The settings of a sidecar that has this lease duration and default timing otherwise. */
