@@ -5,7 +5,7 @@
  *
  * Checked: the pod bootstraps only after the group's expiry, and never replaces a group that reaches the API server.
  *
- * - With OUTAGES, the API server fails for both.
+ * - With OUTAGES, the API server fails for both, and with ONE_OUTAGE at most once.
  * - With CUT_OFF, the group may lose the API server for good, and relies on its last write.
  * - With DELETION, the Lease may be deleted, and the group creates it again.
  * - With RESTORE, a backup of etcd once brings back the very version that the pod saw last.
@@ -24,7 +24,7 @@
 #define LESS(a, b) ((a) > (b) -> (a) - (b) : 0)
 
 /* The Lease and the API server. */
-bool isMissing, isSeen = true, isDown, wasRestored;
+bool isMissing, isSeen = true, isDown, wasDown, wasRestored;
 /* The group: the rest of its group lease, and the time until it has to write. */
 byte end = T, due = RENEWAL_GAP - 1;
 bool isCutOff;
@@ -66,7 +66,13 @@ active proctype World() {
   :: d_step { !isInGap -> printf("a gap begins\n"); isInGap = true }
   :: d_step { isInGap && !isDown -> printf("the gap ends\n"); read() }
 #ifdef OUTAGES
-  :: d_step { !isDown -> printf("an outage begins\n"); isDown = true; isInGap = true }
+  :: d_step {
+      !isDown && !wasDown ->
+      printf("an outage begins\n");
+#ifdef ONE_OUTAGE
+      wasDown = true;
+#endif
+      isDown = true; isInGap = true }
   :: d_step { isDown -> printf("the outage ends\n"); isDown = false; due = MAX(due, RECONNECT - 1) }
 #endif
 #ifdef CUT_OFF
