@@ -197,6 +197,24 @@ describe("a full group", () => {
   });
 });
 
+it("a preferred learner succeeds a crashed leader, and no other application leads in between", async () => {
+  const cluster = new Cluster();
+  const { world } = cluster;
+  await cluster.add("1a 2a", { priority: 100 });
+  await cluster.add("3b 4b 5c 6c");
+  await cluster.add("7a 8b", { witness: true });
+  expect(cluster.voters).not.toContain(1);
+
+  await cluster.lose("1");
+  const deadlineMs = world.clock.nowMs + 1.25 * D;
+  while (world.holders().length === 0 && world.clock.nowMs < deadlineMs) await world.run(0.25);
+  expect(world.holders()).toEqual([1]);
+
+  await world.moveTo(cluster.voters.find((pod) => pod > 1) ?? 1);
+  await world.run(D);
+  expect(world.holders(), "only the winner of an election yields").not.toEqual([1]);
+});
+
 it("a group of four moves a vote as quickly as a larger one", async () => {
   const cluster = new Cluster();
   await cluster.add("1 1 2");

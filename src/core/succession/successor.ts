@@ -1,9 +1,11 @@
 /** Checks whether a pod can succeed the leader, and prepares it: first a voter's seat, then the leader's log. */
 import { TenureError } from "../../base/errors.ts";
+import { MAX_VOTERS } from "../../base/limits.ts";
 import type { Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { Core } from "../raft/core.ts";
 import { isCaughtUp } from "../raft/responsiveness.ts";
+import { demandRank } from "../raft/succession.ts";
 import type { PeerView } from "../raft/view.ts";
 
 /** The queries of the Raft core on which changes of leader depend. */
@@ -64,6 +66,22 @@ export class Preparation {
 export function activeSuccessor(group: Group, demand: "any" | "identified", now: Now): string | null {
   const peer = successorOf(group, null, now);
   return peer?.[demand === "identified" ? "hasClientId" : "wantsLock"] === true ? peer.member.name : null;
+}
+
+/**
+ * The best successor of a newly elected leader, if it is healthy and has a higher priority. A learner gets a seat only
+ * if the quorum would not depend on it, so this requires that at most one of five voters has failed.
+ */
+export function preferredSuccessor(group: Group, ownPriority: number, now: Now): string | null {
+  const view = group.view(now);
+  const replied = view.peers.filter(({ lastContactAt }) => lastContactAt !== null);
+  const followers = view.configuration.voters.filter(({ id }) => replied.some(({ member }) => member.id === id));
+  if (1 + followers.length < MAX_VOTERS - 1) return null;
+
+  const [first] = group.ranking(now);
+  const best = replied.find(({ member }) => member.id === first?.id);
+  if (best === undefined || best.hasFailed || best.hasApiAccess === false) return null;
+  return best.priority > ownPriority && demandRank(best) >= Math.max(1, demandRank(view)) ? best.member.name : null;
 }
 
 /** Whether the best voter's application has recently failed as the leader, and the learner's has not. */

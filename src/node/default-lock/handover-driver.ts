@@ -149,6 +149,12 @@ export class HandoverDriver {
     this.#step({ kind: "submit", intent }, now);
   }
 
+  /** Whether a handover would be too slow to wait for the promotion of a learner. */
+  get isDiskSlow(): boolean {
+    const { node, recentSyncMs } = this.#options;
+    return recentSyncMs() > node.timing.heartbeatIntervalMs;
+  }
+
   withdraw(intent: Intent): void {
     this.#step({ kind: "withdraw", intent });
   }

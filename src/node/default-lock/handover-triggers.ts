@@ -3,11 +3,11 @@
  * src/core/succession/takeover.ts, and those of a feature. Each member reports its state to the Raft leader, which
  * compares them.
  */
-import type { MonotonicMs, Now } from "../../base/types.ts";
+import type { MonotonicMs, Now, Term } from "../../base/types.ts";
 import type { Core } from "../../core/raft/core.ts";
 import type { Input } from "../../core/raft/effect.ts";
 import type { Intent } from "../../core/succession/causes.ts";
-import { activeSuccessor } from "../../core/succession/successor.ts";
+import { activeSuccessor, preferredSuccessor } from "../../core/succession/successor.ts";
 import { API_LOSS_TIMEOUT_MS, type Preference, TakeoverPolicy } from "../../core/succession/takeover.ts";
 import type { HandoverPolicy } from "../../ports/hooks.ts";
 import type { NodeOptions } from "../options.ts";
@@ -51,6 +51,8 @@ export class HandoverTriggers {
   #takeover: Intent | null = null;
   #nextSampleAtMs = -Infinity;
   #lastIdleAttemptAtMs = -Infinity;
+  /** The last term in which this pod has held the lock. */
+  #heldTerm: Term | null = null;
   /** The intent that has yet to be settled. */
   #submitted: Intent | null = null;
 
@@ -66,6 +68,7 @@ export class HandoverTriggers {
     this.#report(now, apiResponseAt);
     policy?.tick(now);
     this.#sampleTakeovers(now);
+    this.#yieldAfterElection(now);
     const submitted = this.#submitted;
     if (submitted !== null) {
       if (lock.draining) policy?.onDraining(submitted, now.monotonicMs);
@@ -142,6 +145,25 @@ export class HandoverTriggers {
     if (!isIdle && this.policy?.permits(target) === false) return null;
     // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
     return target === null ? null : { cause: "idle", target, drainTimeoutMs: isIdle ? 0 : node.drainTimeoutMs };
+  }
+
+  /**
+   * Only a voter can win an election, and the votes are spread whatever the priorities. The winner therefore passes the
+   * lock on to a preferred pod, but only before its own application has learned that it leads.
+   */
+  #yieldAfterElection(now: Now): void {
+    const { core, lock, handovers } = this.#options;
+    const { held, term } = core.lockView(now);
+    if (held === null || term === this.#heldTerm) return;
+    this.#heldTerm = term;
+
+    const wasElected = core.leadershipView().leading?.tookOver === false;
+    if (!wasElected || lock.outstandingDeadline(now) !== null || handovers.isDiskSlow) return;
+
+    const successor = preferredSuccessor(core, this.#preference.priority, now);
+    if (successor === null || this.policy?.permits(successor) === false) return;
+    // Without a target, the drain begins at once, and the successor gets its seat afterward.
+    handovers.submit({ cause: "priority", target: null, drainTimeoutMs: 0 }, undefined, now);
   }
 
   #sampleTakeovers(now: Now): void {
