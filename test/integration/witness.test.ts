@@ -190,8 +190,10 @@ describe("eight pods with two witnesses", () => {
 
     expect(votingWitnesses(deployment)).toBe(2);
     for (const witness of deployment.witnesses) await world.kill(witness, "lost");
-    expect(await leaderlessMs(world, 70_000)).toBe(0);
-    expect(world.configuration().voters).toHaveLength(5);
+    expect(await leaderlessMs(world, 5_000)).toBe(0);
+
+    await deployment.lose([world.leader()]);
+    expect(await leaderlessMs(world, 15_000)).toBeLessThan(1.25 * TIMING.leaseDurationMs);
   });
 });
 

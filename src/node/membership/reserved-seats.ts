@@ -22,6 +22,11 @@ export function hasWitnessSeat(group: Group, voter: PeerState): boolean {
   return voter.isWitness && countVotingWitnesses(group) <= witnessSeatsAmong(group.view.configuration.voters.length);
 }
 
+/** Only the name counts, because a new leader has no report from a member that is silent. */
+export function isLostWitness({ groupName, view }: Group, { member, sinceContactMs }: PeerState): boolean {
+  return sinceContactMs > view.leaderLeaseMs && isWitnessOf(groupName, { name: member.name, eligible: null });
+}
+
 /** A witness that is a learner, and whose seat would be reserved after its promotion. */
 export function waitingWitness(group: Group): PeerState | undefined {
   const { view, standbys, bids } = group;

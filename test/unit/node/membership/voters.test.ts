@@ -178,6 +178,16 @@ const RULES: Record<string, (group: Group) => boolean> = {
     return history.length === 1 || crowding(history.at(-1)) < crowding(history[0]);
   },
 
+  "the changes also come to an end if the followers' applications pause": (group) => {
+    const { peers = {} } = scenarioOf(group);
+    const paused = group.voters
+      .filter(({ kind }) => kind === "library")
+      .map(({ id }): [string, Peer] => [id, { ...peers[id], wantsLock: false, hasClientId: false, recentDemand: 2 }]);
+    return (
+      historyOf(group, { peers: { ...peers, ...Object.fromEntries(paused) } }).at(-1)?.length === group.voters.length
+    );
+  },
+
   "any candidate gets a seat for a handover, and no witness loses its own meanwhile": (group) => {
     const target = group.pods.findLast(({ kind }) => kind === group.pods[0]?.kind);
     const history = historyOf(group, { requested: target?.id ?? "" });
