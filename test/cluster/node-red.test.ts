@@ -92,12 +92,19 @@ describe.skipIf(reason !== null)(`Node-RED as an injected singleton${reason === 
     const values = `inject=true,image.repository=${repository},image.tag=${tag},lease.duration=10s`;
     await Promise.all([
       loadNodeRed("docker.io/nodered/node-red:5.0.7"),
-      namespace.helm("install", "node-red-lock", CHART, `--set=${values},stopping.applicationSeconds=120`),
+      namespace.kubectl("create", "serviceaccount", "node-red"),
+      namespace.helm(
+        "install",
+        "node-red-lock",
+        CHART,
+        `--set=${values},stopping.applicationSeconds=120,serviceAccount.name=node-red`,
+      ),
     ]);
     // The API server loads the policies and the group asynchronously.
     const trial = ["run", "trial", "--image=pause:1", "--labels=tenure/inject=node-red-lock", "--dry-run=server"];
+    const account = `--overrides=${JSON.stringify({ spec: { serviceAccountName: "node-red" } })}`;
     await waitFor(
-      async () => expect(await namespace.kubectl(...trial, "-o=json")).toContain("tenure-data"),
+      async () => expect(await namespace.kubectl(...trial, account, "-o=json")).toContain("tenure-data"),
       CLUSTER_TIMEOUT_MS,
     );
     await namespace.kubectl("apply", "--filename", EXAMPLE);
