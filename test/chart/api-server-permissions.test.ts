@@ -1,4 +1,4 @@
-/** Compares the tables of permissions in SECURITY.md with what a real API server grants after each installation route. */
+/** Compares the tables of permissions in SECURITY.md with what a real API server grants for each route. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Checks a workload's service account, and keeps it through an uninstall or pruning, so that the last pod can release the
- * group.
+ * Checks a workload's service account, and keeps it through an uninstall or pruning, so that the last pod can release
+ * the group.
  */
 import type { Group } from "./group.ts";
 import type { Manifest } from "./manifests.ts";
