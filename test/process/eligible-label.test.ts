@@ -1,4 +1,5 @@
 /** A real sidecar and tenure-run in a pod with the label tenure/eligible. */
+import { writeFileSync } from "node:fs";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { SERVICE_ACCOUNT_DIRECTORY } from "../../src/adapters/kubernetes/pod-files.ts";
 import { writeEligibleLabel } from "../support/label-volume.ts";
@@ -38,5 +39,40 @@ describe.skipIf(NEEDS !== "")(`the label tenure/eligible${NEEDS}`, () => {
     expect(await sidecar.leader()).not.toHaveProperty("excludedBy");
     setLabel("false");
     await waitForOutput(singleton, "stopped\n");
+  });
+
+  it("lets a job stand by for the promotion, and finish after the pod has lost it", async () => {
+    const group: LocalGroup = await LocalGroup.create({ size: 1, env: () => serviceAccountEnv(group.directory) });
+    onTestFinished(() => group.stop());
+    const setPromoted = (value: string): void =>
+      writeEligibleLabel(group.directory + SERVICE_ACCOUNT_DIRECTORY, "when-promoted", value);
+    setPromoted("false");
+    const url = urlOf(await group.startMember("app-0"));
+
+    const endFile = `${group.directory}/end`;
+    const script = `echo started; until [ -e '${endFile}' ]; do sleep 0.1; done`;
+    const job = startTenureRun(url, [
+      "--lock",
+      "report",
+      "--try",
+      "--attempts",
+      "1",
+      "--period",
+      "24h",
+      "sh",
+      "-c",
+      script,
+    ]);
+    const worker = startTenureRun(url, ["--lock", "consumer", ...PROGRAM]);
+    await waitForOutput(job, "standing by");
+    assertSafety(() => expect(job.output + worker.output).not.toContain("started\n"));
+
+    setPromoted("true");
+    for (const each of [job, worker]) await waitForOutput(each, "started\n");
+    setPromoted("");
+    await waitForOutput(worker, "stopped\n");
+    writeFileSync(endFile, "");
+    expect(await job.exited).toBe(0);
+    expect(job.output).not.toContain("warning");
   });
 });
