@@ -1,8 +1,9 @@
 /** Installs the TypeScript client from a local Git repository, with the commands in its README. */
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { recipe } from "../chart/support/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
@@ -55,9 +56,7 @@ describe.skipIf(missingProgram(["git"]) !== null)("the TypeScript client from a 
 
   /** Runs the README's commands for this package manager in a new project, and then `PROGRAM`. */
   const installAndRun = (name: string, url: string, node: string): string => {
-    const readme = readFileSync(join(ROOT, "clients/typescript/README.md"), "utf8");
-    const commands =
-      new RegExp(`^# ${name}\\n.+\\n.+`, "mu").exec(readme)?.[0] ?? expect.fail(`no commands for ${name}`);
+    const commands = recipe(name, "clients/typescript/README.md");
     createProject(name);
     writeFileSync(pathOf(name, "main.cjs"), PROGRAM);
     // Yarn does not read npm's configuration.

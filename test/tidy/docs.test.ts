@@ -1,9 +1,12 @@
 /** Checks the documentation: links and paths resolve, commands can be pasted, and generated pages are up to date. */
-import { posix } from "node:path";
+import { readFileSync } from "node:fs";
+import { join, posix } from "node:path";
+import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
 import { namesIn } from "../../scripts/release/names.ts";
 import { withOwner } from "../../scripts/release/set-owner.ts";
+import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGE = /\.md$/u;
@@ -74,11 +77,13 @@ export function findPlaceholders(tree: Tree): readonly Finding[] {
   );
 }
 
-/** The README, the contributor's guide, and the pages under "Getting started" in the manual's index. */
-function firstReadingOf(tree: Tree): readonly string[] {
-  const [section = ""] = /^## Getting started$[^]*?^## /mu.exec(tree.get("docs/README.md") ?? "") ?? [];
-  const pages = [...section.matchAll(LINK)].map(({ groups }) => posix.join("docs", groups?.["inline"] ?? ""));
-  return ["README.md", "CONTRIBUTING.md", ...pages];
+/** Finds the pages that the manual's index omits. Runbooks and decision records are listed as a whole. */
+export function findUnlistedPages(tree: Tree): readonly Finding[] {
+  const links = [...(tree.get("docs/README.md") ?? "").matchAll(LINK)];
+  const listed = new Set(links.map(({ groups }) => posix.join("docs", groups?.["inline"] ?? "")));
+  return filesOf(tree, /^docs\/(?!README|adr\/|runbooks\/Tenure).*\.md$/u)
+    .filter(([page, text]) => !listed.has(page) && !text.startsWith("This page has moved"))
+    .map(([page]) => `${page}:1: is not in docs/README.md`);
 }
 
 /** Syntax that works in a script, but not at the prompt of zsh or Bash. Each rule first blanks the exempt text. */
@@ -89,12 +94,16 @@ const INTERACTIVE_RULES: readonly (readonly [problem: string, exempt: RegExp, pa
   ["a prompt cannot be pasted", /\\./gu, /^ *\$ /gmu],
 ];
 
-/** Checks the shell blocks of the first reading. In a `console` block, only the text after a prompt is a command. */
+/**
+ * Checks every shell block that is not an excerpt of a script. In a `console` block, only the text after a prompt is a
+ * command.
+ */
 export function findUnpastableCommands(tree: Tree): readonly Finding[] {
   const blank = (text: string): string => text.replaceAll(/[^\n]/gu, "_");
-  return firstReadingOf(tree).flatMap((page) => {
-    const text = tree.get(page) ?? "";
-    const blocks = text.matchAll(/(?<=^ *```(?<language>sh|bash|shell|console)\n)[^]*?(?=^ *```)/gmu);
+  return filesOf(tree, PAGE).flatMap(([page, text]) => {
+    const blocks = text.matchAll(
+      /(?<=(?<!<!-- excerpt: .*\n)^ *```(?<language>sh|bash|shell|console)\n)[^]*?(?=^ *```)/gmu,
+    );
     return [...blocks].flatMap(({ 0: block, index, groups }) => {
       const commands = groups?.["language"] === "console" ? block.replaceAll(/^ *\$(?= )|^.+/gmu, blank) : block;
       return INTERACTIVE_RULES.flatMap(([problem, exempt, pattern]) =>
@@ -123,12 +132,42 @@ export function findUnknownScripts(tree: Tree): readonly Finding[] {
   );
 }
 
+/**
+ * Returns the pages and sections that a release's program and chart name. Of a chart before 0.8.0, only the alerts
+ * count, because its comments name pages of an earlier manual.
+ */
+function addressesIn(version: string): readonly string[] {
+  const bundle = brotliDecompressSync(readFileSync(join(RELEASED, version, "main.js.br"))).toString();
+  const program = bundle.replaceAll(/^ *(?:\/?\*|\/\/).*/gmu, "");
+
+  const chart = gunzipSync(readFileSync(join(RELEASED, version, "chart.tar.gz"))).toString();
+  const alerts = chart.match(/runbook: .*/gu) ?? [];
+  const isEarly = VERSIONS.indexOf(version) < VERSIONS.indexOf("0.8.0");
+  // A relative link belongs to a page of the chart, and is followed only within that release's own tree.
+  const text = [program, ...(isEarly ? alerts : [chart.replaceAll(LINK, "")])].join("\n");
+
+  return [...new Set(text.match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/gu))];
+}
+
 describe("documentation", () => {
   const tree = readTree();
 
   it("has no dead links", () => {
     expect(findBrokenLinks(tree)).toEqual([]);
   });
+
+  it.each(VERSIONS)("keeps the addresses that the alerts, messages and values of %s name", (version) => {
+    const addresses = addressesIn(version);
+    expect(addresses).toContain("docs/runbooks/TenureNoHolder.md");
+    expect(addresses.filter((address) => problemWithLink(tree, "README.md", address) !== null)).toEqual([]);
+  });
+
+  it.each(["docs/install/helm-dependency.md", "docs/operations/upgrading.md"])(
+    "leads from %s to the manifests, as a released error message promises",
+    (page) => {
+      expect(tree.get(page)).toContain("workloads.md#hand-written-manifests");
+    },
+  );
 
   // GitHub treats such a line as HTML, and shows its links and code spans as plain text.
   it("has no line of prose that begins with a comment", () => {
@@ -181,8 +220,13 @@ describe("documentation", () => {
     expect(findPlaceholders(example)).toEqual(["a.md:3: <d-e>"]);
   });
 
-  it("has a first reading whose commands can be pasted into interactive zsh and Bash", () => {
-    expect(firstReadingOf(tree)).toContain("docs/getting-started/quick-start.md");
+  it("lists every page in its table of contents", () => {
+    expect(findUnlistedPages(tree)).toEqual([]);
+    const example = treeOf({ "docs/README.md": "[a](a.md)", "docs/a.md": "", "docs/b.md": "" });
+    expect(findUnlistedPages(example)).toEqual(["docs/b.md:1: is not in docs/README.md"]);
+  });
+
+  it("has commands that can be pasted into interactive zsh and Bash", () => {
     expect(findUnpastableCommands(tree)).toEqual([]);
   });
 
