@@ -46,7 +46,8 @@ export class PriorGrantBound {
 
   /** Returns the bound: the time by which all those grants have expired. Members send it in every report. */
   end({ term, earlierPromiseEnd, largestPromiseMs, longGrantsEnd }: LeadershipView): MonotonicMs {
-    // A grant and the promise that backs it count from the same round, so the grant lasts longer by their difference.
+    // A grant is measured from the same heartbeat round as the promise that backs it, but lasts longer. Subtracting the
+    // promise's duration from its end gives the time of that round, and the grant expires at most one lock TTL later.
     const promised = earlierPromiseEnd + namedLockTtlMs(largestPromiseMs) - largestPromiseMs;
     const announced = this.#announced !== null && this.#announced.term < term ? this.#announced.until : promised;
     return monotonicMs(
