@@ -47,9 +47,8 @@ export class Preparation {
     if (this.#isSeating) {
       const learner = learnerNamed(group, target, now);
       const needsSeat = learner?.eligible === true;
-      const [isVoter, isCommitted] = [group.configuration, group.committedConfiguration].map(({ voters }) =>
-        voters.some(({ name }) => name === target),
-      );
+      const isVoter = group.configuration.voters.some(({ name }) => name === target);
+      const isCommitted = group.committedConfiguration.voters.some(({ name }) => name === target);
       const isPossible = group.lockView(now).role === "leader" && learner?.isSilent !== true;
       if (isPossible && (needsSeat || isVoter !== isCommitted) && now.monotonicMs < this.deadlineMs) return "seating";
       if (needsSeat) return "unseated";
