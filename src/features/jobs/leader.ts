@@ -58,7 +58,8 @@ export class JobLeader {
     const latest = this.#latest.get(key);
     if (latest?.seq === seq) this.#replyIfCommitted(latest, leading);
     if (latest !== undefined && latest.seq >= seq) return;
-    const [wallMs, receivedAt] = [unixMs(clock), clock.monotonic()];
+    const wallMs = unixMs(clock);
+    const receivedAt = clock.monotonic();
     if (request.wallMs !== undefined && from.id !== self.id) offsets.recordMember(from, request.wallMs, receivedAt);
     const groupMs = offsets.groupMs(leading.members, wallMs, receivedAt);
     const operations = request.operations.map((each) =>

@@ -52,7 +52,8 @@ export class NodeLocks implements NamedLocks, Sessions {
 
   constructor(node: TenureNode, jobs: JobOperations, overrides: Partial<PodLockLimits>) {
     const { clock, timing, name: podName, observer } = node.options;
-    const [limits, group] = [podLockLimits(overrides), new NodeGroupHealth(node)];
+    const limits = podLockLimits(overrides);
+    const group = new NodeGroupHealth(node);
     this.#node = node;
     this.local = new LocalLocks({
       ...node.options,

@@ -31,7 +31,9 @@ export class NodeRollouts implements Hooks {
   }
 
   enterGroup(group: Group): void {
-    const [{ revisions }, { pod, replicas }, node] = [this, this.#node, this.#options];
+    const { revisions } = this;
+    const { pod, replicas } = this.#node;
+    const node = this.#options;
     const replica = present(replicas.current, "a pod in a group has a replica");
     const exchange = new VerdictExchange({ ...group, revisions, timing: node.timing, transport: node.transport });
     const parts = { node, pod, revisions, exchange, programs: this.#programs, lock: replica.lock };

@@ -151,7 +151,8 @@ export class Trials implements HandoverPolicy {
     const nowMs = now.monotonicMs;
     if (token !== null && token !== this.#tenures[0]?.trial.token) {
       const trial = new Trial(token, node.trialDurationMs ?? DEFAULT_TRIAL_DURATION_MS);
-      const [isRetry, followsLoss] = [cause() === "transfer", this.#tenures[0]?.failure === null];
+      const isRetry = cause() === "transfer";
+      const followsLoss = this.#tenures[0]?.failure === null;
       this.#tenures = [{ trial, sinceMs: nowMs, isRetry, followsLoss, failure: null }, ...this.#tenures];
     }
     for (const tenure of this.#tenures) {
@@ -162,7 +163,8 @@ export class Trials implements HandoverPolicy {
       this.#record(finding, tenure);
     }
     this.#tenures = this.#tenures.filter(({ trial }) => trial.token === token || !trial.isOver(nowMs));
-    const [current, verdict] = [this.#tenures[0], revisions.own?.verdict];
+    const current = this.#tenures[0];
+    const verdict = revisions.own?.verdict;
     const isUndecided = verdict === "untried" || (verdict === "failed" && current?.isRetry === true);
     this.#isOnTrial = isUndecided && current?.trial.token === token && current.trial.isOpen;
   }

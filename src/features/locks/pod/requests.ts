@@ -297,7 +297,10 @@ export class PendingRequests {
     for (const hold of this.holdsOf(interest)) {
       const releaseAt = this.#releaseTimeOf(hold, request);
       if (releaseAt <= at) due.push(hold);
-      else [next, isHolding] = [Math.min(next, releaseAt), true];
+      else {
+        next = Math.min(next, releaseAt);
+        isHolding = true;
+      }
     }
     for (const hold of due) this.#reportTimeout(hold, request, at);
     this.batchEach(due, (hold) => this.release(hold, 0));
@@ -361,7 +364,8 @@ export class PendingRequests {
     this.#releasesInTurn = 0;
     this.batchEach(this.#takeDue(this.#reviews, now), (request) => this.#review(request, now));
     this.batchEach(this.#takeDue(this.#expiries, now), (name) => {
-      const [token, hold] = [this.#expiring.get(name), this.holdOf(name)];
+      const token = this.#expiring.get(name);
+      const hold = this.holdOf(name);
       this.#expiring.delete(name);
       if (hold !== null && hold.token === token) this.expire(hold);
     });

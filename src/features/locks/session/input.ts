@@ -94,7 +94,8 @@ export class SessionInput {
     const inTurn = this.isEmpty ? MAX_SESSION_MESSAGES_PER_TURN : 0;
     if (arriving.length <= inTurn) return;
     const position = arriving.findLastIndex((line) => RENEW.test(line));
-    const [line, lines] = [arriving[position], this.#lines.length + position];
+    const line = arriving[position];
+    const lines = this.#lines.length + position;
     const parsed = line !== undefined && lines >= inTurn ? parse(line) : null;
     if (parsed instanceof TenureError || parsed?.op !== "renew") return;
     this.#overtaking = { at: parsed.at, lines, isTaken: false };

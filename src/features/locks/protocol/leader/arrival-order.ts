@@ -24,7 +24,10 @@ export class ArrivalOrder<Item extends { readonly since: number }> {
     let previous = this.#cursor;
     while (previous !== null && previous.item.since > item.since) previous = previous.previous;
     let next = previous === null ? this.#first : previous.next;
-    while (next !== null && next.item.since <= item.since) [previous, next] = [next, next.next];
+    while (next !== null && next.item.since <= item.since) {
+      previous = next;
+      next = next.next;
+    }
     const link = { item, previous, next };
     this.#connect(previous, link);
     this.#connect(link, next);

@@ -386,7 +386,8 @@ export class LocalShare {
    * @returns the notification that the client needs, if any.
    */
   applyUpdate(row: ShareUpdateRow, ackedReportAt: HolderMs | null): "change" | "answer" | null {
-    const [reason, wasAnswered] = [this.#reason, this.#isAnswered];
+    const reason = this.#reason;
+    const wasAnswered = this.#isAnswered;
     this.#row = row;
     if (ackedReportAt !== null) this.#answeredAt = holderMs(Math.max(this.#answeredAt ?? ackedReportAt, ackedReportAt));
     if (this.#reason !== reason) return "change";
