@@ -36,6 +36,7 @@ export function createFeatures(node: TenureNode, settings: Settings): readonly F
     verdictStore: openVerdictFile(settings.dataDir),
   });
   const operator = new NodeOperator(node, locks.local, jobs.operations);
+
   return [
     {
       hooks: jobs,

@@ -54,10 +54,12 @@ export class JobLeader {
     const { core, self, clock, maxJobs, offsets, offer } = this.#options;
     const leading = this.#syncLeadership();
     if (leading === null || term !== this.#leadership?.term || round < leading.firstRound) return;
+
     const key = `${from.id}/${bootId}`;
     const latest = this.#latest.get(key);
     if (latest?.seq === seq) this.#replyIfCommitted(latest, leading);
     if (latest !== undefined && latest.seq >= seq) return;
+
     const wallMs = unixMs(clock);
     const receivedAt = clock.monotonic();
     if (request.wallMs !== undefined && from.id !== self.id) offsets.recordMember(from, request.wallMs, receivedAt);
@@ -65,6 +67,7 @@ export class JobLeader {
     const operations = request.operations.map((each) =>
       each.kind === "claim" ? offsets.translate(each, (name) => core.latestJobs().get(name), receivedAt) : each,
     );
+
     const batch = { from, bootId, seq, decision: null };
     const id = (this.#lastId += 1);
     const context = { term, firstRound: leading.firstRound, pod: from.name, wallMs, groupMs, maxJobs };
@@ -72,6 +75,7 @@ export class JobLeader {
     this.#unanswered.set(id, batch);
     setNewest(this.#latest, key, batch, MAX_MEMBER_SESSIONS);
     if (offer({ kind: "recordJobs", id, operations, ...context })) return;
+
     // The input queue is full, so the retransmission must be offered again.
     this.#unanswered.delete(id);
     if (latest === undefined) this.#latest.delete(key);

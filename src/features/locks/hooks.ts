@@ -13,6 +13,7 @@ export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: J
   let core: Group["core"] | null = null;
   /** When this member reported the release of its locks, during its shutdown. */
   let releaseReportedAt: MonotonicMs | null = null;
+
   return {
     enterGroup(group) {
       ({ core } = group);
@@ -33,6 +34,7 @@ export function lockHooks({ peers, pod }: TenureNode, locks: LocalLocks, jobs: J
     mayLeave({ monotonicMs }) {
       if (locks.isIdle && jobs.isIdle) return true;
       if (locks.holds.length > 0) return false;
+
       if (releaseReportedAt === null) {
         releaseReportedAt = monotonicMs;
         locks.step({ kind: "stop" });

@@ -38,6 +38,7 @@ export function handleLockRequest(
       if (poll !== null) locks.suspend(request);
     },
   };
+
   respondWhenReady(res, source, poll?.index ?? null, tryMs ?? poll?.waitMs ?? WAITER_TIMEOUT_MS, waiters);
 }
 

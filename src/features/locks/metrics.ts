@@ -24,6 +24,7 @@ export function lockMetrics(sample: () => LockSample): ExtraMetrics {
         "only.",
       ["state"],
     );
+
     const lapses = factory.counter(
       "tenure_lock_lapses_total",
       "Number of named locks that expired in this pod because no Raft leader renewed them.",
@@ -38,6 +39,7 @@ export function lockMetrics(sample: () => LockSample): ExtraMetrics {
       "Time that a process in this pod held a named lock, recorded when the lock is released.",
       LOCK_HOLD_BUCKETS,
     );
+
     return {
       observe(event) {
         if (event.kind === "lockHeld") waits.observe(event.waitedMs / 1_000);

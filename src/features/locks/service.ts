@@ -63,13 +63,16 @@ export class NodeLocks implements NamedLocks, Sessions {
       group,
       observe: (event) => observer.observe(event),
     });
+
     this.local.requests.setRights(node.pod.rights, 0);
     this.hooks = lockHooks(node, this.local, jobs);
     node.onChange((now) => this.local.onGroupChange(now));
+
     this.#maxIndexes = limits.maxLockRequests;
     this.#lastIndex = Math.max(0, Math.floor(clock.wallSeconds() * MICROSECONDS_PER_SECOND));
     this.#defaultIndex = this.#lastIndex;
     this.local.onChange((topics) => this.#recordChanges(topics));
+
     const leaseMs = Math.floor(lockTimingOf(timing).usableTtlMs);
     this.#sessionHost = { locks: this.local, clock, leaseMs };
   }
@@ -149,6 +152,7 @@ export class NodeLocks implements NamedLocks, Sessions {
     const table = this.local.table(now);
     const core = this.#node.replica?.core;
     const leader = core?.members.find(({ id }) => id === core.lockView(now).leader)?.name ?? null;
+
     return {
       group,
       self,

@@ -40,10 +40,12 @@ export class PeerCalls {
     const { self, peers, options } = this.#node;
     const { clock } = options;
     if (to.id === self?.id) return this.#handle(command, to);
+
     const id = this.#nextId++;
     const call: Call = { to: to.id, sleeper: new Sleeper(clock), result: null };
     const deadline = clock.monotonic() + CALL_TIMEOUT_MS;
     this.#calls.set(id, call);
+
     try {
       while (call.result === null) {
         if (!peers.supports("operator", to)) throw tooOld(to, peers.versionOf(to));

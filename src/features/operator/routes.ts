@@ -27,17 +27,20 @@ export function operatorRoutes(operator: Operator): Routes {
         }
         sendJson(res, 200, await operator.locks(prefix));
       });
+
       route(router, "/cluster/revoke", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, { query: [], body: Revocation.entries });
         const { name, token } = parse(Revocation, body);
         sendJson(res, 200, await operator.revoke(name, token));
       });
+
       route(router, "/jobs/forget", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, { query: [], body: JobName.entries });
         const { name } = parse(JobName, body);
         await operator.forgetJob(name);
         sendJson(res, 200, { forgotten: true, name });
       });
+
       route(router, "/cluster/transfer", "POST").post(async (req, res) => {
         const { body } = await readParameters(req, PARAMETERS.transfer);
         sendJson(res, 200, await operator.transfer(parse(Transfer, body).to));

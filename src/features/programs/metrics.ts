@@ -16,6 +16,7 @@ export function programMetrics(sample: (token: number) => ProgramSample): ExtraM
       "tenure_program_failures_total",
       "Number of times that the leader's program in this pod crashed, or failed its startup or liveness probe.",
     );
+
     const held = factory.gauge(
       "tenure_relay_held_connections",
       "Number of connections that this pod's relay holds until a program is ready. Absent without a relay.",
@@ -24,6 +25,7 @@ export function programMetrics(sample: (token: number) => ProgramSample): ExtraM
       "tenure_relay_rejected_connections_total",
       "Number of connections that this pod's relay has reset because of a limit. Absent without a relay.",
     );
+
     return {
       observe(event) {
         if (event.kind === "programChanged" && event.failed) failures.inc();
@@ -32,6 +34,7 @@ export function programMetrics(sample: (token: number) => ProgramSample): ExtraM
         const { program, relay } = sample(token);
         states.reset();
         for (const state of PROGRAM_STATES) if (program !== null) states.set({ state }, Number(state === program));
+
         held.remove();
         rejected.remove();
         if (relay === null) return;

@@ -104,21 +104,26 @@ export class Trials implements HandoverPolicy {
     const { node, name, pod, revisions, core, lock, exchange, cause } = this.#options;
     this.#trialSeenAtMs ??= now.monotonicMs;
     if (revisions.records.length === 0) return;
+
     const { token } = lock.status(now);
     // A trial can end before any list of verdicts has been exchanged, but its cause comes with the first heartbeat.
     const isTrial = cause() === "trial" || (revisions.view?.trial ?? null) !== null;
     if (token === null && isTrial) this.#trialSeenAtMs = now.monotonicMs;
+
     if (token === this.#token && now.monotonicMs < this.#nextSampleAtMs) return;
     // A sample visits every member, and each member replies only once per heartbeat.
     this.#nextSampleAtMs = now.monotonicMs + node.timing.heartbeatIntervalMs / 2;
     this.#token = token;
+
     if (pod.activity.wantsLock(now.monotonicMs)) revisions.noteDemand();
     this.#retractFailure(now);
     this.#judge(token, now);
+
     const view = core.view(now);
     const { revision } = revisions;
     exchange.update(view, this.#isOnTrial && revision !== null ? { revision, pod: name } : null, now);
     this.#offerStandings();
+
     // A drain keeps its target.
     if (lock.draining) return;
     this.#candidates = this.#candidatesOf(view, now);
@@ -155,6 +160,7 @@ export class Trials implements HandoverPolicy {
       const followsLoss = this.#tenures[0]?.failure === null;
       this.#tenures = [{ trial, sinceMs: nowMs, isRetry, followsLoss, failure: null }, ...this.#tenures];
     }
+
     for (const tenure of this.#tenures) {
       if (pod.failure?.token === tenure.trial.token) tenure.failure = pod.failure;
       const finding = tenure.trial.update(this.#conductIn(tenure, now), nowMs);
@@ -163,6 +169,7 @@ export class Trials implements HandoverPolicy {
       this.#record(finding, tenure);
     }
     this.#tenures = this.#tenures.filter(({ trial }) => trial.token === token || !trial.isOver(nowMs));
+
     const current = this.#tenures[0];
     const verdict = revisions.own?.verdict;
     const isUndecided = verdict === "untried" || (verdict === "failed" && current?.isRetry === true);
@@ -188,18 +195,22 @@ export class Trials implements HandoverPolicy {
     const { activity } = pod;
     const nowMs = now.monotonicMs;
     const status = lock.status(now);
+
     const run = programs.runOf(token);
     const hasExitStatus = (run?.exit ?? null) !== null;
     const isCrash =
       run !== null && hasExitStatus && (hasFailed(run) || (hasCompleted(run) && programs.hasCompletedRepeatedly));
+
     const anonymousIdleMs =
       activity.sessions.hasSeenClient || !activity.hasSeenRequest ? Infinity : activity.idleMs(nowMs);
     const idleMs = status.client === null ? anonymousIdleMs : activity.sessions.idleMs(status.client, nowMs);
+
     const isSupervised = run !== null || programs.supervisor.is(status.client);
     const program = {
       health: programs.supervisor.healthUnder(token),
       failure: isCrash ? `the program ${describeProgram(run)}` : null,
     };
+
     return {
       isLeading: status.token === token,
       isPodStopping: pod.stopping,
@@ -227,11 +238,13 @@ export class Trials implements HandoverPolicy {
     const own = findRecord(revisions.records, revisions.revision);
     // A pod without the setting reaches no verdict, but reports that it fails after a failed release.
     if (own === undefined || (!revisions.isVerified && own.verdict !== "proven")) return;
+
     if (finding.kind === "healthy") {
       if (own.verdict !== "proven" || own.reason !== null)
         revisions.judge(own, { verdict: "proven", reason: null, token });
       return;
     }
+
     const { reason } = finding;
     const replacesPods = revisions.isVerified && revisions.running(own, "proven").some((old) => old.token < own.token);
     if (own.verdict !== "proven") {
@@ -272,6 +285,7 @@ export class Trials implements HandoverPolicy {
     const { node, programs, revisions } = this.#options;
     const { drainTimeoutMs } = node;
     if (nowMs < this.#nextAttemptAtMs) return null;
+
     if (revisions.own?.verdict === "failed") {
       const target = replacementOf(this.#candidates, this.#standingOf(revisions.revision))?.member.name;
       // A program that is not ready has no work to finish, and may hang.
@@ -279,12 +293,14 @@ export class Trials implements HandoverPolicy {
       if (target === undefined) return null;
       return { cause: "trial_failed", target, drainTimeoutMs: isWorking ? drainTimeoutMs : 0 };
     }
+
     for (const { member, revision, standing, hasClientId } of this.#candidates) {
       const record = findRecord(revisions.records, revision);
       if (standing === 0 || record?.verdict !== "untried" || (!hasClientId && this.#replacesClients(record))) continue;
       if (nowMs - (this.#trialSeenAtMs ?? nowMs) < PAUSE_MS * 2 ** Math.max(0, record.trials - 1)) continue;
       const standbyMs = nowMs - (this.#candidatesSinceMs.get(member.id) ?? nowMs);
       if (programs.runOf(token) !== null && standbyMs < STANDBY_MS) continue;
+
       this.#uncounted = record.revision;
       return { cause: "trial", target: member.name, drainTimeoutMs };
     }

@@ -203,6 +203,7 @@ export class PendingJob {
     const { podName, clock, jobs, requests, seesPromotedPod } = this.#host;
     const { driver } = jobs;
     const { name } = this.#jobClaim;
+
     return {
       state: this.#state,
       jobClaim: this.#jobClaim,

@@ -152,6 +152,7 @@ class SessionConnection {
     this.#mayReadAhead = mayReadAhead;
     this.#onClose = onClose;
     this.#session = open((event) => this.#send(event));
+
     socket.on("data", (chunk: Buffer) => {
       if (this.#isClosed) return;
       this.#input.append(chunk);
@@ -161,6 +162,7 @@ class SessionConnection {
       if (this.hasInput) onInput();
       if (this.hasInput && !mayReadAhead()) socket.pause();
     });
+
     // A client may release its locks and exit at once, so its remaining input is processed first.
     socket.on("end", () => this.#endAfterInput());
     const onBroken = (): void => {

@@ -160,6 +160,7 @@ export class LockSession implements Session {
     const { id, name } = message;
     const existing = this.#shares.get(name);
     if (existing !== undefined && this.#requests.get(id) === existing) return existing.update(message, now);
+
     // Declining more partitions can cross the error that ended the share, and must not revive it.
     if (message.more === false && Object.keys(message.held ?? {}).length === 0) return;
     if (!this.#admit(id, name, isSetName(name, message.of))) return;
@@ -167,6 +168,7 @@ export class LockSession implements Session {
       const text = `this session already has a share of ${JSON.stringify(name)}; release it first`;
       return this.#context.reject(id, new TenureError("message_invalid", text));
     }
+
     const share = new SessionShare(this.#context, message, () => {
       this.#removeRequest(id);
       this.#shares.delete(name);

@@ -142,20 +142,24 @@ export class LockLeader {
     const { origin, ackedSeq, rows } = report;
     if (report.term !== this.term || report.round < this.firstRound) return;
     if (this.awaitsTable) return void this.#bufferedReports.push({ from, report, at });
+
     const session = this.#sessionOf(from, origin.bootId);
     // A report that was overtaken by a newer one could revive a released grant (N7).
     if (session.lastReportAt !== null && origin.at < session.lastReportAt) return;
     session.lastReportAt = origin.at;
     session.recordContact(origin, at.holderMs);
     session.onAck(ackedSeq);
+
     const wasGraceEndKnown = this.#gracePeriod.until !== null;
     this.#gracePeriod.report(from.id, report.promisedMs, at);
     // Announce the end of the grace period to all members, which pass it on to the next leader.
     if (!wasGraceEndKnown && this.#gracePeriod.until !== null)
       for (const other of this.#currentSessions.values()) this.#due.add(other);
+
     for (const row of rows) this.#applyRow(session, row, at);
     for (const row of report.shares ?? []) session.enqueueSet(this.#table.applyShareReport(session, row, at));
     for (const row of report.permits ?? []) this.#permits.applyReport(session, row, at);
+
     session.recordProgress(report.isPartial === true);
     // After handovers to another node and back, the report may count the confirmations of an earlier leadership.
     if (report.isPartial !== true && report.firstRound === this.firstRound) this.#gracePeriod.onCompleteReport(session);
@@ -242,6 +246,7 @@ export class LockLeader {
         waitedMs: now.monotonicMs - since,
         isForPermit: true,
       }));
+
     for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, waiters } = lock;
       // A client that requests a share counts as a waiter for every free partition of the set.
@@ -260,17 +265,20 @@ export class LockLeader {
         waiting,
       });
     }
+
     // A slot enters the table only when this leader is able to grant it.
     for (const name of permitWaiters.keys()) {
       if (this.#table.get(name) !== undefined) continue;
       listings.push({ name, holder: null, keptMs: 0, waiting: waitingForPermit(name) });
     }
+
     const { recordedKeeps } = this.#options;
     const listed = new Set(listings.map(({ name }) => name));
     for (const name of recordedKeeps.names) {
       const keep = listed.has(name) ? null : recordedKeeps.keepOf(name, now);
       if (keep !== null) listings.push({ name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] });
     }
+
     return listings;
   }
 
@@ -345,16 +353,19 @@ export class LockLeader {
       session.checkAckTimeout(now, 2 * timing.heartbeatMs);
       if (session.isUpdateDue(now, timing.heartbeatMs)) this.#due.add(session);
     }
+
     // The lease must expire even if the member has been removed (N4). During the grace period, a grant of an earlier
     // leader may outlast it.
     if (this.#isGraceOver && now.monotonicMs >= session.leaseExpiresAt) {
       for (const lock of this.#table.freeAll(session, now)) this.#announce(lock);
     }
+
     if (session.holds.size > 0 || now.monotonicMs < session.leaseExpiresAt) return;
     // A delayed report of an earlier process can displace the session of the running one, whose `lastReportAt` is still
     // needed to reject its own delayed reports (N7).
     const isRunning = isCurrent || leading.lastContactOf(member.id)?.origin.bootId === session.bootId;
     if (isRunning && leading.hasMember(member.id)) return;
+
     this.#table.removeInterests(session, now);
     this.#permits.removeRequestsOf(session);
     assert(session.interests.size === 0, "no lock may refer to a session that has ended");
@@ -425,12 +436,14 @@ export class LockLeader {
     const grantMs = grantTtlMs(leading, receivedAt, usableTtlMs);
     if (grantMs <= 0) return;
     assert(grantMs <= ttlMs, "a grant must expire before the leader's wait for it ends (N3, N4)");
+
     const { term, firstRound } = this;
     const renewsAll = session.isOwedFullRenewal;
     session.isOwedFullRenewal = false;
     if (renewsAll) this.#gracePeriod.coverUnnamedHolds(session, monotonicMs(now.monotonicMs + ttlMs), now);
     const until = this.#graceEnd(now);
     const graceMs = until === null ? null : Math.max(0, until - now.monotonicMs);
+
     do {
       const payload = session.nextUpdate(origin, (name) => this.#rowOf(name, session), now);
       const renewal = { ackedReportAt: session.lastReportAt, origin, ttlMs: grantMs, graceMs };
@@ -443,6 +456,7 @@ export class LockLeader {
         ...(renewsAll && { renewsAll }),
       });
     } while (session.hasSendable);
+
     session.leaseExpiresAt = monotonicMs(Math.max(session.leaseExpiresAt, now.monotonicMs + ttlMs));
   }
 
@@ -452,6 +466,7 @@ export class LockLeader {
   #rowOf(name: string, session: MemberSession<LockEntry>): LockUpdateRow | null {
     const lock = this.#table.get(name);
     if (lock === undefined) return null;
+
     const { holder, token, kept, waiters, isKnown } = lock;
     if (holder !== null) {
       const holderName = holder.session.member.name;
@@ -468,6 +483,7 @@ export class LockLeader {
         ...(revoking.has(lock) && { wanted: true }),
       };
     }
+
     if (kept !== null) return { name, token: null, refused: false, holder: kept.by };
     const isUndecided = waiters.has(session) || this.#grantable.has(lock);
     return isUndecided || !(this.#isGraceOver || isKnown) ? null : { name, token: null, refused: false, holder: null };

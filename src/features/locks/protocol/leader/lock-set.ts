@@ -220,16 +220,19 @@ export class LockSet {
     now: Now,
   ): Grantee | null {
     if (lock.waiters.size === 0 && permit === undefined && this.size === null) return null;
+
     let best: (Grantee & Contender) | null = null;
     const { waiters, isOverdue } = lock.waiters.candidates(isResponsive);
     if (permit !== undefined && permit.since < (waiters[0]?.since ?? Infinity)) {
       return { session: permit.session, recipient: BY_NAME, permit };
     }
+
     for (const { session, since } of waiters) {
       const contender = { session, recipient: BY_NAME, held: this.#heldByName(session), since };
       if (best === null || precedes(contender, best)) best = contender;
     }
     if (isOverdue || permit !== undefined || !this.#mayGoToShare(lock, now)) return best;
+
     for (const allocation of this.#allocations) {
       const { session, recipient, since, holds, revoking } = allocation;
       if (since === null || !this.#isAssignable(allocation) || !isResponsive(session)) continue;
@@ -261,16 +264,19 @@ export class LockSet {
     // Clients with fewer revocations keep the extra locks. Otherwise each release could change which clients do.
     const ordered = active.toSorted((a, b) => a.revoking.size - b.revoking.size);
     const counts = ordered.map(({ holds }) => holds.size);
+
     const heldByName = this.#allocations
       .filter(({ recipient }) => recipient.kind === "lock")
       .flatMap(({ holds }) => [...holds])
       .filter((lock) => this.includes(lock));
     const free = (this.size ?? 0) - heldByName.length - counts.reduce((sum, count) => sum + count, 0);
     const surplus = new Map(surplusOf(counts, free).map((count, index) => [ordered[index], count]));
+
     return this.#allocations.flatMap((allocation) => {
       const { holds, revoking } = allocation;
       const count = surplus.get(allocation) ?? 0;
       if (count === revoking.size) return [];
+
       // Locks that are already being revoked come first, followed by the most recently granted ones.
       const candidates = [...holds].toReversed().toSorted((a, b) => Number(revoking.has(b)) - Number(revoking.has(a)));
       const toRevoke = new Set(candidates.slice(0, count));

@@ -133,6 +133,7 @@ export class LockTable {
     else subscribe(lock, session);
     if (waitedMs === null) lock.waiters.delete(session);
     else lock.waiters.set(session, { since: monotonicMs(now.monotonicMs - waitedMs), isFifo: fifo === true });
+
     let hasChanged = false;
     // A release must name the current token. A row that predates the grant releases nothing (N7).
     if (lock.holder?.session === session && !held && token !== null && token >= (lock.token ?? 0)) {
@@ -141,6 +142,7 @@ export class LockTable {
       if (keepMs > 0) this.keep(lock, session.member.name, monotonicMs(now.monotonicMs + keepMs));
       hasChanged = true;
     }
+
     // Rebuild the table after a failover: the member holds a grant of an earlier leader (N5). If the table has already
     // seen the token, that grant has ended and the row is stale. Likewise, a higher token proves that the grant which
     // another member has reported has ended (N12).
@@ -149,6 +151,7 @@ export class LockTable {
       this.setHolder(lock, { session, recipient: decodeRowRecipient(row) }, token, null);
       hasChanged = true;
     }
+
     this.#learnRetention(lock, session, row);
     this.#learnRecipient(lock, session, row);
     this.#reindex(lock, now);

@@ -172,6 +172,7 @@ export class MemberSession<Lock extends { readonly name: string }> {
     const rows: LockUpdateRow[] = [];
     const shares: ShareUpdateRow[] = [];
     const permits: PermitUpdateRow[] = [];
+
     const last = this.#sentSeq;
     let count = 0;
     for (const item of this.#dequeue()) {
@@ -185,15 +186,18 @@ export class MemberSession<Lock extends { readonly name: string }> {
         if (row === null) continue;
         rows.push(row);
       }
+
       count += 1;
       // Deleting first moves the item to the end of the map, which keeps #unacked ordered.
       this.#unacked.delete(item);
       this.#unacked.set(item, { item, seq: last + 1, sentAt: now.monotonicMs });
       if (count === this.#maxRows) break;
     }
+
     this.#lastRenewal = { origin, sentAt: now.monotonicMs };
     // An empty update only renews the lease, and consumes no sequence number.
     if (count === 0) return { seq: last, baseSeq: last, rows, shares };
+
     this.#sentSeq = last + 1;
     const baseSeq = this.#isRetransmitting ? this.#ackedSeq : last;
     this.#isRetransmitting = false;

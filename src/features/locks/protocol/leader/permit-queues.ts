@@ -66,6 +66,7 @@ export class PermitQueues {
         if (pod === undefined) pods.set(waiter.session, { first: waiter, size: waiter.size });
         else pod.size = Math.max(pod.size, waiter.size);
       }
+
       for (let slot = 0; ; slot += 1) {
         const accepting = [...pods.values()].flatMap(({ first, size }) => (slot < size ? [first] : []));
         if (accepting.length === 0) break;

@@ -35,6 +35,7 @@ export function encodeTable(
   const locks = [...table.locks].filter(
     (lock) => lock.holder !== null || lock.kept?.isRecorded === false || waitersOf(lock).length > 0,
   );
+
   const parts = Math.max(1, Math.ceil(locks.length / maxLockRows));
   const graceMs = graceEnd === null ? null : Math.max(0, graceEnd - now.monotonicMs);
   const chunks = Array.from({ length: parts }, (_, part): LockTableChunk => {
@@ -55,6 +56,7 @@ function encodeRows(
     indexes.set(session, index);
     return index;
   };
+
   const rows = locks.map((lock): LockTableRow => {
     const { name, holder, isRetained, token, kept } = lock;
     return {
@@ -78,6 +80,7 @@ function encodeRows(
       })),
     };
   });
+
   const peers = [...indexes.keys()].map(({ member, bootId, leaseExpiresAt, lastSeenAt }) => ({
     member,
     bootId,
@@ -137,15 +140,18 @@ export function decodeTable(
     });
     const sessionAt = (index: number): MemberSession<LockEntry> =>
       present(sessions[index], "a row must refer to a peer of its chunk");
+
     for (const { name, holder, kept, waiting } of chunk.rows) {
       // Earlier versions also send locks that are only watched. Without a subscriber, they would never be evicted.
       if (holder === null && kept === null && waiting.length === 0) continue;
+
       const lock = table.add(name);
       if (holder !== null) {
         const grantee = { session: sessionAt(holder.peer), recipient: decodeTableRecipient(holder) };
         table.setHolder(lock, grantee, holder.token, null);
         if (holder.retained === true) table.retain(lock);
       } else if (kept !== null) table.keep(lock, kept.by, monotonicMs(now.monotonicMs + kept.forMs));
+
       for (const { peer, waitedMs, fifo, bypasses = 0 } of waiting) {
         const since = monotonicMs(now.monotonicMs - waitedMs);
         table.importWaiter(lock, { session: sessionAt(peer), since, isFifo: fifo === true, bypasses }, now);

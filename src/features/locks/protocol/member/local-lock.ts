@@ -124,6 +124,7 @@ export class LocalLock {
       this.#watchers.set(client, { reportedAt: null });
       return true;
     }
+
     this.#waiters ??= new Map();
     const waiter = this.#waiters.get(client);
     if (waiter === undefined) {
@@ -233,6 +234,7 @@ export class LocalLock {
     const reportedAt = this.#subscribersOf(kind)?.get(client)?.reportedAt ?? null;
     const isAnswered =
       hold !== null || (reportedAt !== null && this.answeredAt !== null && this.answeredAt >= reportedAt);
+
     const { holder, token } = this;
     if (hold === null || hold.client !== client || hold.isDraining) {
       const fallback = isEligible ? this.#reason(hold, isAnswered) : "ineligible";
@@ -248,6 +250,7 @@ export class LocalLock {
         isAnswered,
       };
     }
+
     const { deadline, remainingMs } = deadlineOf(expiryOf(hold), now, maxTtlMs);
     hold.issued.record(deadline);
     return { isLeader: true, token, remainingMs, deadline, reason: "holder", holder, client, isAnswered };
@@ -284,6 +287,7 @@ export class LocalLock {
     assert(this.hold === null, "a pod must not hold a lock twice");
     assert(this.token !== null, "a hold must have a token");
     assert(!this.isBlocked(now), "a lock must not be accepted before the deadline of its expired hold");
+
     this.unsubscribe({ kind: "lock", client });
     this.hold = {
       client,

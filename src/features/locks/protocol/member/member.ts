@@ -289,11 +289,13 @@ export class LockMember {
     const session = this.#session;
     const items = session?.nextBatch(now, this.#timing.heartbeatMs) ?? null;
     if (session === null || items === null) return;
+
     const locks = items.filter((item) => item instanceof LocalLock);
     // The row of a forgotten lock could contradict that of a new lock with the same name.
     for (const lock of locks) assert(this.#locks.get(lock.name) === lock, "a forgotten lock must not be reported");
     const shares = this.shares.toReportRows(items, this.#blocked.items, now);
     const permits = this.#permits.toReportRows(items, this.#rights.mayServe, this.#blocked.items, now);
+
     outbox.send(session.leader, {
       kind: "lockReport",
       term: session.term,
@@ -428,6 +430,7 @@ export class LockMember {
       this.#inventory.delete(lock);
       return lock.confirm(lock.hold, wanted === true, session);
     }
+
     const grantee = this.#granteeOf(lock, row, session);
     // A grant is accepted once (N7). If it is a duplicate, or no client can use it, the lock is reported as released.
     const isNew = lock.token === null || token > lock.token;
@@ -437,6 +440,7 @@ export class LockMember {
       if (permit !== undefined) this.#permits.onDeclined(permit, session);
       return session.enqueue(lock);
     }
+
     lock.acquire(grantee, wanted === true, session, now);
     this.#tombstones.delete(lock);
     this.#held.add(lock);
@@ -466,15 +470,18 @@ export class LockMember {
         next = Math.min(next, end);
         continue;
       }
+
       const issuedDeadline = issuedDeadlineOf(hold);
       if (issuedDeadline !== null && now.monotonicMs < issuedDeadline) {
         lock.blockedUntil = issuedDeadline;
         this.#blocked.add(lock, lock.blockedUntil);
         blocked.push(lock);
       }
+
       this.#end(lock, outbox);
       outbox.emit({ kind: "lockLapsed", name, token });
     }
+
     this.#requeueSetsOf(blocked);
     this.#nextExpiry = next === Infinity ? null : holderMs(next);
   }
