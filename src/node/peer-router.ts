@@ -51,7 +51,8 @@ export function routePeers(receivers: Receivers): TransportHandlers {
 
 function route(to: Receivers, from: Member, message: PeerMessage, groupId: string | null, sender: Capabilities): void {
   const { node, peers, replicas, groupLease, joining, snapshots } = to;
-  const [{ clock }, replica] = [node, replicas.current];
+  const { clock } = node;
+  const replica = replicas.current;
   peers.recordMessage(from, clock.monotonic());
   switch (message.kind) {
     case "joinRequest": {

@@ -51,7 +51,8 @@ export class RunningTimeout {
   setRunning(isRunning: boolean): void {
     if (isRunning) return this.#cancel === null ? this.#arm() : undefined;
     this.#cancel?.();
-    [this.#cancel, this.#leftMs] = [null, this.#durationMs];
+    this.#cancel = null;
+    this.#leftMs = this.#durationMs;
   }
 
   #arm(): void {

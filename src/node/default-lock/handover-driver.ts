@@ -88,7 +88,8 @@ export class HandoverDriver {
    */
   poll(token: FencingToken, to: string | null, retentionMs: number): void {
     const { clock, drainTimeoutMs } = this.#options.node;
-    const [polled, key] = [this.#polled, `${token} ${to}`];
+    const polled = this.#polled;
+    const key = `${token} ${to}`;
     for (const [each, failure] of polled) if (clock.monotonic() >= (failure?.untilMs ?? Infinity)) polled.delete(each);
     const isNew = !polled.has(key);
     if (isNew) {

@@ -39,7 +39,10 @@ export class GroupLeaseDuration {
   /** Call this whenever the members may have changed. */
   update(configuration: Configuration, now: MonotonicMs, hasLocksOnly: boolean): void {
     const ms = durationOf(configuration, hasLocksOnly);
-    if (ms !== this.#pending?.ms) [this.#currentMs, this.#pending] = [this.msAt(now), { ms, since: now }];
+    if (ms !== this.#pending?.ms) {
+      this.#currentMs = this.msAt(now);
+      this.#pending = { ms, since: now };
+    }
   }
 
   msAt(now: MonotonicMs): number {

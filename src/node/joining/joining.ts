@@ -118,13 +118,15 @@ export class Joining {
     const { node, lifecycle, peers, replicas, groupLease } = this.#options;
     if (replicas.current !== null) this.#room = IN_GROUP;
     if (!lifecycle.needsGroup) return;
-    const [before, at] = [this.#room, now ?? node.clock.now()];
+    const before = this.#room;
+    const at = now ?? node.clock.now();
     const room = next(before, "update", this.#facts(at));
     this.#room = room;
     lifecycle.enter(room.name === "waiting" ? "waiting" : "searching");
     this.#timer.rearm(at);
     if (room.name === "waiting") peers.dropTransients(node.clock.monotonic());
-    const [turn, previousTurn] = [room, before].map((each) => each.name === "waiting" && each.turnAt);
+    const turn = room.name === "waiting" && room.turnAt;
+    const previousTurn = before.name === "waiting" && before.turnAt;
     if (turn !== previousTurn) groupLease.wake();
     const { refusal } = room;
     if (refusal !== before.refusal && refusal !== null && refusal !== "unanswered")
@@ -205,7 +207,8 @@ export class Joining {
 
   get bootstrapWait(): BootstrapWait | null {
     const { node, peers, replicas, groupLease } = this.#options;
-    const [replica, now] = [replicas.running, node.clock.now()];
+    const replica = replicas.running;
+    const now = node.clock.now();
     if (groupLease.lastError !== null || this.awaitsIncompatiblePeers) return null;
     const wait = bootstrapWaitOf(groupLease.observed, groupLease.bootstrapPlan(now), now);
     if (wait === null || (replica?.localGroup(now).role ?? "leaderless") !== "leaderless") return null;
@@ -219,7 +222,8 @@ export class Joining {
    */
   get awaitsLostGroup(): boolean {
     const { lifecycle, groupLease } = this.#options;
-    const [wait, record] = [this.bootstrapWait, groupLease.record];
+    const wait = this.bootstrapWait;
+    const record = groupLease.record;
     if (wait === null || record === null || !lifecycle.needsGroup || this.search.lastError !== null) return false;
     const hasSeenRenewal = groupLease.validityOf(record.groupId) !== null;
     return wait.overdueInMs === 0 || (!hasSeenRenewal && this.search.isEveryPodWaiting);

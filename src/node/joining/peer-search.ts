@@ -205,7 +205,8 @@ export class PeerSearch {
   }
 
   async #probeLeader(): Promise<ProbeResult | null> {
-    const [{ clock, transport }, { lifecycle, groupLease }] = [this.#options.node, this.#options];
+    const { clock, transport } = this.#options.node;
+    const { lifecycle, groupLease } = this.#options;
     const address = parseHostPort(groupLease.record?.leader ?? "");
     if (address === null || groupLease.record?.leader === transport.address) return null;
     // A probe costs the leader a handshake, which would only delay the admission that this pod is waiting for.

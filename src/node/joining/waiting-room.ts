@@ -89,7 +89,8 @@ export interface RoomFacts {
 }
 
 export function next(room: Room, input: RoomInput, facts: RoomFacts): Room {
-  const [{ now }, version] = [facts, facts.lease?.object?.version];
+  const { now } = facts;
+  const version = facts.lease?.object?.version;
   if (input === "update") {
     const present = room.name === "inGroup" ? enter(facts) : room;
     if (seeksSurvivors(present, facts)) return present.name === "waiting" ? attempt(present, now) : present;

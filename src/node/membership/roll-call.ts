@@ -38,7 +38,8 @@ export class RollCall {
     const subject = `${kind} ${id} ${before.join(" ")}`;
     if (this.#current?.subject !== subject) this.#current = null;
     if (after.length === before.length || after.length === 1) return "confirmed";
-    const [timing, current] = [this.#timing, this.#current];
+    const timing = this.#timing;
+    const current = this.#current;
     const peers = new Map(view.peers.map((peer) => [peer.member.id, peer]));
     // The lease may be about to expire, and every quorum of an even number of voters contains a quorum of the rest.
     const isUnresponsive = !isResponsive(peers.get(id)?.ackedRoundSentAt ?? null, timing, now);

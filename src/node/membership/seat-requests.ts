@@ -33,7 +33,8 @@ export class SeatRequests {
 
   /** Whether a handover may be waiting for the requested promotion. */
   get isAwaited(): boolean {
-    const [{ core, clock, timeoutMs }, requested] = [this.#options, this.#requested];
+    const { core, clock, timeoutMs } = this.#options;
+    const requested = this.#requested;
     if (requested === null || clock.monotonic() - requested.at > timeoutMs) return false;
     return core.committedConfiguration.voters.every(({ id }) => id !== requested.id);
   }
@@ -43,7 +44,8 @@ export class SeatRequests {
     const isRecent = (bid: { readonly at: MonotonicMs }): boolean => at - bid.at <= SEAT_RETENTION_MS;
     this.#peaks = new Map(
       peers.map((peer) => {
-        const [peak, demand] = [this.#peaks.get(peer.member.id), demandRank(peer)];
+        const peak = this.#peaks.get(peer.member.id);
+        const demand = demandRank(peer);
         return [peer.member.id, peak !== undefined && peak.demand > demand && isRecent(peak) ? peak : { demand, at }];
       }),
     );
