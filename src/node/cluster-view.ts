@@ -36,6 +36,7 @@ export function membersOf(view: CoreView, sources: ClusterSources, pod: OwnRole,
     ...voters.map((member) => ({ member, voter: true })),
     ...learners.map((member) => ({ member, voter: false })),
   ];
+
   return rows.map(({ member, voter }): ClusterMember => {
     const isSelf = member.id === sources.self.id;
     const peer = view.peers.find((known) => known.member.id === member.id);

@@ -53,11 +53,13 @@ export class HolderWatch {
     this.#current = current;
     if (previous !== null && current === null) this.#vacantSince = now;
     if (current === null) return null;
+
     const gapMs = previous === null ? now - this.#vacantSince : 0;
     if (previous === null) {
       this.#leaderlessMs += gapMs;
       this.#vacantSince = now;
     }
+
     const seen = this.#seen.get(current.claim);
     if (seen !== undefined) {
       seen.last = now;
@@ -65,6 +67,7 @@ export class HolderWatch {
     }
     this.#seen.set(current.claim, { first: now, last: now, cause });
     for (const claim of this.#seen.keys()) if (this.#seen.size > this.#maxHistory) this.#seen.delete(claim);
+
     const first = this.#last === null;
     this.#last = current;
     const leaderlessMs = first ? null : gapMs;

@@ -18,6 +18,7 @@ export function routePeers(receivers: Receivers): TransportHandlers {
   const { node, peers, replicas, joining, features } = receivers;
   const { clock, observer } = node;
   const { incompatiblePeers } = joining.search;
+
   return {
     message: (from, message, groupId, revision) => route(receivers, from, message, groupId, capabilitiesOf(revision)),
     connected: (peer, _groupId, version, revision) => {
@@ -54,6 +55,7 @@ function route(to: Receivers, from: Member, message: PeerMessage, groupId: strin
   const { clock } = node;
   const replica = replicas.current;
   peers.recordMessage(from, clock.monotonic());
+
   switch (message.kind) {
     case "joinRequest": {
       const supportsTickets = sender.has("tickets") && message.withoutTickets !== true;
@@ -98,10 +100,12 @@ function routeInGroup(
   // brings newer ones.
   peers.addTransient(from, node.clock.monotonic());
   if (replica.core.isRemoved(from.id)) return replica.joinRequests.rejectRemoved(from);
+
   if (!isRaftMessage(message)) {
     for (const feature of features) feature.onMessage?.(from, message);
     return;
   }
+
   const sender = {
     isLegacy: !capabilities.has("twoVoters"),
     supportsStretch: capabilities.has("stretch"),

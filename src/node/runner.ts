@@ -62,6 +62,7 @@ export class CoreRunner {
     const { core, clock, timing, storage, saveSnapshot, send } = options;
     this.#options = options;
     this.#slowSyncMs = SLOW_SYNC_HEARTBEATS * timing.heartbeatIntervalMs;
+
     this.#writes = new WriteQueue({
       clock,
       hardState: core.hardState,
@@ -70,6 +71,7 @@ export class CoreRunner {
       onDurable: (last) => this.#onDurable(last),
       fail: (error) => this.#fail(error),
     });
+
     this.#held = new HeldMessages({
       clock,
       holdMs: this.#slowSyncMs,
@@ -150,20 +152,24 @@ export class CoreRunner {
     const { core, clock, timing, send, onAcquired, afterBatch } = this.#options;
     const batch = this.#queue;
     this.#queue = [];
+
     // Promises are measured from the receipt of a message, so this time must not precede any arrival (L2, L5).
     const steppedAt = clock.now();
     const inputs = batch.map(({ input }) => input);
     const results = inputs.map((input) => core.step(input, steppedAt));
+
     // Holding the lock never depends on a write of this batch (L6, L7).
     if (results.some(({ events }) => events.some(({ kind }) => kind === "holding"))) {
       onAcquired();
       // Yield, because listeners are notified in a microtask.
       await Promise.resolve();
     }
+
     const messages = results.flatMap((result) => result.send);
     for (const effects of results) this.#writes.add(effects);
     const isBlocked = blocksMessages(this.#writes.hardState, this.#writes.unsynced, core.requiredPromiseMs);
     const isStalled = this.syncingMs(steppedAt.monotonicMs) > STALLED_WRITE_LEASES * timing.leaseDurationMs;
+
     let now = steppedAt;
     if (isBlocked || isStalled) {
       await this.#writes.flush();
@@ -176,6 +182,7 @@ export class CoreRunner {
       for (const outgoing of messages) this.#held.sendOrHold(outgoing);
       void this.#writes.flush();
     }
+
     afterBatch(results, now, inputs);
     for (const queued of batch) queued.done?.();
     return now;

@@ -115,6 +115,7 @@ export function mergeAppends(results: readonly Writes[]): Append | null {
   const appends = results.flatMap(({ persist }) => (persist === null ? [] : [persist]));
   const first = appends[0];
   if (first === undefined || appends.length === 1) return first ?? null;
+
   let entries: readonly Entry[] = [];
   let truncateAfter = Number.POSITIVE_INFINITY;
   for (const append of appends) {
@@ -127,6 +128,7 @@ export function mergeAppends(results: readonly Writes[]): Append | null {
     }
     entries = [...entries, ...append.entries];
   }
+
   const hardState = appends.findLast((append) => append.hardState !== undefined)?.hardState;
   return {
     ...(hardState === undefined ? {} : { hardState }),

@@ -69,6 +69,7 @@ export class HandoverTriggers {
     policy?.tick(now);
     this.#sampleTakeovers(now);
     this.#yieldAfterElection(now);
+
     const submitted = this.#submitted;
     if (submitted !== null) {
       if (lock.draining) policy?.onDraining(submitted, now.monotonicMs);
@@ -76,8 +77,10 @@ export class HandoverTriggers {
       if (wanted?.target !== submitted.target) handovers.withdraw(submitted);
       return;
     }
+
     const intent = policy?.intent ?? this.#idleIntent(now) ?? this.#takeover;
     if (intent === null || !lock.status(now).isLeader) return;
+
     this.#submitted = intent;
     handovers.submit(intent, (error) => {
       this.#submitted = null;
@@ -111,6 +114,7 @@ export class HandoverTriggers {
     const { monotonicMs } = now;
     const { role, current, isLeaderIdle } = core.lockView(now);
     activity.observeLeader(isLeaderIdle ? (current?.token ?? null) : null);
+
     const holdsTrials = this.policy?.holdsTrials === true;
     // A trial could fail an application that only sends a few requests when it starts.
     const isStarting = !holdsTrials && activity.isStartingToPoll(monotonicMs);
@@ -120,6 +124,7 @@ export class HandoverTriggers {
       role === "leader"
         ? activity.isRequesting(monotonicMs) && !activity.isPollingWithoutTimeout
         : isStarting || activity.wantsLock(monotonicMs) || activity.isStarved(monotonicMs);
+
     return {
       wantsLock: wantsLock || (holdsTrials && activity.isPollingWithoutTimeout),
       hasClientId: wantsLock && activity.sessions.hasSeenClient,

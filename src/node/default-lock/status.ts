@@ -58,6 +58,7 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
   const { held, term } = view;
   const name = view.current?.holder.name ?? null;
   const holderToken = view.current?.token ?? null;
+
   if (held === null || context.draining || !context.eligible) {
     return {
       isLeader: false,
@@ -71,6 +72,7 @@ export function statusOf(view: LockView, context: StatusContext, now: Now): Lead
       client: null,
     };
   }
+
   const { owner } = context;
   const { deadline, remainingMs } = deadlineOf(held.end, now, context.maxLeftMs);
   return {

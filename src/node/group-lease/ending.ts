@@ -88,6 +88,7 @@ export class GroupEnding {
     const { clock, sleeper, manager, read, write } = this.#lease;
     // The last observation may predate this group, so only a fresh read can show that there is nothing to write.
     let hasFreshRead = false;
+
     while (!isAbandoned()) {
       const record = manager.record === null ? null : next(manager.record);
       const waitMs = record === null ? 0 : writeAtMs - clock.monotonic();
@@ -96,9 +97,11 @@ export class GroupEnding {
         this.#state = "none";
         return;
       }
+
       const backoffMs = this.#lease.backoffMs();
       if (backoffMs !== null && !isAbandoned()) await sleeper.sleep(backoffMs);
       if (isAbandoned()) return;
+
       const before = manager.observed;
       await read();
       hasFreshRead = manager.observed !== before;

@@ -225,6 +225,7 @@ export class PeerSearch {
   async #probe(addresses: readonly PeerAddress[], releasedTimeoutMs: number): Promise<Map<string, ProbeResult | null>> {
     const { clock, transport } = this.#options.node;
     const results = new Map<string, ProbeResult | null>(addresses.map((address) => [hostPort(address), UNCLEAR]));
+
     const timeout = Promise.withResolvers<void>();
     const timer = new Sleeper(clock);
     let isOver = false;
@@ -238,9 +239,11 @@ export class PeerSearch {
     };
     this.#shortenRound = () => void countDown();
     if (this.#options.groupLease.isReleased) this.#shortenRound();
+
     const probe = async (address: PeerAddress): Promise<unknown> =>
       results.set(hostPort(address), await transport.probe(address));
     await Promise.race([Promise.all(addresses.map(probe)), timeout.promise]);
+
     this.#shortenRound = null;
     isOver = true;
     timer.wake();
@@ -258,6 +261,7 @@ export class PeerSearch {
     const awaitsLease = lifecycle.needsGroup && groupLease.observed === null && groupLease.lastError === null;
     // The Lease may arrive during the lookup, and the next round then starts with the leader.
     const isLeaderUnknown = awaitsLease && clock.monotonic() < this.#probedAllAt + LEASE_WAIT_MS;
+
     let listed: readonly PeerAddress[];
     try {
       listed = await addresses();
@@ -269,6 +273,7 @@ export class PeerSearch {
         observer.observe({ kind: "fault", code: "discovery_failed", where: "DNS", message: this.#dnsError });
       return null;
     }
+
     // A new pod connects to every voter anyway, so it saves nothing by waiting for the Lease in a small group.
     const mayDefer = isLeaderUnknown ? listed.length > MAX_VOTERS : isLeaderSlow && canDeferFullProbe();
     if (mayDefer && clock.monotonic() < this.#probedAllAt + listed.length * DEFERRAL_MS_PER_ADDRESS) {
@@ -276,16 +281,19 @@ export class PeerSearch {
       this.incompatiblePeers.startSearch(clock.monotonic());
       return null;
     }
+
     const isTruncated = listed.length >= MAX_DNS_RECORDS;
     const isSample = isTruncated && this.#options.maySample();
     const chosen = isSample ? listed.slice(0, SAMPLE_SIZE) : listed;
     const results = await this.#probe(chosen, RELEASED_PROBE_TIMEOUT_MS);
     this.#probedAllAt = clock.monotonic();
+
     this.incompatiblePeers.onProbeResults(results, this.#probedAllAt, groupLease.isReleased || isSample, isTruncated);
     this.#foundNoGroup = !this.#reportMembers([...results.values()]);
     this.#mayHaveMissedGroup =
       isSample ||
       (isTruncated && [...results.values()].some((result) => result?.kind === "peer" && result.wasTurnedAway === true));
+
     const others = [...results].filter(([address]) => address !== transport.address);
     for (const [, result] of others)
       if (result?.kind === "peer" && result.groupId === null) this.#options.onWaitingPodFound(result.member);

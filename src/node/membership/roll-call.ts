@@ -32,23 +32,27 @@ export class RollCall {
    */
   check(change: MemberChange, view: CoreView, isBlocked: boolean, now: Now): "due" | "pending" | "confirmed" {
     if (change.kind === "addLearner") return "confirmed";
+
     const { kind, id } = change;
     const before = view.configuration.voters.map((voter) => voter.id);
     const after = kind === "promote" ? [...before, id] : before.filter((voter) => voter !== id);
     const subject = `${kind} ${id} ${before.join(" ")}`;
     if (this.#current?.subject !== subject) this.#current = null;
     if (after.length === before.length || after.length === 1) return "confirmed";
+
     const timing = this.#timing;
     const current = this.#current;
     const peers = new Map(view.peers.map((peer) => [peer.member.id, peer]));
     // The lease may be about to expire, and every quorum of an even number of voters contains a quorum of the rest.
     const isUnresponsive = !isResponsive(peers.get(id)?.ackedRoundSentAt ?? null, timing, now);
     if (kind === "demote" && before.length % 2 === 0 && isUnresponsive) return "confirmed";
+
     if (current === null || now.holderMs - current.sinceMs > responseTimeoutMs(timing)) {
       this.#current = { subject, index: current?.index ?? view.commitIndex, sinceMs: now.holderMs };
       return "due";
     }
     if (isBlocked) current.sinceMs = Math.max(current.sinceMs, now.holderMs - timing.heartbeatIntervalMs);
+
     // A member whose disk hangs still acknowledges rounds for a while, but could not commit the change.
     const isPresent = (voter: MemberId): boolean => {
       const { ackedRoundSentAt = null, matchIndex = 0 } = peers.get(voter) ?? {};

@@ -62,6 +62,7 @@ class Departure {
     const { node, drainTimeoutMs } = this.#options;
     const { changes, handovers } = this.#replica;
     const drained = this.#replica.drain(drainTimeoutMs).then(() => changes.wake());
+
     for (;;) {
       const step = nextStep(this.#facts(node.clock.now()));
       this.#timeout.setRunning(step.kind === "wait" && step.for === "leader" && step.isTimed);
@@ -87,6 +88,7 @@ class Departure {
         default:
           unreachable(step);
       }
+
       await changes.sleep(POLL_INTERVAL_MS);
     }
   }
@@ -148,10 +150,12 @@ class Departure {
     const { core, groupId } = this.#replica;
     const ticket = withTicket ? core.ticket.id : null;
     await replicas.retire();
+
     // Until the replica had stopped, an append could extend the pledge or discard the ticket.
     const { id, pledgeEnd } = core.ticket;
     if (withTicket && id !== ticket) return;
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
+
     const release: Release = { kind: "release", ticket, ...finalTermsOf(this.#replica, this.#options) };
     const disk = await replicas.storeEnding(release);
 

@@ -14,6 +14,7 @@ export function applicationFacts({ lock }: Replica, usesNamedLocks: boolean, now
 export function groupFacts(replica: Replica, node: NodeOptions, drainTimeoutMs: number, now: Now): GroupFacts {
   const { core, lock, hasLeft } = replica;
   const { role, peers, revoked } = core.view(now);
+
   return {
     hasLeft,
     role: role === "leader" ? "leader" : lock.isLeaderless(now) ? "leaderless" : "follower",
