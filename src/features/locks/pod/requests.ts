@@ -290,6 +290,7 @@ export class PendingRequests {
   #review(request: PendingRequest, now: Now): void {
     const at = now.monotonicMs;
     const { interest, lastPollAt } = request;
+
     // A grant or an expiry does not trigger a review, so a request is reviewed periodically unless it has a subscriber.
     let next = this.#subscribers.has(interest) ? Infinity : at + WAITER_TIMEOUT_MS;
     let isHolding = false;
@@ -302,8 +303,10 @@ export class PendingRequests {
         isHolding = true;
       }
     }
+
     for (const hold of due) this.#reportTimeout(hold, request, at);
     this.batchEach(due, (hold) => this.release(hold, 0));
+
     const expiresAt = this.#subscribers.has(interest) ? Infinity : lastPollAt + WAITER_TIMEOUT_MS;
     if (expiresAt > at) next = Math.min(next, expiresAt);
     else if (!isHolding || (interest.kind === "share" && interest.more)) this.cancel(interest);
