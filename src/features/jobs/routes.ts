@@ -1,14 +1,15 @@
 /** `GET /jobs`. A job itself runs through a session of the named locks. */
+import { readParameters } from "../../adapters/api/parameters.ts";
 import { sendJson } from "../../adapters/api/reply.ts";
-import { queryOf } from "../../adapters/api/request.ts";
 import { route, type Routes } from "../../adapters/api/routes.ts";
 import type { JobListResponse } from "./api.ts";
 
 export function jobRoutes(jobs: { list(name: string | null): JobListResponse }): Routes {
   return {
     addTo: (router) =>
-      void route(router, "/jobs", "GET, HEAD").get((req, res) =>
-        sendJson(res, 200, jobs.list(queryOf(req).get("name"))),
-      ),
+      void route(router, "/jobs", "GET, HEAD").get(async (req, res) => {
+        const { query } = await readParameters(req, { query: ["name"] });
+        sendJson(res, 200, jobs.list(query.get("name")));
+      }),
   };
 }
