@@ -39,7 +39,8 @@ const SECTIONS: Readonly<Record<string, readonly Row[]>> = {
     ["Time to send a request", seconds(limits.HTTP_REQUEST_TIMEOUT_MS)],
     [
       "Idle time of a keep-alive connection",
-      `Longer than the application timeout: ${seconds(limits.HTTP_KEEP_ALIVE_TIMEOUT_MS)} to ${days(limits.MAX_KEEP_ALIVE_TIMEOUT_MS)}`,
+      "Longer than the application timeout: " +
+        `${seconds(limits.HTTP_KEEP_ALIVE_TIMEOUT_MS)} to ${days(limits.MAX_KEEP_ALIVE_TIMEOUT_MS)}`,
     ],
     ["`wait` of a long poll", minutes(limits.MAX_WAIT_MS)],
     ["Unread output, beyond which an event stream is closed", kibibytes(limits.MAX_WATCH_QUEUE_BYTES)],

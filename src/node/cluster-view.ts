@@ -148,5 +148,5 @@ export function historyOf({ history }: CoreView, watch: HolderWatch, now: Now): 
 /** Call this in a witness, because no other member knows that it is one unless its name shows that. */
 export function describeMisnamedWitness(group: string, members: readonly ClusterMember[]): string | null {
   if (!members.some((member) => member.self && !member.voter && !isWitnessOf(group, member))) return null;
-  return `this witness has no vote, because its pod's name does not begin with "${group}-witness-". Rename its workload`;
+  return `this witness has no vote, because its pod's name does not begin with "${group}-witness-". Rename it`;
 }

@@ -1,4 +1,6 @@
-/** What a pod may do in each of its states (docs/reference/pod-states.md). The election, locks and jobs all follow it. */
+/**
+ * What a pod may do in each of its states (docs/reference/pod-states.md). The election, locks and jobs all follow it.
+ */
 
 /** The label of a pod that serves requests, but does no background work until tenure/promoted is true. */
 export const UNPROMOTED = "tenure/eligible=when-promoted";

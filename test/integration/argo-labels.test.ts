@@ -9,7 +9,8 @@ import { JobPods } from "./support/job-pods.ts";
 
 /**
  * Each step gives a pod its value of tenure/promoted, and creates the pod if necessary, or deletes it. The controller
- * removes the label from a replaced revision. An undo after an abort creates a further revision, which starts as a canary.
+ * removes the label from a replaced revision. An undo after an abort creates a further revision, which starts as a
+ * canary.
  */
 const RELEASES = {
   canary: {

@@ -165,7 +165,7 @@ describe("eight pods with two witnesses", () => {
   const votingWitnesses = ({ world }: Deployment): number =>
     world.configuration().voters.filter(({ name }) => name.includes("witness")).length;
 
-  it("keep the witnesses' votes through a rollout with one change of leader, and then survive their own loss", async () => {
+  it("keep the witnesses' votes through a rollout, and then recover from the loss of all eight", async () => {
     const deployment = await Deployment.of(8, 2);
     const { world } = deployment;
     const start = world.events.length;

@@ -42,6 +42,7 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
     "runner.ts",
     "peers.ts",
     "client-liveness.ts",
+    "failure-streak.ts",
     "holder-watch.ts",
   ],
   ["cluster-view.ts", "snapshot-transfer.ts"],

@@ -20,7 +20,8 @@ export function checkLabels(workload: Workload, report: Report): void {
       warn(`The pod label ${key} is unknown, and has no effect. The labels are ${SETTABLE.join(", ")}.`);
     } else if (key === "tenure/eligible" && typeof value === "string" && !ELIGIBLE_VALUE.test(value)) {
       warn(
-        `The pod label ${key} has the unknown value ${value}, which excludes the pods. Use true, false or when-promoted.`,
+        `The pod label ${key} has the unknown value ${value}, which excludes the pods. ` +
+          "Use true, false or when-promoted.",
       );
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The rules for a call in a pod that awaits its promotion (docs/internals/jobs.md#unpromoted-pods). Such a call makes no
- * claim, but stands by in case no promoted pod calls the same run.
+ * The rules for a call in a pod that awaits its promotion (docs/internals/jobs.md#unpromoted-pods). Such a call makes
+ * no claim, but stands by in case no promoted pod calls the same run.
  *
  * Schedulers with a fixed delay or rate fire at a different time in each pod. A wait for the other pods would then
  * block a healthy canary's scheduler, so a call waits only if they are expected now, or if none of them is promoted.

@@ -1,4 +1,6 @@
-/** Logs the requests that wait because of a pod label. Every request of a busy pod may do so, so the lines are limited. */
+/**
+ * Logs the requests that wait because of a pod label. Every request of a busy pod may do so, so the lines are limited.
+ */
 import type { MonotonicMs } from "../../../base/types.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { type Interest, purposeOf } from "../protocol/interest.ts";

@@ -259,8 +259,8 @@ export class PendingRequests {
   }
 
   /**
-   * Drains the holds that the pod may no longer keep, and they stay draining even if the right returns. Each is released
-   * when its client resigns, or at the latest when both the timeout and its issued deadline have passed.
+   * Drains the holds that the pod may no longer keep, and they stay draining even if the right returns. Each is
+   * released when its client resigns, or at the latest when both the timeout and its issued deadline have passed.
    */
   setRights(rights: Rights, timeoutMs: number): void {
     const until = this.#clock.monotonic() + timeoutMs;

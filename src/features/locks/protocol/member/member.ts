@@ -189,7 +189,9 @@ export class LockMember {
     this.#markChanged(lock, outbox);
   }
 
-  /** A session waits once for all its requests, so the purpose of a hold is certain only when one of them receives it. */
+  /**
+   * A session waits once for all its requests, so the purpose of a hold is certain only when one of them receives it.
+   */
   dedicate(name: string, purpose: Purpose): void {
     const hold = this.#locks.get(name)?.hold;
     if (hold) hold.purpose = purpose;
