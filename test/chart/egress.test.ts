@@ -1,6 +1,6 @@
 /** Evaluates the policies of networkPolicy.egress for each kind of pod, before, during and after a release. */
 import { describe, expect, it } from "vitest";
-import { at, type KubeObject, needs, podOf, render, type Rendering } from "./support/helm.ts";
+import { at, type KubeObject, needs, podOf, render, renderError, type Rendering } from "./support/helm.ts";
 import { type Connection, denyAll, type Endpoint, isAllowed } from "./support/network-policy.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
@@ -88,6 +88,32 @@ describe("networkPolicy.egress", () => {
   it("leaves ingress alone without networkPolicy.enabled", () => {
     const policies = render({ values: { networkPolicy: { egress: { enabled: true } } } }).all("NetworkPolicy");
     expect(new Set(policies.flatMap((policy) => at(policy, "spec", "policyTypes")))).toEqual(new Set(["Egress"]));
+  });
+
+  it.each([
+    [1337, "labels", "sidecar.istio.io/inject", "false"],
+    [2102, "annotations", "linkerd.io/inject", "disabled"],
+  ])("gives witnesses of user %i no mesh proxy, whose control plane it would block", (runAsUser, field, key, off) => {
+    const sidecar = { securityContext: { runAsUser } };
+    const injection = (overrides: object): unknown =>
+      at(podOf(render({ values: { ...values, ...overrides } }).get("Deployment")), "metadata", field, key);
+
+    expect(injection({ sidecar })).toBe(off);
+    expect(injection({ sidecar, networkPolicy: {} })).toBeUndefined();
+    expect(injection({})).toBeUndefined();
+  });
+
+  it.each([
+    ["cidr", { cidr: "192.0.2.1/32" }],
+    ["podselector", { namespaceSelector: {}, podselector: { matchLabels: { app: "dns" } } }],
+    ["matchLabel", { namespaceSelector: { matchLabel: { name: "dns" } } }],
+    ["k8s-app", { podSelector: { "k8s-app": "kube-dns" } }],
+    ["exclude", { ipBlock: { cidr: "192.0.2.0/24", exclude: ["192.0.2.9/32"] } }],
+  ])("rejects a destination with the unknown key %s", (key, peer) => {
+    for (const section of ["dns", "apiServer"]) {
+      const egress = { enabled: true, [section]: { to: [peer] } };
+      expect(renderError({ values: { networkPolicy: { egress } } })).toContain(`'${key}' not allowed`);
+    }
   });
 
   it("covers the hooks that run before the first installation", () => {

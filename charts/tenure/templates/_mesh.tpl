@@ -12,6 +12,17 @@ This is the name of the annotation that excludes inbound ports from that mesh, o
 {{- get $annotations (toString .Values.sidecar.securityContext.runAsUser) -}}
 {{- end -}}
 
+{{/*
+Pod metadata that keeps a mesh's proxy out of the witnesses, or nothing. The egress policy would cut that proxy off from
+its control plane, and a witness that bypasses the mesh does not need it.
+*/}}
+{{- define "tenure.witnessMeshOptOut" -}}
+{{- if and .Values.networkPolicy.egress.enabled (include "tenure.meshExclusion" .) -}}
+labels: { sidecar.istio.io/inject: "false" }
+annotations: { linkerd.io/inject: disabled }
+{{- end -}}
+{{- end -}}
+
 {{/* The warnings about this chart's own workload, each after a blank line. */}}
 {{- define "tenure.meshWarnings" -}}
 {{- $annotations := .Values.workload.podAnnotations -}}

@@ -5,6 +5,7 @@
 {{- $name := printf "%s-witness" (include "tenure.fullname" .) -}}
 {{- $selector := include "tenure.witnessSelector" . | fromYaml -}}
 {{- $members := list (include "tenure.selectorLabels" . | fromYaml) $selector -}}
+{{- $optOut := include "tenure.witnessMeshOptOut" . | fromYaml -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -18,13 +19,13 @@ spec:
     metadata:
       labels:
         {{- /* A Service may select the application by its name and instance. */}}
-        {{- merge dict $selector (include "tenure.egressLabel" . | fromYaml) $witness.podLabels (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
+        {{- merge dict $selector (include "tenure.egressLabel" . | fromYaml) $witness.podLabels ($optOut.labels | default dict) (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
       annotations:
         {{- $annotations := include "tenure.podAnnotations" . | fromYaml }}
         {{- with include "tenure.meshExclusion" . }}
         {{- $_ := set $annotations . (printf "%v,%v" $.Values.sidecar.ports.peer $.Values.sidecar.ports.ops) }}
         {{- end }}
-        {{- merge dict $witness.podAnnotations $annotations | toYaml | nindent 8 }}
+        {{- merge dict $witness.podAnnotations ($optOut.annotations | default dict) $annotations | toYaml | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
