@@ -373,7 +373,9 @@ export class FaultInjector {
     if (target.paused) return false;
     const { sidecar } = target;
     const held = sidecar?.lastView?.held !== null;
-    target.requests.setEligible(false);
+    // Every other pod loses its promotion instead, and so keeps its mutexes and its running jobs.
+    const change = target.position % 2 === 0 ? "setEligible" : "setPromoted";
+    target.requests[change](false);
     // The draining application may finish its work and resign, or may never confirm.
     if (held && prng.happens(0.5)) {
       this.undoLater(() => {
@@ -381,7 +383,7 @@ export class FaultInjector {
           target.requests.resign(null);
       }, 0.3);
     }
-    return this.undoLater(() => target.requests.setEligible(true), 3);
+    return this.undoLater(() => target.requests[change](true), 3);
   }
 
   #stepWallClock(target: Machine): boolean {

@@ -12,6 +12,7 @@ import type { NodeOperator } from "../../src/features/operator/service.ts";
 import { TenureNode } from "../../src/node/node.ts";
 import { capacityLimits } from "../../src/node/options.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
+import { UNPROMOTED } from "../../src/ports/rights.ts";
 import type { PeerMessage } from "../../src/ports/transport.ts";
 import type { Core } from "../../src/core/raft/core.ts";
 import type { Effects, Input } from "../../src/core/raft/effect.ts";
@@ -27,7 +28,7 @@ import { SimulatedStorage } from "./ports/storage-port.ts";
 import type { Environment } from "./environment.ts";
 import { SimulatedTransport } from "./ports/transport-port.ts";
 import { formatEffects, formatInput } from "./format.ts";
-import { isChecked, Violation } from "./violation.ts";
+import { check, isChecked, Violation } from "./violation.ts";
 import { type AllLimits, attachFeatures, type Features, featuresOf, type SidecarOptions } from "./features.ts";
 import { podLockLimits } from "../../src/features/locks/pod/limits.ts";
 import { MAX_JOB_OPERATIONS } from "../../src/base/limits.ts";
@@ -252,6 +253,16 @@ export class NodeProcess {
     this.#env.onRiskyMoment("groupLeaseLapse", this.machine);
   }
 
+  #checkUnpromotedGrant(lock: string): void {
+    const purpose = this.locks.local.holdOf(lock)?.purpose ?? "mutex";
+    this.#env.counters.unpromotedGrant += 1;
+    check(
+      purpose === "mutex",
+      "eligibility",
+      () => `n${this.machine.position} is unpromoted, but takes ${lock} for a ${purpose}`,
+    );
+  }
+
   #observe(event: NodeEvent): void {
     if (event.kind === "founded") this.#env.checks.groups.onFounded(event.groupId, this.lastView);
     // Each of these events is emitted right after a new core is created.
@@ -262,6 +273,7 @@ export class NodeProcess {
       this.#env.counters[event.kind] += 1;
     if (event.kind === "draining" && event.cause === "priority") this.#env.counters.priorityTakeover += 1;
     if (event.kind === "draining" && event.cause === "api_access") this.#env.counters.apiLossHandover += 1;
+    if (event.kind === "lockHeld" && this.node.pod.excludedBy === UNPROMOTED) this.#checkUnpromotedGrant(event.name);
     this.#monitor.onEvent(event, this.clock.isInTimer);
     this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);

@@ -1,6 +1,7 @@
 /** The default-lock commands that applications and operators send to a sidecar's API. */
 import { TenureError } from "../../src/base/errors.ts";
 import type { FencingToken } from "../../src/base/types.ts";
+import { UNPROMOTED } from "../../src/ports/rights.ts";
 import type { Application } from "./application.ts";
 import type { NodeProcess } from "./node-process.ts";
 import type { Machine } from "./machine.ts";
@@ -72,9 +73,18 @@ export class Requests {
 
   /** `PUT /eligibility`. */
   setEligible(eligible: boolean): void {
+    this.#changeRights(({ application }) => application.setEligible(eligible));
+  }
+
+  /** A change of the label tenure/promoted. */
+  setPromoted(isPromoted: boolean): void {
+    this.#changeRights(({ application }) => application.setExcludedBy(isPromoted ? null : UNPROMOTED));
+  }
+
+  #changeRights(change: (sidecar: NodeProcess) => Promise<void>): void {
     this.#send(async (sidecar) => {
       this.#isIneligible = false;
-      await sidecar.application.setEligible(eligible);
+      await change(sidecar);
       if (sidecar === this.#machine.sidecar) this.#isIneligible = !sidecar.application.eligible();
     });
   }

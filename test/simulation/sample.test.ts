@@ -20,7 +20,7 @@ const { years: _, ...SHORT_PROFILES } = PROFILES;
  * every counter between them. If a change alters their runs, the test only takes longer.
  */
 const SAMPLE: readonly (readonly [name: ProfileName, nodes: number | null, seeds: number, required: number[]])[] = [
-  ["swarm", null, 150, [4, 5, 7, 10, 14, 15, 17, 19, 22, 24, 29, 30, 31, 34, 38, 39, 43]],
+  ["swarm", null, 150, [4, 5, 7, 10, 14, 15, 17, 19, 22, 24, 29, 30, 31, 34, 38, 39, 43, 65]],
   ["churn", null, 9, [1, 2, 3, 6, 7]],
   ["churn", 5, 3, [3]],
   ["formation", null, 15, [2, 4]],
