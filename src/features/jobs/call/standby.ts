@@ -1,5 +1,5 @@
 /**
- * The rules for a call in a pod that awaits its promotion (docs/internals/jobs.md#unpromoted-pods). Such a call makes
+ * The rules for a call in an unpromoted pod (docs/internals/jobs.md#unpromoted-pods). Such a call makes
  * no claim, but stands by in case no promoted pod calls the same run.
  *
  * Schedulers with a fixed delay or rate fire at a different time in each pod. A wait for the other pods would then

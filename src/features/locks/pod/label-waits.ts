@@ -1,5 +1,5 @@
 /**
- * Logs the requests that wait because of a pod label. Every request of a busy pod may do so, so the lines are limited.
+ * Logs the requests that wait because of a pod label. A busy pod may have many, so the lines are limited.
  */
 import type { MonotonicMs } from "../../../base/types.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";

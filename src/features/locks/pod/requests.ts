@@ -259,7 +259,7 @@ export class PendingRequests {
   }
 
   /**
-   * Drains the holds that the pod may no longer keep, and they stay draining even if the right returns. Each is
+   * Drains the holds that the pod may no longer keep, which stay draining even if the right returns. Each is
    * released when its client resigns, or at the latest when both the timeout and its issued deadline have passed.
    */
   setRights(rights: Rights, timeoutMs: number): void {

@@ -190,7 +190,7 @@ export class LockMember {
   }
 
   /**
-   * A session waits once for all its requests, so the purpose of a hold is certain only when one of them receives it.
+   * A session waits once for all its requests, so a hold's purpose is known only when one of them receives it.
    */
   dedicate(name: string, purpose: Purpose): void {
     const hold = this.#locks.get(name)?.hold;
