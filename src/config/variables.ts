@@ -270,7 +270,7 @@ export const VARIABLES = {
     default: text("false"),
     description:
       "Whether this pod is a witness: it has no application and never becomes the leader, but votes, so that it can " +
-      "restore the group after the loss of all other pods.",
+      "restore the group after the loss of all other pods. Its name must begin with the group's name and -witness-.",
   }),
   maxMembers: setting<number | null>({
     name: "TENURE_MAX_MEMBERS",

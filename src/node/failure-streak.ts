@@ -7,6 +7,9 @@ const MIN_FAILURES = 3;
 const MAX_GAP_MS = 60_000;
 const MS_PER_SECOND = 1_000;
 
+/** The status recognizes this sentence, and suggests the command that shows that log. */
+export const SEE_APPLICATION_LOG = "The application's log has the error";
+
 export class FailureStreak {
   #count = 0;
   #lastAtMs = -Infinity;
@@ -22,8 +25,8 @@ export class FailureStreak {
     if (this.#count < MIN_FAILURES || agoMs >= MAX_GAP_MS) return null;
     return (
       `this pod's application has failed ${this.#count} times as the leader, most recently ` +
-      `${Math.round(agoMs / MS_PER_SECOND)} s ago. If the other pods fail too, the leader's work has stopped. ` +
-      "The application's log has the error"
+      `${Math.round(agoMs / MS_PER_SECOND)} s ago. If the other pods fail too, ` +
+      `the leader's work has stopped. ${SEE_APPLICATION_LOG}`
     );
   }
 }
