@@ -97,6 +97,18 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
     expect(read("looped")).toBe("a 0\nb 0\nc 0\n");
   });
 
+  it("shows no false end of the input to a descendant that is reading when tenure-run is killed", async () => {
+    const producer = "while echo item; do sleep 0.1; done";
+    const reader = "until [ -e crash ]; do read -r item; done; echo started; kill -9 $PPID; wc -l";
+    // The last command ends only after the descendant has.
+    const caller = call(group, "killed", 2, `${producer} | job sh -c '(${reader}); true' | cat >imported`);
+    await waitForOutput(caller, "acquired the lock");
+
+    write("crash", "");
+    await caller.exited;
+    expect(read("imported")).toBe("started\n");
+  });
+
   it("shortens the pause of a job whose earlier runs were frequent", async () => {
     const dueAgo = (seconds: number, program: string): Singleton =>
       run(["--lock", "a&b+c", "--try", "--attempts", "3", "--due", String(Number(DUE) - seconds), "--", program]);

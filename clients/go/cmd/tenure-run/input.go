@@ -82,6 +82,14 @@ func mirrorOpenStreams(inputs []input) {
 	}
 }
 
+func attachLifelines(inputs []input, group int) {
+	for _, each := range inputs {
+		if each.mirror != nil {
+			each.mirror.lifeline.attach(group)
+		}
+	}
+}
+
 func stopMirrors(inputs []input) {
 	for at, each := range inputs {
 		if each.mirror != nil {

@@ -32,6 +32,7 @@ type mirror struct {
 	isSocket           bool
 	// Closing the second end of this pipe interrupts the waits.
 	cancel   [2]int
+	lifeline lifeline
 	capacity int
 	buffer   [bulkSize]byte
 	// wasRead delivers the result when the copying has ended.
@@ -50,6 +51,7 @@ func startMirror(descriptor int) *mirror {
 	defer closeAll(ends[0])
 
 	if m.replaceStream(ends[0], ends[1]) != nil {
+		m.lifeline.release()
 		closeAll(ends[1], m.stream, m.cancel[0], m.cancel[1])
 		return nil
 	}
@@ -73,6 +75,9 @@ func (m *mirror) replaceStream(reader, writer int) (err error) {
 		return err
 	}
 	if err = syscall.Pipe2(m.cancel[:], syscall.O_CLOEXEC); err != nil {
+		return err
+	}
+	if err = m.lifeline.hold(writer); err != nil {
 		return err
 	}
 
@@ -101,6 +106,8 @@ func (m *mirror) stop() bool {
 
 func (m *mirror) copyTo(writer int) (wasRead bool) {
 	defer closeAll(writer)
+	defer m.lifeline.release()
+
 	for m.await(m.stream, pollIn, nil) {
 		offered, err := m.offer(writer)
 		if err != nil {
