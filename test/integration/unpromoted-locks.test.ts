@@ -112,6 +112,38 @@ describe("an unpromoted pod", () => {
 });
 
 describe("a pod that loses its promotion", () => {
+  it.each([
+    ["another pod", 1],
+    ["the same pod", 0],
+  ])("interrupts no mutex or job as the last promoted pod, until %s is promoted", async (_, offset) => {
+    const pods = await LockPods.start(3, { drainTimeoutMs: DRAIN_TIMEOUT_MS });
+    const { world } = pods;
+    const last = world.leader();
+    const next = (last + offset) % 3;
+    setPromoted(world, [(last + 1) % 3, (last + 2) % 3], false);
+
+    const runner = new SessionClient(pods, last, "a");
+    const job = { run: "a", calledAt: new JobPods(world).now(last), keepMs: 0 };
+    runner.send({ op: "acquire", id: 1, name: "job", job });
+    await world.run(3 * D);
+    setPromoted(world, [last], false);
+
+    const client = new SessionClient(pods, (last + 2) % 3, "b");
+    for (let id = 1; id <= 40; id += 1) {
+      if (id === 30) {
+        expect(world.holders()).toEqual([]);
+        setPromoted(world, [next], true);
+      }
+      client.send({ op: "acquire", id, name: `orders/${id}`, fifo: true });
+      await world.until(`grant ${id}`, () => client.all("granted", id).length > 0, D / 2);
+      client.send({ op: "release", id });
+      await world.run(D / 4);
+    }
+
+    expect(pods.held(last)).toEqual(["job"]);
+    expect(world.holders()).toEqual([next]);
+  });
+
   it.each([false, true])(
     "drains workers and shares, and keeps the rest (after a reconnect: %s)",
     async (reconnects) => {

@@ -189,9 +189,12 @@ export class HandoverMachine {
     else if (active.phase === "seating" && (isRedirected || cause === "signal")) this.#seatSuccessor(active, pod);
   }
 
-  /** Whether to claim the lock again for another process in this pod. */
+  /** Whether to remain the Raft leader, which claims the lock again for another process if the pod is eligible. */
   #shouldStayInPod({ cause, token, choice, intents }: Active, { ownedToken, hasActiveClient, now }: PodFacts): boolean {
     const group = this.#group;
+    // An election would only interrupt the named locks. The core resigns by itself once a successor appears.
+    if (cause === "ineligible") return group.transferTarget(null, now) === null;
+
     const mayStay = CAUSES[cause].mayStayInPod === true && intents.every(({ mustLeavePod }) => mustLeavePod !== true);
     if (!mayStay || choice !== null || ownedToken !== token) return false;
     // A lease that ran short because a voter has failed recovers by itself. A handover would discard that recovery.
