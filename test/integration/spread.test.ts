@@ -205,10 +205,17 @@ it("a preferred learner succeeds a crashed leader, and no other application lead
   await cluster.add("7a 8b", { witness: true });
   expect(cluster.voters).not.toContain(1);
 
+  // A long poll is answered as soon as the lock is acquired.
+  const elected = new Set<number>();
+  for (const pod of [1, 2, 3, 4, 5]) {
+    const application = new NodeApplication(world.node(pod));
+    application.onChange(() => {
+      if (application.status().isLeader && !elected.has(pod) && application.leader("app").isLeader) elected.add(pod);
+    });
+  }
   await cluster.lose("1");
-  const deadlineMs = world.clock.nowMs + 1.25 * D;
-  while (world.holders().length === 0 && world.clock.nowMs < deadlineMs) await world.run(0.25);
-  expect(world.holders()).toEqual([1]);
+  await world.run(1.25 * D);
+  expect([...elected]).toEqual([1]);
 
   await world.moveTo(cluster.voters.find((pod) => pod > 1) ?? 1);
   await world.run(D);

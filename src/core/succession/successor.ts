@@ -69,16 +69,14 @@ export function activeSuccessor(group: Group, demand: "any" | "identified", now:
 
 /**
  * The best successor of a newly elected leader, if it is healthy and has a higher priority. A learner gets a seat only
- * if the quorum would not depend on it, so this requires that at most one of five voters has failed.
+ * if the quorum would not depend on it, which after a crash requires five voters.
  */
 export function preferredSuccessor(group: Group, ownPriority: number, now: Now): string | null {
   const view = group.view(now);
-  const replied = view.peers.filter(({ lastContactAt }) => lastContactAt !== null);
-  const followers = view.configuration.voters.filter(({ id }) => replied.some(({ member }) => member.id === id));
-  if (1 + followers.length < MAX_VOTERS - 1) return null;
+  if (view.configuration.voters.length < MAX_VOTERS) return null;
 
   const [first] = group.ranking(now);
-  const best = replied.find(({ member }) => member.id === first?.id);
+  const best = view.peers.find(({ member }) => member.id === first?.id);
   if (best === undefined || best.hasFailed || best.hasApiAccess === false) return null;
   return best.priority > ownPriority && demandRank(best) >= Math.max(1, demandRank(view)) ? best.member.name : null;
 }

@@ -68,7 +68,6 @@ export class HandoverTriggers {
     this.#report(now, apiResponseAt);
     policy?.tick(now);
     this.#sampleTakeovers(now);
-    this.#yieldAfterElection(now);
 
     const submitted = this.#submitted;
     if (submitted !== null) {
@@ -154,9 +153,10 @@ export class HandoverTriggers {
 
   /**
    * Only a voter can win an election, and the votes are spread whatever the priorities. The winner therefore passes the
-   * lock on to a preferred pod, but only before its own application has learned that it leads.
+   * lock on to a preferred pod, but only before its own application has learned that it leads. Call this when the
+   * lock has been acquired, before any long poll is answered.
    */
-  #yieldAfterElection(now: Now): void {
+  yieldAfterElection(now: Now): void {
     const { core, lock, handovers } = this.#options;
     const { held, term } = core.lockView(now);
     if (held === null || term === this.#heldTerm) return;

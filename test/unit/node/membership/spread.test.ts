@@ -68,6 +68,11 @@ describe("the votes", () => {
       { voters: "a b V", learners: "W", places: "a:1 b:2 V:1 W:3" },
       "promote W, demote V",
     ],
+    [
+      "do not go to the target of a handover that has become ineligible",
+      { voters: "a b c V W", learners: "d", requested: "d", peers: { d: INELIGIBLE } },
+      "",
+    ],
     ["go to a witness first", { voters: "a b c V", learners: "W d" }, "promote W"],
     ["do not go to a witness with a slow disk", { ...FIVE, learners: "W", slow: "W" }, ""],
     [
