@@ -85,14 +85,16 @@ describe("alerts and runbooks", () => {
 describe("alerts and their tests", () => {
   interface RuleTest {
     readonly tests: readonly {
-      readonly alert_rule_test: readonly { readonly alertname: string; readonly exp_alerts: readonly unknown[] }[];
+      readonly alert_rule_test?: readonly { readonly alertname: string; readonly exp_alerts: readonly unknown[] }[];
     }[];
   }
 
   it.each(names)("%s has a test in which it fires and one in which it does not", (name) => {
     const path = join(RULE_TESTS, `${name}.yaml`);
     expect(existsSync(path)).toBe(true);
-    const evaluations = (parse(readFileSync(path, "utf8")) as RuleTest).tests.flatMap((test) => test.alert_rule_test);
+    const evaluations = (parse(readFileSync(path, "utf8")) as RuleTest).tests.flatMap(
+      (test) => test.alert_rule_test ?? [],
+    );
     expect(new Set(evaluations.map(({ alertname }) => alertname))).toEqual(new Set([name]));
     expect(evaluations.some(({ exp_alerts: expected }) => expected.length > 0)).toBe(true);
     expect(evaluations.some(({ exp_alerts: expected }) => expected.length === 0)).toBe(true);
