@@ -213,8 +213,13 @@ it("a preferred learner succeeds a crashed leader, and no other application lead
       if (application.status().isLeader && !elected.has(pod) && application.leader("app").isLeader) elected.add(pod);
     });
   }
+  // One voter replies only after the winner has the lock.
+  const start = world.events.length;
   await cluster.lose("1");
-  await world.run(1.25 * D);
+  world.pause(7);
+  await world.until("an election", () => world.events.slice(start).some(({ event }) => event.kind === "holding"));
+  world.resume(7);
+  await world.run(D / 4);
   expect([...elected]).toEqual([1]);
 
   await world.moveTo(cluster.voters.find((pod) => pod > 1) ?? 1);

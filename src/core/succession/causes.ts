@@ -9,6 +9,8 @@ export interface Intent {
   readonly cause: HandoverCause;
   /** The name of the wanted successor, or null for the best one. */
   readonly target: string | null;
+  /** A pod that is offered a seat after the drain, even if some voters have yet to reply to this leader. */
+  readonly preferred?: string;
   /** How long the application is given to stop. */
   readonly drainTimeoutMs: number;
   /** The application has confirmed that it stopped, so there is nothing to wait for. */

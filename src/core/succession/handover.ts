@@ -217,12 +217,14 @@ export class HandoverMachine {
     const catchUpMs = CATCH_UP_LEASES * leaseDurationMs;
     const chosen = this.#chosen(active, pod);
     const learner = chosen === null ? this.#group.preferredLearner(pod.now) : null;
+    const preferred = chosen === null && active.cause === "priority" ? active.intents[0]?.preferred : undefined;
     active.phase = "seating";
     active.preparation = null;
     if (chosen !== null && CAUSES[active.cause].log === "required" && !pod.isStopping)
       active.preparation = this.#prepare(chosen, 0, leaseDurationMs, pod);
     else if (learner !== null && !pod.isStopping && avoidsFailedPod(this.#group, learner.name, pod.now))
       active.preparation = this.#prepare(learner.name, catchUpMs, catchUpMs, pod);
+    else if (preferred !== undefined) active.preparation = this.#prepare(preferred, heartbeatIntervalMs, 0, pod);
     else if (learner !== null && pod.recentSyncMs <= heartbeatIntervalMs)
       active.preparation = this.#prepare(learner.name, heartbeatIntervalMs, 0, pod);
   }

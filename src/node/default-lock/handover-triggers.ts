@@ -17,6 +17,8 @@ import type { HandoverDriver } from "./handover-driver.ts";
 
 /** Below every configurable priority. An election, and a leader before 0.8.0, rank pods by priority alone. */
 const LAST_RESORT_PRIORITY = -1;
+/** A pod that is elected again this soon after yielding keeps the lock, so that failed handovers do not repeat. */
+const YIELD_INTERVAL_MS = 60_000;
 
 type Settings =
   | "applicationTimeoutMs"
@@ -51,6 +53,7 @@ export class HandoverTriggers {
   #takeover: Intent | null = null;
   #nextSampleAtMs = -Infinity;
   #lastIdleAttemptAtMs = -Infinity;
+  #lastYieldAtMs = -Infinity;
   /** The last term in which this pod has held the lock. */
   #heldTerm: Term | null = null;
   /** The intent that has yet to be settled. */
@@ -164,11 +167,13 @@ export class HandoverTriggers {
 
     const wasElected = core.leadershipView().leading?.tookOver === false;
     if (!wasElected || lock.outstandingDeadline(now) !== null || handovers.isDiskSlow) return;
+    if (now.monotonicMs - this.#lastYieldAtMs < YIELD_INTERVAL_MS) return;
 
     const successor = preferredSuccessor(core, this.#preference.priority, now);
     if (successor === null || this.policy?.permits(successor) === false) return;
+    this.#lastYieldAtMs = now.monotonicMs;
     // Without a target, the drain begins at once, and the successor gets its seat afterward.
-    handovers.submit({ cause: "priority", target: null, drainTimeoutMs: 0 }, undefined, now);
+    handovers.submit({ cause: "priority", target: null, preferred: successor, drainTimeoutMs: 0 }, undefined, now);
   }
 
   #sampleTakeovers(now: Now): void {
