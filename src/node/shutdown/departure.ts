@@ -16,7 +16,7 @@ import { applicationFacts, groupFacts, leaseFacts } from "./snapshot.ts";
 
 /** How often the policy is evaluated in the absence of events. */
 const POLL_INTERVAL_MS = 100;
-/** How much longer a release waits for an API server that is away. It still ends within the default grace period. */
+/** How much longer a release waits for an unavailable API server. It still ends within the default grace period. */
 const OUTAGE_TIMEOUT_MS = 15_000;
 const NO_LEADER = "this pod is shutting down, and waits to be removed or to release the group";
 
