@@ -14,16 +14,14 @@ const TENURE = join(dirname(MAIN), "tenure");
 const reason = existsSync(TENURE) ? (hasNamespaces ? null : "needs root to create namespaces") : "needs go";
 
 interface Container {
-  /** The process IDs outside the namespace. */
-  readonly first: number;
-  readonly node: number;
+  /** Returns the process IDs outside the namespace as soon as Node.js exists. The program must keep running. */
+  readonly processes: () => Promise<{ readonly first: number; readonly node: number }>;
   readonly status: Promise<unknown>;
   readonly printed: (text: string) => Promise<void>;
 }
 
 const untilChildOf = (pid: number | undefined): Promise<number> => waitFor(() => childOf(pid), WAIT_TIMEOUT_MS, 1);
 
-/** Returns as soon as the process of Node.js exists. */
 async function start(command: readonly string[], variables: Readonly<Record<string, string>> = {}): Promise<Container> {
   const directory = await createTemporaryDirectory();
   const env = {
@@ -49,30 +47,36 @@ async function start(command: readonly string[], variables: Readonly<Record<stri
   });
   let output = "";
   for (const stream of [outer.stdout, outer.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
-  const first = await untilChildOf(outer.pid);
+  const processes: Container["processes"] = async () => {
+    const first = await untilChildOf(outer.pid);
+    return { first, node: await untilChildOf(first) };
+  };
   const printed = (text: string): Promise<void> => waitFor(() => expect(output).toContain(text));
-  return { first, node: await untilChildOf(first), status, printed };
+  return { processes, status, printed };
 }
 
 const script = (source: string): readonly string[] => [TENURE, "--", "node", "-e", source];
 
 describe.skipIf(reason !== null)(`the image's entrypoint${reason === null ? "" : ` (${reason})`}`, () => {
   it("ends on a SIGTERM that arrives as Node.js starts", async () => {
-    const { first, status } = await start(ENTRYPOINT);
+    const { processes, status } = await start(ENTRYPOINT);
+    const { first } = await processes();
     process.kill(first, "SIGTERM");
     // The status is 0 if the test was so slow that the sidecar has started.
     expect([143, 0]).toContain(await status);
   });
 
   it("ends on a SIGTERM that arrives while Node.js loads a program", async () => {
-    const { first, status, printed } = await start(script('fs.writeSync(1, "loading"); for (;;);'));
+    const { processes, status, printed } = await start(script('fs.writeSync(1, "loading"); for (;;);'));
+    const { first } = await processes();
     await printed("loading");
     process.kill(first, "SIGTERM");
     expect(await status).toBe(143);
   });
 
   it.each(["SIGTERM", "SIGINT"])("lets a running sidecar stop gracefully on %s", async (signal) => {
-    const { first, status, printed } = await start(ENTRYPOINT);
+    const { processes, status, printed } = await start(ENTRYPOINT);
+    const { first } = await processes();
     await printed('"event":"holding"');
     process.kill(first, signal);
     expect(await status).toBe(0);
@@ -86,7 +90,8 @@ describe.skipIf(reason !== null)(`the image's entrypoint${reason === null ? "" :
   });
 
   it("exits with 137 if Node.js is killed, as when it runs out of memory", async () => {
-    const { node, status, printed } = await start(ENTRYPOINT);
+    const { processes, status, printed } = await start(ENTRYPOINT);
+    const { node } = await processes();
     await printed('"event":"listening"');
     process.kill(node, "SIGKILL");
     expect(await status).toBe(137);
@@ -94,7 +99,8 @@ describe.skipIf(reason !== null)(`the image's entrypoint${reason === null ? "" :
 
   it("forwards other signals only if Node.js has a handler for them", async () => {
     const source = 'process.on("SIGUSR2", () => process.exit(7)); console.log("ready"); setInterval(() => {}, 1e3)';
-    const { first, status, printed } = await start(script(source));
+    const { processes, status, printed } = await start(script(source));
+    const { first } = await processes();
     await printed("ready");
     for (const signal of ["SIGHUP", "SIGQUIT", "SIGUSR2"]) process.kill(first, signal);
     expect(await status).toBe(7);
