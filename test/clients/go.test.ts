@@ -30,7 +30,8 @@ async function run(cwd: string, env: NodeJS.ProcessEnv, program: string, ...args
 /** The declarations that the examples in the README assume. */
 const README_CONTEXT = `package readme
 import (
-  "context"; "database/sql"; "errors"; "log"; "net/http"; "os/signal"; "sync/atomic"; "syscall"; "testing"; "time"
+  "context"; "database/sql"; "errors"; "log"; "net/http"; "os/signal"
+  "sync"; "sync/atomic"; "syscall"; "testing"; "time"
   tenure "example.com/tenure/clients/go"
   "example.com/tenure/clients/go/tenuretest"
 )
@@ -40,7 +41,7 @@ var (
   id string
   db *sql.DB
   hold *tenure.Hold
-  compactor interface { Start(int64); Stop() }
+  compact func(context.Context, int64) error
   charge func(context.Context, string, int64) error
   write func(context.Context, int64) error
   writeReport tenure.Work
