@@ -14,8 +14,8 @@ describe("the model", () => {
     context.skip(missing !== null, missing ?? "");
     const { verdict, states, steps } = await check(one);
     expect({ verdict, steps }).toEqual({ verdict: "holds", steps: [] });
-    // Far fewer states would indicate a vacuous model.
-    expect(states).toBeGreaterThan(100_000);
+    // Far fewer states would indicate a vacuous model. The handover chain omits Raft, and has only two counters.
+    expect(states).toBeGreaterThan(one.model === "handover-chain" ? 5_000 : 100_000);
   });
 
   it.for(sampleOf("refuted"))("refutes: $name", async (one, context) => {
