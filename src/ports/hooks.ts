@@ -41,7 +41,7 @@ export interface HandoverPolicy {
   readonly holdsTrials: boolean;
   tick(now: Now): void;
   /** Whether a working leader may hand over to this pod on its own initiative. */
-  permits(target: string | null): boolean;
+  permits(target: string, now: Now): boolean;
   /** Called while the application is being drained for an intent of any origin. */
   onDraining(intent: Intent, nowMs: number): void;
   onSettled(error: TenureError | null, nowMs: number): void;

@@ -276,6 +276,24 @@ describe("a failed revision", () => {
     expect([cluster.serving, cluster.podOf("v2").starts]).toEqual(["v1", 1]);
   });
 
+  it("is ruled out as a successor from the moment at which the winner of an election has the lock", async () => {
+    const cluster = await failedRollout(2);
+    const { world } = cluster;
+    const failed = cluster.podOf("v2");
+    await cluster.run(15_000);
+
+    const answers: (boolean | undefined)[] = [];
+    for (const { slot, api } of cluster.podsOf("v1").filter((pod) => pod !== cluster.leader)) {
+      const policy = world.node(slot).replica?.triggers.policy;
+      api?.onChange(() => {
+        if (api.status().isLeader) answers.push(policy?.permits(failed.name, world.clock.now()));
+      });
+    }
+    cluster.leader.restartSidecar(10_000);
+    await cluster.run(8_000);
+    expect(answers[0]).toBe(false);
+  });
+
   it("loses the election after a failover, whatever its priority", async () => {
     const cluster = await failedRollout(2, { ...CRASHING, options: { priority: 9 } });
     await cluster.run(15_000);

@@ -197,34 +197,80 @@ describe("a full group", () => {
   });
 });
 
-it("a preferred learner succeeds a crashed leader, and no other application leads in between", async () => {
-  const cluster = new Cluster();
-  const { world } = cluster;
-  await cluster.add("1a 2a", { priority: 100 });
-  await cluster.add("3b 4b 5c 6c");
-  await cluster.add("7a 8b", { witness: true });
-  expect(cluster.voters).not.toContain(1);
+describe("after the leader's crash,", () => {
+  const PREFERRED = 1;
+  const WITNESS = 7;
 
-  // A long poll is answered as soon as the lock is acquired.
-  const elected = new Set<number>();
-  for (const pod of [1, 2, 3, 4, 5]) {
-    const application = new NodeApplication(world.node(pod));
-    application.onChange(() => {
-      if (application.status().isLeader && !elected.has(pod) && application.leader("app").isLeader) elected.add(pod);
-    });
+  /** The preferred pod is a learner. Of the two other applications with a vote, `winner` has the higher priority. */
+  async function crashLeader() {
+    const cluster = new Cluster();
+    const { world } = cluster;
+    await cluster.add("1a 2a", { priority: 100 });
+    await cluster.add("3b 4b 5c 6c");
+    await cluster.add("7a 8b", { witness: true });
+    expect(cluster.voters).not.toContain(PREFERRED);
+
+    const [, winner = Number.NaN, loser = Number.NaN] = cluster.voters;
+    new NodeApplication(world.node(winner)).setPriority(50);
+    await world.run(D);
+
+    // A long poll is answered as soon as the lock is acquired.
+    const elected = new Set<number>();
+    for (const pod of [1, 2, 3, 4, 5]) {
+      const application = new NodeApplication(world.node(pod));
+      application.onChange(() => {
+        if (application.status().isLeader && !elected.has(pod) && application.leader("app").isLeader) elected.add(pod);
+      });
+    }
+
+    const start = world.events.length;
+    await cluster.lose("1");
+    const untilElection = () =>
+      world.until("an election", () => world.events.slice(start).some(({ event }) => event.kind === "holding"));
+    return { world, winner, loser, elected, untilElection };
   }
-  // One voter replies only after the winner has the lock.
-  const start = world.events.length;
-  await cluster.lose("1");
-  world.pause(7);
-  await world.until("an election", () => world.events.slice(start).some(({ event }) => event.kind === "holding"));
-  world.resume(7);
-  await world.run(D / 4);
-  expect([...elected]).toEqual([1]);
 
-  await world.moveTo(cluster.voters.find((pod) => pod > 1) ?? 1);
-  await world.run(D);
-  expect(world.holders(), "only the winner of an election yields").not.toEqual([1]);
+  function slowDownDuringOffer(world: NodeWorld): void {
+    const isOffered = () => world.events.some(({ event }) => event.kind === "draining");
+    world.syncMs = (pod) => (pod === PREFERRED && isOffered() ? D : 0);
+  }
+
+  it.each(["a witness", "the other candidate"])("only a preferred learner leads, if %s replies late", async (who) => {
+    const { world, winner, loser, elected, untilElection } = await crashLeader();
+    const late = who === "a witness" ? WITNESS : loser;
+    world.pause(late);
+    await untilElection();
+    world.resume(late);
+    await world.run(D / 4);
+    expect([...elected]).toEqual([PREFERRED]);
+
+    await world.moveTo(winner);
+    await world.run(D);
+    expect(world.holders(), "only the winner of an election yields").toEqual([winner]);
+  });
+
+  it.each([
+    ["no seat", (world: NodeWorld) => world.isolate(WITNESS)],
+    ["a slow disk", slowDownDuringOffer],
+  ])("the winner leads if the preferred learner gets %s", async (_, inject) => {
+    const { world, winner, elected, untilElection } = await crashLeader();
+    inject(world);
+    await untilElection();
+    await world.run(D / 4);
+    expect([...elected]).toEqual([winner]);
+
+    await world.run(5 * D);
+    expect([[...elected], world.holders()]).toEqual([[winner], [winner]]);
+  });
+
+  it("a winner that becomes ineligible during its offer hands over", async () => {
+    const { world, winner, loser, elected, untilElection } = await crashLeader();
+    await world.kill(WITNESS, "lost");
+    await untilElection();
+    void new NodeApplication(world.node(winner)).setEligible(false);
+    await world.run(D / 2);
+    expect([...elected]).toEqual([loser]);
+  });
 });
 
 it("a group of four moves a vote as quickly as a larger one", async () => {

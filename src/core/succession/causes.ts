@@ -9,7 +9,10 @@ export interface Intent {
   readonly cause: HandoverCause;
   /** The name of the wanted successor, or null for the best one. */
   readonly target: string | null;
-  /** A pod that is offered a seat after the drain, even if some voters have yet to reply to this leader. */
+  /**
+   * Offers the lock to this pod for one heartbeat interval. If it cannot take over by then, the tenure continues, so
+   * the application must not have been told of that tenure yet.
+   */
   readonly preferred?: string;
   /** How long the application is given to stop. */
   readonly drainTimeoutMs: number;

@@ -15,7 +15,15 @@ import type { FencingToken, Now } from "../../base/types.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import type { HandoverCause } from "../raft/message.ts";
 import { CATCH_UP_LEASES, CAUSES, type Intent } from "./causes.ts";
-import { activeSuccessor, avoidsFailedPod, type Group, Preparation, targetError, unknownTarget } from "./successor.ts";
+import {
+  activeSuccessor,
+  avoidsFailedPod,
+  canTakeOverNow,
+  type Group,
+  Preparation,
+  targetError,
+  unknownTarget,
+} from "./successor.ts";
 
 export type HandoverInput =
   | { readonly kind: "submit" | "withdraw"; readonly intent: Intent }
@@ -217,24 +225,37 @@ export class HandoverMachine {
     const catchUpMs = CATCH_UP_LEASES * leaseDurationMs;
     const chosen = this.#chosen(active, pod);
     const learner = chosen === null ? this.#group.preferredLearner(pod.now) : null;
-    const preferred = chosen === null && active.cause === "priority" ? active.intents[0]?.preferred : undefined;
+    const preferred = this.#offeredTo(active, pod);
+
     active.phase = "seating";
     active.preparation = null;
-    if (chosen !== null && CAUSES[active.cause].log === "required" && !pod.isStopping)
+    if (preferred !== null) active.preparation = this.#prepare(preferred, heartbeatIntervalMs, 0, pod);
+    else if (chosen !== null && CAUSES[active.cause].log === "required" && !pod.isStopping)
       active.preparation = this.#prepare(chosen, 0, leaseDurationMs, pod);
     else if (learner !== null && !pod.isStopping && avoidsFailedPod(this.#group, learner.name, pod.now))
       active.preparation = this.#prepare(learner.name, catchUpMs, catchUpMs, pod);
-    else if (preferred !== undefined) active.preparation = this.#prepare(preferred, heartbeatIntervalMs, 0, pod);
     else if (learner !== null && pod.recentSyncMs <= heartbeatIntervalMs)
       active.preparation = this.#prepare(learner.name, heartbeatIntervalMs, 0, pod);
   }
 
   #resignWhenReady(active: Active, pod: PodFacts): void {
+    const preferred = this.#offeredTo(active, pod);
+    if (preferred !== null && !canTakeOverNow(this.#group, preferred, pod.now)) {
+      if (pod.now.monotonicMs >= (active.preparation?.deadlineMs ?? -Infinity)) this.#conclude(active, pod);
+      return;
+    }
+
     const readiness = active.preparation?.advance(this.#group, pod.now);
     if (readiness === "seating" || readiness === "catchingUp") return;
     active.phase = "releasing";
     active.preparation = null;
     this.#effects.push({ kind: "resign", cause: active.cause, to: this.#chosen(active, pod) });
+  }
+
+  /** The pod to which an unused tenure is offered, unless something else requires that tenure to end. */
+  #offeredTo({ intents, token }: Active, pod: PodFacts): string | null {
+    const mayKeepLock = intents.length === 1 && !pod.isStopping && this.#heldToken(pod) === token;
+    return mayKeepLock ? (intents[0]?.preferred ?? null) : null;
   }
 
   /** A stopping pod keeps its cause and its target, because it may have to resign later, or again. */

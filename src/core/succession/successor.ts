@@ -81,6 +81,12 @@ export function preferredSuccessor(group: Group, ownPriority: number, now: Now):
   return best.priority > ownPriority && demandRank(best) >= Math.max(1, demandRank(view)) ? best.member.name : null;
 }
 
+/** Whether the pod has a committed seat and the whole log, so that a handover to it would wait for nothing. */
+export function canTakeOverNow(group: Group, name: string, now: Now): boolean {
+  const isSeated = group.committedConfiguration.voters.some((voter) => voter.name === name);
+  return isSeated && successorOf(group, name, now)?.matchIndex === group.view(now).lastIndex;
+}
+
 /** Whether the best voter's application has recently failed as the leader, and the learner's has not. */
 export function avoidsFailedPod(group: Group, learner: string, now: Now): boolean {
   return successorOf(group, null, now)?.hasFailed === true && learnerNamed(group, learner, now)?.hasFailed === false;

@@ -95,8 +95,10 @@ export class Trials implements HandoverPolicy {
     return this.#options.revisions.isVerified;
   }
 
-  permits(target: string | null): boolean {
-    const standing = this.#candidates.find(({ member }) => member.name === target)?.standing ?? 0;
+  permits(target: string, now: Now): boolean {
+    // The last sample may predate this pod's election.
+    const candidates = this.#candidatesOf(this.#options.core.view(now), now);
+    const standing = candidates.find(({ member }) => member.name === target)?.standing ?? 0;
     return !this.#isOnTrial && standing >= this.#standingOf(this.#options.revisions.revision);
   }
 

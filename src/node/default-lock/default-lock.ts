@@ -2,7 +2,8 @@
  * The default lock on this node: reports its status, issues deadlines and drains it. handover-driver.ts decides when.
  *
  * Invariants:
- * - Once a drain has started, no response reports leadership until a new tenure begins; see drain.ts.
+ * - Once a drain has started, no response reports leadership until a new tenure begins; see drain.ts. Only a tenure
+ *   that no response has reported yet can outlast a drain (`Intent.preferred`).
  * - Of the processes that send a client ID, only one owns a given token (docs/guides/leader-election.md). Another
  *   process in the same pod may own the next token.
  */

@@ -18,7 +18,7 @@ import type { HandoverDriver } from "./handover-driver.ts";
 /** Below every configurable priority. An election, and a leader before 0.8.0, rank pods by priority alone. */
 const LAST_RESORT_PRIORITY = -1;
 /** A pod that is elected again this soon after yielding keeps the lock, so that failed handovers do not repeat. */
-const YIELD_INTERVAL_MS = 60_000;
+const YIELD_INTERVAL_LEASES = 30;
 
 type Settings =
   | "applicationTimeoutMs"
@@ -149,9 +149,9 @@ export class HandoverTriggers {
     // The activity of a client with an ID is known immediately, whereas anonymous activity takes a timeout to judge.
     const acceptsAnonymous = isIdle && (activity.sessions.hasSeenClient || sinceAttemptMs >= node.applicationTimeoutMs);
     const target = activeSuccessor(core, acceptsAnonymous ? "any" : "identified", now);
-    if (!isIdle && this.policy?.permits(target) === false) return null;
+    if (target === null || (!isIdle && this.policy?.permits(target, now) === false)) return null;
     // An anonymous application may be working, so it gets the regular drain timeout. An idle one gets none.
-    return target === null ? null : { cause: "idle", target, drainTimeoutMs: isIdle ? 0 : node.drainTimeoutMs };
+    return { cause: "idle", target, drainTimeoutMs: isIdle ? 0 : node.drainTimeoutMs };
   }
 
   /**
@@ -160,17 +160,17 @@ export class HandoverTriggers {
    * lock has been acquired, before any long poll is answered.
    */
   yieldAfterElection(now: Now): void {
-    const { core, lock, handovers } = this.#options;
+    const { node, core, lock, handovers } = this.#options;
     const { held, term } = core.lockView(now);
     if (held === null || term === this.#heldTerm) return;
     this.#heldTerm = term;
 
     const wasElected = core.leadershipView().leading?.tookOver === false;
     if (!wasElected || lock.outstandingDeadline(now) !== null || handovers.isDiskSlow) return;
-    if (now.monotonicMs - this.#lastYieldAtMs < YIELD_INTERVAL_MS) return;
+    if (now.monotonicMs - this.#lastYieldAtMs < YIELD_INTERVAL_LEASES * node.timing.leaseDurationMs) return;
 
     const successor = preferredSuccessor(core, this.#preference.priority, now);
-    if (successor === null || this.policy?.permits(successor) === false) return;
+    if (successor === null || this.policy?.permits(successor, now) === false) return;
     this.#lastYieldAtMs = now.monotonicMs;
     // Without a target, the drain begins at once, and the successor gets its seat afterward.
     handovers.submit({ cause: "priority", target: null, preferred: successor, drainTimeoutMs: 0 }, undefined, now);
@@ -190,7 +190,7 @@ export class HandoverTriggers {
       this.#takeovers = { since: view.leaderSeenAt, policy };
     }
     const due = this.#takeovers.policy.update(core, view, this.#preference, now);
-    if (due !== null && this.policy?.permits(due.peer.member.name) !== false)
+    if (due !== null && this.policy?.permits(due.peer.member.name, now) !== false)
       this.#takeover = { cause: due.cause, target: due.peer.member.name, drainTimeoutMs };
   }
 }
