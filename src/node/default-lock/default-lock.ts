@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Once a drain has started, no response reports leadership until a new tenure begins; see drain.ts. Only a tenure
- *   that no response has reported yet can outlast a drain (`Intent.preferred`).
+ *   for which no deadline was issued can outlast a drain (`Intent.preferred`).
  * - Of the processes that send a client ID, only one owns a given token (docs/guides/leader-election.md). Another
  *   process in the same pod may own the next token.
  */

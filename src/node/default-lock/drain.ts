@@ -3,7 +3,7 @@
  * lock (L7). `Drain` holds the state of one drain, and `Drainer` runs it.
  *
  * Invariants:
- * - From the start of a drain, no response reports leadership. The application may still extend a deadline that has not
+ * - Throughout a drain, no response reports leadership. The application may still extend a deadline that has not
  *   passed, but not beyond the lease or the drain timeout (L10).
  * - A drain that starts with an outstanding deadline or a live owner ends when the application confirms that it has
  *   stopped. Failing that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the
@@ -33,7 +33,7 @@ function loggedCause({ cause, hasStopped = false }: Intent): LoggedCause {
 }
 
 export class Drain {
-  /** The token of the tenure that is ending. */
+  /** The token of the tenure that is being drained. */
   readonly token: FencingToken;
   /** How long the application is given to stop. */
   readonly timeoutMs: number;
@@ -145,7 +145,7 @@ export class Drainer {
     return drained;
   }
 
-  /** Call this once the lock has been released. */
+  /** Call this once the lock has been released, or an offer of it has failed. */
   finish(): void {
     this.#drain = null;
     this.#options.changed();
