@@ -230,7 +230,9 @@ export class NodeProcess {
       this.#monitor.onStep(step);
       this.lastView = view;
       // Poll only if the lease expiry has moved, because the response would otherwise be unchanged.
-      if (view.held !== null && view.held.end !== before?.held?.end) machine.poll(true);
+      const hasMoved = view.held !== null && view.held.end !== before?.held?.end;
+      // `onChange` announces a new tenure. No real request can arrive earlier, and one would prevent an offer.
+      if (hasMoved && !effects.events.some(({ kind }) => kind === "holding")) machine.poll(true);
     } catch (error) {
       this.#env.fail(error);
     }

@@ -1,5 +1,6 @@
 /** Runs one seed and returns its outcome. Equal seeds give equal outcomes. */
 import { compareWitnesses, drawWitnessSchedule } from "./comparison/witnesses.ts";
+import { injectOfferFaults } from "./election-offers.ts";
 import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import type { LivenessResult } from "./liveness.ts";
 import { withMemberBound } from "./member-bound.ts";
@@ -57,6 +58,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
   try {
     liveness = play(world);
     if (world.swarm.comparesWitnesses) checkWitnesses(seed, world.counters);
+    if (world.swarm.takeoverDelayMs > 0) injectOfferFaults(seed, world.counters);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error;
@@ -66,7 +68,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     seed,
     swarm,
     violation,
-    // The comparison of witnesses runs after this world has passed.
+    // The scenarios of witnesses and offers run after this world has passed.
     transcript: violation === null || liveness !== null ? "" : transcript.text,
     fingerprint: transcript.fingerprint,
     counters,
