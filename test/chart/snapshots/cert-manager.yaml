@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -50,8 +50,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -65,8 +65,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -89,8 +89,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -111,8 +111,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
     # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
@@ -138,8 +138,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -173,7 +173,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.14.0"
+          image: "tenure:0.15.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -260,7 +260,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.14.0"
+          image: "tenure:0.15.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -329,8 +329,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -351,8 +351,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 spec:
   secretName: "app-peers-tls"
   # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
@@ -381,8 +381,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 spec:
   selfSigned: {}
 ---
@@ -396,8 +396,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -411,8 +411,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -430,8 +430,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.14.0
-    helm.sh/chart: tenure-0.14.0
+    app.kubernetes.io/version: 0.15.0
+    helm.sh/chart: tenure-0.15.0
     sidecar.istio.io/inject: "false"
     # The NetworkPolicy allows pods with this label to reach the operations port.
     tenure/test: "app"
@@ -445,7 +445,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.14.0"
+      image: "tenure:0.15.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:
