@@ -45,6 +45,8 @@ export class NodeWorld {
   readonly groupLease: MemoryGroupLease;
   /** The duration of a disk sync, by pod. */
   syncMs: (ordinal: number) => number = () => 0;
+  /** Is called from within the step that emits the event, so a fault that it injects precedes the pod's next step. */
+  onEvent: (ordinal: number, event: NodeEvent) => void = () => undefined;
   /** All pods share this clock reading. */
   readonly clock: { readonly nowMs: number; now(): Now };
   readonly #world: World;
@@ -59,7 +61,10 @@ export class NodeWorld {
    */
   constructor(slots = DEFAULT_SLOTS, seed = SEED, faultsOf: (drawn: Swarm) => Partial<Swarm> = () => ({})) {
     const nodes = Array.from({ length: slots }, () => ({ timing: TIMING, priority: 0 }));
-    const onNodeEvent = ({ name }: Machine, event: NodeEvent): void => void this.events.push({ name, event });
+    const onNodeEvent = ({ name, position }: Machine, event: NodeEvent): void => {
+      this.events.push({ name, event });
+      this.onEvent(position, event);
+    };
     this.#world = new World(
       seed,
       (drawn) => ({ ...faultless(drawn, nodes, LATENCY_MS), ...faultsOf(drawn), start: "empty", replicas: 0 }),

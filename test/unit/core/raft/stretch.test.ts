@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../../support/cluster.ts";
 import { CoreFixture, type CoreFixtureOptions } from "../../../support/core-fixture.ts";
-import { baseOf, votersOf } from "../../../support/entries.ts";
+import { baseOf, hardStateOf, votersOf } from "../../../support/entries.ts";
 import { appendReply, type AppendReplyFields } from "../../../support/messages.ts";
 import { D, H, U } from "../../../support/timing.ts";
 
@@ -87,5 +87,24 @@ describe("the TTL of named locks", () => {
     expect([ttlStretchOf(node, 1), ttlStretchOf(node, 2)]).toEqual([4, 1]);
     node.ack(2);
     expect([ttlStretchOf(node, 0), ttlStretchOf(node, 1)]).toEqual([1, 1]);
+  });
+});
+
+describe("a sole voter whose first round is stretched", () => {
+  function stalledAtStart(inheritedMs: number): CoreFixture {
+    const hardState = hardStateOf(0, null, inheritedMs);
+    const node = new CoreFixture({ voters: 1, timing: { maxLeaseStretch: 4 }, hardState, bootedAtMs: 1_000 });
+    node.after(0.6 * D).tick();
+    node.persisted();
+    expect(node.hardState.largestPromiseMs).toBe(4 * D);
+    return node;
+  }
+
+  it.each([2, 4])("bounds the grants of an inherited lease of %i D from its start (N10)", (factor) => {
+    expect(stalledAtStart(factor * D).core.leadershipView().longGrantsEnd).toBe(1_000 + 2.5 * factor * D);
+  });
+
+  it("has no such bound if it has inherited only the configured duration", () => {
+    expect(stalledAtStart(D).core.leadershipView().longGrantsEnd).toBe(0);
   });
 });
