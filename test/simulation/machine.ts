@@ -388,13 +388,22 @@ export class Machine {
 
   /** A fault point before each message. Returns true if the process has crashed; it may pause instead. */
   mayFailInStep(): boolean {
-    const { prng, swarm, isFaultPhase, counters, undoLater } = this.#env;
     if (this.maybeCrash("crashBetweenSends")) return true;
-    if (!isFaultPhase || this.paused || !prng.happens(swarm.pauseInStep)) return false;
-    counters.pauseInStep += 1;
+    this.#maybePause("pauseInStep", this.#env.swarm.pauseInStep);
+    return false;
+  }
+
+  /** A fault point between a bootstrap and the first round. It is rare, so seeds with pauses use it half of the time. */
+  mayPauseAfterBootstrap(): void {
+    if (this.#env.swarm.pauseInStep > 0) this.#maybePause("pauseAfterBootstrap", 0.5);
+  }
+
+  #maybePause(fault: FaultCounter, probability: number): void {
+    const { prng, isFaultPhase, counters, undoLater } = this.#env;
+    if (!isFaultPhase || this.paused || !prng.happens(probability)) return;
+    counters[fault] += 1;
     this.pause();
     undoLater(() => this.resume(), 0.5);
-    return false;
   }
 
   #log(mark: number, text: () => string): void {
