@@ -393,7 +393,7 @@ export class Machine {
     return false;
   }
 
-  /** A fault point between a bootstrap and the first round. It is rare, so seeds with pauses use it half of the time. */
+  /** A fault point before the first round. Bootstraps are rare, so seeds with pauses use half of them. */
   mayPauseAfterBootstrap(): void {
     if (this.#env.swarm.pauseInStep > 0) this.#maybePause("pauseAfterBootstrap", 0.5);
   }
