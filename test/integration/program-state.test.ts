@@ -60,6 +60,13 @@ describe("the workloads of a group's programs", () => {
 });
 
 describe("the state of the leader's program", () => {
+  it("counts a crash once, as an error of the application, and leaves the log line to the program", async () => {
+    const { world, overview, endLeader } = await startGroup();
+    const leader = await endLeader(CRASH);
+    expect(overview(leader).sample().failures.totals).toEqual({ error: 1, disconnect: 0 });
+    expect(world.events.filter(({ event }) => event.kind === "applicationFailed")).toEqual([]);
+  });
+
   it("reaches every pod, and is a problem only while the program is not ready", async () => {
     const { world, report, status, problems } = await startGroup();
     const name = nameOf(world.leader());

@@ -2,7 +2,7 @@
  * Gauges that are sampled from the node at each scrape. They all come from one sample, so a scrape never shows a leader
  * without a token.
  */
-import { type NodeSample, ROLES } from "../../ports/observer.ts";
+import { FAILURE_CAUSES, type NodeSample, ROLES } from "../../ports/observer.ts";
 import type { Gauge } from "prom-client";
 import type { MetricFactory } from "./metric-factory.ts";
 
@@ -45,6 +45,8 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     "Time since the application last polled for leadership, or 0 while a long poll is pending.",
   );
 
+  const setFailures = createFailureMetrics(factory);
+
   const readiness = gauge(
     "ready",
     "1 once this pod has joined a group or waits outside it, 0 before that. Matches /readyz?wait.",
@@ -78,9 +80,33 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
     wantsLeadership.set(Number(sample.wantsLeadership));
     draining.set(Number(sample.draining));
     applicationIdle.set(sample.applicationIdleMs / 1_000);
+    setFailures(sample);
 
     readiness.set(Number(ready));
     outside.set(Number(sample.isWaitingOutside));
+  };
+}
+
+function createFailureMetrics(factory: MetricFactory): (sample: NodeSample) => void {
+  const totals = factory.counter(
+    "tenure_application_failures_total",
+    "Number of terms of leadership that this pod's application ended by reporting an error, or by a disconnect " +
+      "without resigning. A disconnect can be a crash or a normal exit.",
+    ["cause"],
+  );
+  const streak = factory.gauge(
+    "tenure_application_failure_streak",
+    "Number of those failures since an application in any pod led for a minute or resigned without an error. " +
+      "It also returns to 0 after ten minutes without a failure, and a disconnect ends a streak of errors.",
+    ["cause"],
+  );
+
+  return ({ failures }) => {
+    totals.reset();
+    for (const cause of FAILURE_CAUSES) {
+      totals.inc({ cause }, failures.totals[cause]);
+      streak.set({ cause }, failures.streak[cause]);
+    }
   };
 }
 

@@ -40,7 +40,7 @@ function seriesOf(line: string): string {
 function unusedSeriesOf(lines: readonly string[]): string[] {
   const emptyHistograms = new Set(lines.flatMap((line) => /^(\w+)_count 0$/u.exec(line)?.[1] ?? []));
   const isUnused = (line: string): boolean =>
-    /^tenure_faults_total\{.*\} 0$/u.test(line) ||
+    /^tenure_(?:faults_total|application_failure\w+)\{.*\} 0$/u.test(line) ||
     emptyHistograms.has(/^(\w+)_(?:bucket|sum|count)\b/u.exec(line)?.[1] ?? "");
   return lines.filter(isUnused).map(seriesOf);
 }

@@ -87,6 +87,18 @@ describe("sampled metrics", () => {
     expect([...later.keys()].filter((key) => absent.test(key))).toEqual([]);
   });
 
+  it("report the application's failures by cause, however often they are scraped", async () => {
+    const { metrics, set } = start();
+    set({ failures: { totals: { error: 5, disconnect: 2 }, streak: { error: 3, disconnect: 0 } } });
+    await scrape(metrics);
+    expect(Object.fromEntries(await scrape(metrics))).toMatchObject({
+      'tenure_application_failures_total{cause="error"}': 5,
+      'tenure_application_failures_total{cause="disconnect"}': 2,
+      'tenure_application_failure_streak{cause="error"}': 3,
+      'tenure_application_failure_streak{cause="disconnect"}': 0,
+    });
+  });
+
   it("fail the scrape if sampling throws", async () => {
     const metrics = createAllMetrics({
       sample: () => {

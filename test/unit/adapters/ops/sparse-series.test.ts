@@ -42,7 +42,9 @@ describe("a waiting pod's metrics", () => {
     const omitted = Object.entries(await scrape("b")).filter(([series]) => !(series in waiting));
     expect(omitted.length).toBeGreaterThan(100);
     for (const [series, value] of omitted) {
-      expect(`${series} ${value}`).toMatch(/^(?:tenure_faults_total|\w+_seconds_(?:bucket|sum|count))\b.* 0$/u);
+      expect(`${series} ${value}`).toMatch(
+        /^(?:tenure_faults_total|tenure_application_failure\w+|\w+_seconds_(?:bucket|sum|count))\b.* 0$/u,
+      );
     }
   });
 
