@@ -94,8 +94,13 @@ function checkTransferToLearner(world: World, act: (action: () => void) => void)
   awaitSeats(world);
 }
 
+/** A pod whose group has ended keeps its last view, which may be that of a leader, for as long as it waits outside. */
+export function isRaftLeader({ leads, sidecar }: Machine): boolean {
+  return leads && sidecar?.node.replica !== null;
+}
+
 export function votersOf({ machines }: World): readonly Machine[] {
-  const voters = machines.find(({ leads }) => leads)?.sidecar?.core?.configuration.voters ?? [];
+  const voters = machines.find((machine) => isRaftLeader(machine))?.sidecar?.core?.configuration.voters ?? [];
   return machines.filter(({ disk }) => voters.some(({ id }) => id === disk.identity?.id));
 }
 

@@ -9,7 +9,7 @@ import { createNodes, LABELS } from "./locations.ts";
 import type { Machine } from "./machine.ts";
 import type { Prng } from "./prng.ts";
 import { withNodes } from "./profiles.ts";
-import { votersOf } from "./roles.ts";
+import { isRaftLeader, votersOf } from "./roles.ts";
 import type { Swarm } from "./swarm.ts";
 import type { World } from "./world.ts";
 
@@ -71,7 +71,7 @@ function avoidableMajority(voters: readonly Machine[], machines: readonly Machin
   const better = subsetsOf(candidates, voters.length).find((choice) => {
     const remaining = exposedLevels(choice);
     const isSafer = remaining.length < exposed.length && remaining.every((level) => exposed.includes(level));
-    return isSafer && choice.some(({ leads }) => leads);
+    return isSafer && choice.some((pod) => isRaftLeader(pod));
   });
   const describe = (pods: readonly Machine[]): string =>
     pods.map((pod) => `n${pod.position}@${LEVELS.map((level) => domainOf(pod, level)).join("/")}`).join(" ");
