@@ -5,6 +5,7 @@ import { WIRE_CHECKS } from "./invariants/wire-checks.ts";
 import type { LivenessResult } from "./liveness.ts";
 import { withMemberBound } from "./member-bound.ts";
 import { assertOutsideMicrotasks } from "./microtasks.ts";
+import { injectPlannedFaults } from "./planned-faults.ts";
 import { play } from "./play.ts";
 import { Prng } from "./prng.ts";
 import { withRoles } from "./roles.ts";
@@ -59,6 +60,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     liveness = play(world);
     if (world.swarm.comparesWitnesses) checkWitnesses(seed, world.counters);
     if (world.swarm.takeoverDelayMs > 0) injectOfferFaults(seed, world.counters);
+    if (world.swarm.operatorEveryMs > 0) injectPlannedFaults(seed, world.counters);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error;
@@ -68,7 +70,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     seed,
     swarm,
     violation,
-    // The scenarios of witnesses and offers run after this world has passed.
+    // The scenarios of witnesses, offers and planned handovers run after this world has passed.
     transcript: violation === null || liveness !== null ? "" : transcript.text,
     fingerprint: transcript.fingerprint,
     counters,

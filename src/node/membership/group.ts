@@ -106,14 +106,21 @@ export function groupOf(input: MembershipInput): Group {
   return { ...input, others, voters, standbys, newestLearners, bySeat };
 }
 
+/** For a member that has never responded, this counts from the election or from its addition, whichever is later. */
+export function sinceContactMsOf(
+  { member, lastContactAt }: PeerView,
+  { view, addedAt, now }: Pick<MembershipInput, "view" | "addedAt" | "now">,
+): number {
+  const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
+  return now.monotonicMs - (lastContactAt ?? knownSince);
+}
+
 /** @param seats The locations of the voters that stay. */
 function peerStateOf(input: MembershipInput, peer: PeerView, seats: readonly (Location | undefined)[]): PeerState {
-  const { view, timing, now, addedAt, bids, locations } = input;
-  const { member, lastContactAt, ackedRoundSentAt, matchIndex } = peer;
+  const { view, timing, now, bids, locations } = input;
+  const { member, ackedRoundSentAt, matchIndex } = peer;
 
-  // For a member that has never responded, count from the election or from its addition, whichever is later.
-  const knownSince = Math.max(addedAt.get(member.id) ?? 0, view.leaderSeenAt ?? now.monotonicMs);
-  const sinceContactMs = now.monotonicMs - (lastContactAt ?? knownSince);
+  const sinceContactMs = sinceContactMsOf(peer, input);
   const isResponsive = hasResponded(ackedRoundSentAt, timing, now);
   const isAwaited = !isResponsive && sinceContactMs <= responseTimeoutMs(timing);
   const isVoter = view.configuration.voters.some(({ id }) => id === member.id);

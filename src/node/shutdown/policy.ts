@@ -62,6 +62,8 @@ export interface GroupFacts {
   readonly isWaitOver: boolean;
   /** This Raft leader may hand over, and has a target. */
   readonly canHandOver: boolean;
+  /** A learner has not replied to this Raft leader for one lease duration. */
+  readonly hasSilentLearner: boolean;
   /** The longest drain timeout of this pod and the other members. */
   readonly drainMs: number;
   /** The other members, if this pod is the Raft leader. */
@@ -93,6 +95,8 @@ export interface LeaseFacts {
 
 /** A healthy API server responds within this time. A pod without a leader reads every second. */
 const RECENT_RESPONSE_MS = 2_000;
+/** Pods that are deleted together announce their shutdowns within this time of each other. */
+const JOINT_SHUTDOWN_MS = 250;
 const EXIT: Step = { kind: "exit" };
 
 export function nextStep(facts: ShutdownFacts): Step {
@@ -103,7 +107,7 @@ export function nextStep(facts: ShutdownFacts): Step {
   const isWorking = usesNamedLocks || isDraining || hasDeadline;
   const otherwise: Step = isWorking ? { kind: "wait", for: "application" } : stepAfterWork(facts);
   if (otherwise.kind !== "wait") return otherwise;
-  if (!isDraining && hasSuccessor(group)) return { kind: "handOver" };
+  if (!isDraining && hasSuccessor(group) && !awaitsJointShutdown(facts)) return { kind: "handOver" };
   if (isLastVoter(facts) && isNoticeHarmless(facts)) return { kind: "giveNotice", drainMs: group.drainMs };
   return otherwise;
 }
@@ -138,6 +142,14 @@ function stepWithoutLeader({ group, lease, hasGracePeriod, hasTimedOut }: Shutdo
 /** Whether this pod has a handover target, and has been sent a reply by a member that is not leaving. */
 function hasSuccessor({ canHandOver, isClosed, peers }: GroupFacts): boolean {
   return canHandOver && !isClosed && peers.some(({ isLeaving, silentMs }) => !isLeaving && silentMs < Infinity);
+}
+
+/**
+ * A silent learner is removed early only if no other member stays (membership/policy.ts). A successor would have to
+ * observe that silence anew, which takes longer than the kubelet may allow, so the others get time to leave too.
+ */
+function awaitsJointShutdown({ group, sinceSignalMs }: ShutdownFacts): boolean {
+  return group.hasSilentLearner && sinceSignalMs < JOINT_SHUTDOWN_MS;
 }
 
 /** Whether this pod is the only voter of an open group, and no learner will succeed it. */

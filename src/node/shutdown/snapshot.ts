@@ -3,6 +3,7 @@ import type { Now } from "../../base/types.ts";
 import { allMembers } from "../../core/raft/entry.ts";
 import type { GroupLeaseManager } from "../group-lease/manager.ts";
 import { hasPublishedTicket } from "../group-lease/policy.ts";
+import { sinceContactMsOf } from "../membership/group.ts";
 import type { NodeOptions } from "../options.ts";
 import type { Replica } from "../replica.ts";
 import type { ApplicationFacts, GroupFacts, LeaseFacts } from "./policy.ts";
@@ -12,8 +13,11 @@ export function applicationFacts({ lock }: Replica, usesNamedLocks: boolean, now
 }
 
 export function groupFacts(replica: Replica, node: NodeOptions, drainTimeoutMs: number, now: Now): GroupFacts {
-  const { core, lock, hasLeft } = replica;
-  const { role, peers, revoked } = core.view(now);
+  const { core, lock, hasLeft, joinRequests } = replica;
+  const view = core.view(now);
+  const { role, peers, revoked } = view;
+  const learners = peers.filter(({ member }) => view.configuration.learners.some(({ id }) => id === member.id));
+  const silences = learners.map((learner) => sinceContactMsOf(learner, { view, addedAt: joinRequests.addedAt, now }));
 
   return {
     hasLeft,
@@ -26,6 +30,7 @@ export function groupFacts(replica: Replica, node: NodeOptions, drainTimeoutMs: 
     committedSize: allMembers(core.committedConfiguration).length,
     isWaitOver: core.isWaitOver(now),
     canHandOver: !revoked && core.transferTarget(null, now) !== null,
+    hasSilentLearner: silences.some((silenceMs) => silenceMs > node.timing.leaseDurationMs),
     drainMs: Math.max(drainTimeoutMs, ...peers.map(({ drainMs = 0 }) => drainMs)),
     peers: peers.map(({ member, leaving, lastContactAt }) => ({
       isLeaving: leaving,

@@ -300,6 +300,20 @@ describe("nextChange on a leader that is shutting down", () => {
       { voters: "a", learners: "b", ...stops, peers: { b: noContactFor(D) } },
     ],
     [
+      "keeps a silent learner for the TTL of its locks while another member stays",
+      { voters: "a b", learners: "c", ...stops, peers: { c: noContactFor(2.5 * D) } },
+    ],
+    [
+      "removes that learner afterwards",
+      { voters: "a b", learners: "c", ...stops, peers: { c: noContactFor(2.5 * D + 1) } },
+      "remove c",
+    ],
+    [
+      "does not keep that learner if all other members leave",
+      { voters: "a b", learners: "c", ...stops, peers: { b: leaving, c: noContactFor(D + 1) } },
+      "remove c, remove b",
+    ],
+    [
       "removes an unresponsive voter after one lease duration",
       { voters: "a b c", ...stops, peers: { b: ineligible, c: noContactFor(D + 1) } },
       "remove c",
