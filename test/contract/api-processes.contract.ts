@@ -31,6 +31,12 @@ describe("a client with an ID", () => {
     expect(json(await request(`/leader?${query}`))).toMatchObject({ error: { code: "query_invalid" } });
   });
 
+  it("ignores the deadline only if it polls /", async () => {
+    const { application, request } = await startApiFixture();
+    for (const path of ["/leader", "/"]) await request(path);
+    expect(application.calls).toEqual(["anonymous polls", "anonymous polls", "ignores the deadline"]);
+  });
+
   it("accepts a stretch when it extends a drain only if it says so", async () => {
     const { application, request } = await startApiFixture();
     application.hold(7);

@@ -27,6 +27,7 @@ function defaultOptions(): Required<Pick<PodOptions, "timing">> & PodOptions {
 
 const DEFAULTS = defaultOptions();
 const { leaseDurationMs: LEASE_MS, heartbeatIntervalMs: HEARTBEAT_MS } = DEFAULTS.timing;
+const { drainTimeoutMs: DRAIN_MS = 0 } = DEFAULTS;
 
 /** Includes both sides of the deadline, the lease, the application timeout and the keep-alive timeout. */
 const INTERVALS_MS = [50, 1_000, 1_500, 1_800, 2_100, 6_000, 19_000, 21_000, 70_000, 300_000];
@@ -324,8 +325,9 @@ async function besideHealthChecks(intervalMs: number): Promise<{ world: NodeWorl
 }
 
 describe.each([1_250, 1_800])("a poller with a client ID that misses its deadline in rounds of %i ms", (intervalMs) => {
-  it("takes over from a health check", async () => {
+  it("takes over from a health check, after one drain", async () => {
     const { world, poller } = await besideHealthChecks(intervalMs);
+    await world.run(DRAIN_MS, HEARTBEAT_MS);
     expect(poller.workedAtMs.length).toBeGreaterThanOrEqual(7);
     expect(world.events.filter(({ event }) => event.kind === "occasionalPolling")).toEqual([]);
   });
@@ -347,6 +349,49 @@ describe.each([1_250, 1_800])("a poller with a client ID that misses its deadlin
     const pollers = [0, 1, 2].map((pod) => new Poller(world, pod, CURL, intervalMs, { delayMs: pod * 300 }));
     await world.run(20_000, HEARTBEAT_MS);
     expect((await observe(world, pollers.slice(2), intervalMs, 10)).pauseRounds).toBeLessThan(ONE_ROUND);
+  });
+});
+
+describe.each([2_000, 5_000, 9_500])("%i ms after a poll that the leader's application remembers for 10 s", (agoMs) => {
+  const INTERVAL_MS = 10_000;
+
+  async function start(ignoresDeadline: boolean) {
+    const world = await NodeWorld.formed(2, DEFAULTS);
+    const [leader, follower] = [world.leader(), world.follower()];
+    const application = new NodeApplication(world.node(leader));
+    const terms = { acceptsStretch: false, isContinuous: false, ignoresDeadline };
+    let isWorking = false;
+    const poll = (): void => {
+      isWorking = application.leader(null, terms).isLeader;
+      world.after(INTERVAL_MS, poll);
+    };
+    poll();
+    void new Poller(world, follower, CALLERS["no client ID"], 1_000);
+    await world.run(INTERVAL_MS + agoMs, HEARTBEAT_MS);
+    expect(isWorking).toBe(true);
+    const hasMoved = (): boolean => world.holders()[0] === follower;
+    return { world, follower, application, hasMoved, isWorking: () => isWorking };
+  }
+
+  it.each(["/", "/leader"])("a client with an ID takes over once a caller of %s has stopped", async (path) => {
+    const { world, follower, hasMoved, isWorking } = await start(path === "/");
+    void new LibraryLeader(world, follower);
+    await world.until("the client's pod leads", hasMoved, DRAIN_MS + LEASE_MS);
+    expect(isWorking()).toBe(false);
+  });
+
+  it("a transfer waits until a caller of / has stopped", async () => {
+    const { world, application, hasMoved, isWorking } = await start(true);
+    void application.transfer(null);
+    await world.until("the other pod leads", hasMoved, DRAIN_MS + LEASE_MS);
+    expect(isWorking()).toBe(false);
+  });
+
+  it("a transfer does not wait for a caller of /leader, which knows that its deadline has passed", async () => {
+    const { world, application, hasMoved } = await start(false);
+    void application.transfer(null);
+    await world.run(HEARTBEAT_MS);
+    expect(hasMoved()).toBe(true);
   });
 });
 

@@ -109,6 +109,7 @@ export function createFakeApplication(): FakeApplication {
       calls.push(`${client ?? "anonymous"} polls`);
       if (terms?.acceptsStretch === true) calls.push("accepts a stretch");
       if (terms?.isContinuous === true) calls.push("renews continuously");
+      if (terms?.ignoresDeadline === true) calls.push("ignores the deadline");
       check();
       return response();
     },

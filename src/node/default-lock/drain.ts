@@ -8,6 +8,7 @@
  * - A drain that starts with an outstanding deadline or a live owner ends when the application confirms that it has
  *   stopped. Failing that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the
  *   owner's session has expired. SIGTERM, a closed connection and inactivity are not confirmations.
+ * - An application without a client ID counts as a live owner while it may be working between two slow polls.
  * - The drain of a shutdown can end before a distant deadline, which then stays on record and is passed on (L11).
  */
 import { assert } from "../../base/assert.ts";
@@ -16,7 +17,7 @@ import { type FencingToken, type HolderMs, type MonotonicMs, monotonicMs, type N
 import { type Extension, extensionOf } from "../../core/lease/issued-deadline.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { NodeEvent } from "../../ports/observer.ts";
-import type { Intent } from "../../core/succession/causes.ts";
+import { CAUSES, type Intent } from "../../core/succession/causes.ts";
 import type { PodState } from "../pod-state.ts";
 import { Sleeper } from "../timers.ts";
 import type { DeadlineIssuer } from "./status.ts";
@@ -137,7 +138,8 @@ export class Drainer {
   start(intent: Intent, token: FencingToken, now: Now): Promise<void> {
     const { issued, changed } = this.#options;
     assert(this.#drain === null, "one drain runs at a time");
-    const isOwnerAlive = issued.owner?.token === token && !issued.isOwnerGone(token, now);
+    const isOwnerAlive =
+      issued.owner?.token === token ? !issued.isOwnerGone(token, now) : this.#mayWorkBetweenPolls(intent, now);
     this.#drain = new Drain(token, now, intent.drainTimeoutMs, issued.until, isOwnerAlive);
     if (intent.hasStopped === true) this.#drain.confirm();
     const drained = this.#run(this.#drain, loggedCause(intent));
@@ -160,6 +162,17 @@ export class Drainer {
   stop(): void {
     this.#stopped = true;
     this.wake();
+  }
+
+  /**
+   * Whether an application without a client ID gets the drain timeout although its deadline has passed. A caller of
+   * `GET /` knows of no deadline. Other callers get it if the handover is automatic, and a timeout shows that they are
+   * active. SIGTERM, however, stops the application too.
+   */
+  #mayWorkBetweenPolls({ cause, drainTimeoutMs }: Intent, now: Now): boolean {
+    const { activity } = this.#options.pod;
+    if (cause === "signal" || drainTimeoutMs === 0 || !activity.hasOnlyAnonymousRequests(now.monotonicMs)) return false;
+    return activity.ignoresDeadlines || (CAUSES[cause].isAutomatic === true && !activity.isPollingWithoutTimeout);
   }
 
   /** Reports nothing for a client that has disconnected, because no setting would have let it keep the lock. */
