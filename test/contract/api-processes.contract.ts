@@ -59,6 +59,17 @@ describe("a client with an ID", () => {
     client.socket.destroy();
     await eventually(() => application.calls.includes("worker-1 disconnects"));
     expect(application.calls.filter((line) => line === "worker-1 stops waiting")).toHaveLength(1);
+    expect(application.calls).toContain("worker-1 aborts");
+  });
+
+  it("has not aborted a long poll that was answered before its connection closed", async () => {
+    const { application, api } = await startApiFixture();
+    const client = await openRawConnection(api.port, get("/leader?client=worker-1&index=0&wait=1ms"));
+    await client.until(/isLeader/);
+    client.socket.destroy();
+    await eventually(() => application.calls.includes("worker-1 disconnects"));
+    expect(application.calls).toContain("worker-1 stops waiting");
+    expect(application.calls).not.toContain("worker-1 aborts");
   });
 
   it("does not count as waiting because of an open watch, unlike an anonymous client", async () => {

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { logLineFor } from "../../src/adapters/ops/log-lines.ts";
 import { assert } from "../../src/base/assert.ts";
-import { HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { ABORTED_POLL_GRACE_MS, HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { readSettings } from "../../src/config/read-settings.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
@@ -478,4 +478,56 @@ it("a leader whose new application polls is not reported as idle, whatever the a
   await world.run(5_000, HEARTBEAT_MS);
   expect(poller.workedAtMs).not.toEqual([]);
   expect(overviewOf(world, world.leader()).sample().wantsLeadership).toBe(true);
+});
+
+describe("a follower's client whose long poll has ended", () => {
+  async function start() {
+    const world = await NodeWorld.formed(3, DEFAULTS);
+    const pod = world.follower();
+    void new LibraryLeader(world, world.leader());
+    const application = new NodeApplication(world.node(pod));
+
+    /** Sends a long poll on a new connection, which closes when the poll ends. */
+    const poll = async (waitMs: number, isAnswered: boolean): Promise<void> => {
+      const disconnect = application.trackConnection("worker");
+      application.leader("worker");
+      const endWait = application.trackWait("worker");
+      await world.run(waitMs);
+      endWait(isAnswered);
+      disconnect();
+    };
+    const isCandidate = (): boolean => {
+      const { replica, options } = world.node(world.leader());
+      const peers = replica?.core.view(options.clock.now()).peers ?? [];
+      return peers.some(({ member, wantsLock }) => member.name === nameOf(pod) && wantsLock);
+    };
+    return { world, application, poll, isCandidate };
+  }
+
+  it.each([0, 0.25, 0.5, 0.75])("stops counting soon after an abort, %f into a heartbeat", async (phase) => {
+    const { world, poll, isCandidate } = await start();
+    await poll(LEASE_MS + phase * HEARTBEAT_MS, false);
+    await world.run(ABORTED_POLL_GRACE_MS - 10);
+    expect(isCandidate()).toBe(true);
+    await world.run(30);
+    expect(isCandidate()).toBe(false);
+  });
+
+  it("keeps counting after an abort while it has another connection", async () => {
+    const { world, application, poll, isCandidate } = await start();
+    application.trackConnection("worker");
+    await poll(LEASE_MS, false);
+    await world.run(2 * LEASE_MS);
+    expect(isCandidate()).toBe(true);
+  });
+
+  it("counts for one lease after a response, as in a shell loop that sleeps, despite an earlier abort", async () => {
+    const { world, poll, isCandidate } = await start();
+    await poll(LEASE_MS, false);
+    await poll(LEASE_MS, true);
+    await world.run(LEASE_MS - 10);
+    expect(isCandidate()).toBe(true);
+    await world.run(2 * HEARTBEAT_MS);
+    expect(isCandidate()).toBe(false);
+  });
 });

@@ -127,7 +127,13 @@ export function createFakeApplication(): FakeApplication {
     },
     ready: () => false,
     trackConnection: (client) => record(client, "connects", "disconnects"),
-    trackWait: (client) => record(client, "waits", "stops waiting"),
+    trackWait(client) {
+      const end = record(client, "waits", "stops waiting");
+      return (isAnswered = false) => {
+        end();
+        if (client !== null && !isAnswered) calls.push(`${client} aborts`);
+      };
+    },
     calls,
     onChange(listener) {
       listeners.add(listener);

@@ -88,7 +88,7 @@ export function handleLeaderPoll(
       return () => {
         unsubscribe();
         ignoreRenewals?.();
-        endWait();
+        endWait(!res.destroyed);
       };
     },
   };

@@ -18,7 +18,7 @@ interface LongPoll {
   readonly sentMs: number;
   readonly untilMs: number;
   readonly readStopwatch: () => number;
-  readonly end: () => void;
+  readonly end: (isAnswered: boolean) => void;
 }
 
 /** The process is paused whenever its sidecar is. Like the Go library, it does not rely on the sidecar's clock. */
@@ -70,7 +70,7 @@ export class LibraryLeader {
     const response = this.#application.leader(CLIENT, this.#terms);
     const isRenewed = poll.afterNs !== null && isRenewedAfter(response, poll.afterNs);
     if (!isOver && !isRenewed && response.index === poll.index) return;
-    poll.end();
+    poll.end(true);
     this.#poll = null;
     if (this.isFrozen) return;
     if (poll.afterNs === null) this.#sendPlainPoll();
