@@ -42,6 +42,10 @@ const SECTIONS: Readonly<Record<string, readonly Row[]>> = {
       "Longer than the application timeout: " +
         `${seconds(limits.HTTP_KEEP_ALIVE_TIMEOUT_MS)} to ${days(limits.MAX_KEEP_ALIVE_TIMEOUT_MS)}`,
     ],
+    [
+      `Connections idle for over ${seconds(limits.HTTP_KEEP_ALIVE_TIMEOUT_MS)}; a holder's last one is never closed`,
+      count(limits.MAX_LONG_IDLE_CONNECTIONS),
+    ],
     ["`wait` of a long poll", minutes(limits.MAX_WAIT_MS)],
     ["Unread output, beyond which an event stream is closed", kibibytes(limits.MAX_WATCH_QUEUE_BYTES)],
   ],

@@ -125,3 +125,15 @@ it("a share client that has disconnected gets no locks", async () => {
   pods.locks(leader).resign("orders/1", "stays", null, 0);
   await world.until("both locks are back", () => countOf(leader, "stays") === 4, PROMPT_MS);
 });
+
+it("a silent client counts as a holder, whose connection the API must keep, until it releases its lock", async () => {
+  const pods = await LockPods.start(1, { applicationTimeoutMs: 100 * D });
+  const locks = pods.locks(0);
+  await pods.holdAll(0, ["import"], "worker");
+  await pods.world.run(10 * D);
+  locks.trackConnection("waiter");
+  pods.request(0, "import", "waiter");
+  expect(["worker", "waiter"].map((client) => locks.isHolder(client))).toEqual([true, false]);
+  locks.resign("import", "worker", null, 0);
+  expect(locks.isHolder("worker")).toBe(false);
+});

@@ -249,3 +249,10 @@ describe("a dead or hung holder process", () => {
     await moved;
   });
 });
+
+it("only the owner of the token counts as a holder, whose connection the API must keep", async () => {
+  const { applications, spawn, holder, run } = await start(1);
+  for (const name of ["a", "b"]) spawn(name, holder);
+  await run(D);
+  expect(["a", "b"].map((name) => applications[holder]?.isHolder(name))).toEqual([true, false]);
+});

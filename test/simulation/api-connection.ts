@@ -45,7 +45,7 @@ function serverOf(sidecar: NodeProcess): Server {
   if (known !== undefined) return known;
   const resets = new Set<() => void>();
   const server = {
-    callers: createClientTracker(sidecar.locks),
+    callers: createClientTracker(sidecar.locks, "locks"),
     waiters: createWaiters(MAX_WAITERS),
     resets,
   };

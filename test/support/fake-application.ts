@@ -43,6 +43,8 @@ export interface FakeApplication extends Application, Overview, ProgramReports {
 
 const NAMES = ["app-0", "app-1", "app-2"];
 const SELF = "app-1";
+/** The client that `isHolder` reports while this pod leads. */
+export const OWNER = "owner";
 /** The token of any holder other than this pod. */
 const OTHER_TOKEN = 5;
 
@@ -127,6 +129,7 @@ export function createFakeApplication(): FakeApplication {
     },
     ready: () => false,
     trackConnection: (client) => record(client, "connects", "disconnects"),
+    isHolder: (client) => token !== null && client === OWNER,
     trackWait(client) {
       const end = record(client, "waits", "stops waiting");
       return (isAnswered = false) => {

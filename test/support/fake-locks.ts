@@ -122,6 +122,7 @@ export function createFakeLocks(): FakeLocks {
       return { response: { locks: has, ...about }, isAnswered: unknown === null };
     },
     trackConnection: () => () => undefined,
+    isHolder: (client) => [...locks.values()].some(({ holder }) => holder?.pod === SELF && holder.client === client),
     trackWait(request, changed) {
       const [name, { client }] = [nameOf(request), request];
       find(name).listeners.set(changed, client);

@@ -26,12 +26,25 @@ export function lastClientOf(socket: Socket): string | null {
   return lastClients.get(socket) ?? null;
 }
 
-export function createClientTracker(sessions: Pick<Application, "trackConnection">): ClientTracker {
+const holderQueries = new WeakMap<Socket, readonly (() => readonly string[])[]>();
+
+/** Identifies the clients that the connection keeps connected, and that hold a lock. */
+export function holdersOn(socket: Socket): readonly string[] {
+  return holderQueries.get(socket)?.flatMap((query) => query()) ?? [];
+}
+
+/** @param scope Distinguishes the trackers, because a client is connected to each one separately. */
+export function createClientTracker(
+  sessions: Pick<Application, "trackConnection" | "isHolder">,
+  scope: "leader" | "locks",
+): ClientTracker {
   /** A proxy may put several clients on one connection. Maps each name to its disconnect, least recently used first. */
   const clientsBySocket = new WeakMap<Socket, Map<string, () => void>>();
   const track = (socket: Socket): Map<string, () => void> => {
     const clients = new Map<string, () => void>();
     clientsBySocket.set(socket, clients);
+    const holders = () => [...clients.keys()].flatMap((name) => (sessions.isHolder(name) ? `${scope}/${name}` : []));
+    holderQueries.set(socket, [...(holderQueries.get(socket) ?? []), holders]);
     socket.once("close", () => {
       for (const disconnect of clients.values()) disconnect();
     });

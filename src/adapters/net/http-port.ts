@@ -35,6 +35,8 @@ export interface HttpPortOptions {
   readonly keepAliveMs?: number;
   /** Chooses the connection to close beyond `maxConnections`. The default is `pickEvictionVictim`. */
   readonly pickVictim?: (oldestFirst: readonly HttpConnection[]) => HttpConnection | undefined;
+  /** Chooses idle connections to close before `keepAliveMs`. It is called with each check of the timeouts. */
+  readonly pickSurplus?: ((connections: readonly HttpConnection[]) => readonly HttpConnection[]) | undefined;
   /** Without it, every request is served as plain HTTP. */
   readonly upgrader?: Upgrader | undefined;
   /** Overrides the server's default options, for tests. */
@@ -60,6 +62,8 @@ export interface HttpConnection extends Evictable {
   /** The number of unanswered requests. */
   requests: number;
   totalRequests: number;
+  /** When the last response ended, by `performance.now`. Infinity before the first one. */
+  respondedAtMs: number;
 }
 
 export function createHttpPort(options: HttpPortOptions, handler: RequestListener): HttpPort {
@@ -79,7 +83,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
   let isClosing = false;
 
   server.on("connection", (socket) => {
-    const client: HttpConnection = { socket, address: addressOf(socket), requests: 0, totalRequests: 0 };
+    const client = { socket, address: addressOf(socket), requests: 0, totalRequests: 0, respondedAtMs: Infinity };
     clients.set(socket, client);
     socket.once("close", () => clients.delete(socket));
     if (isSingleRequest) parseInSlices(socket, () => client.totalRequests > 0);
@@ -105,6 +109,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
     client.totalRequests += 1;
     res.on("close", () => {
       client.requests -= 1;
+      client.respondedAtMs = performance.now();
       if (isClosing && client.requests === 0) req.socket.destroySoon();
     });
 
@@ -114,6 +119,7 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
   });
 
   if (upgrader !== undefined) handleUpgrades(server, upgrader, clients);
+  closeSurplus(server, options, clients);
 
   return {
     listen: (where) => listen(server, where),
@@ -128,6 +134,17 @@ export function createHttpPort(options: HttpPortOptions, handler: RequestListene
       clearTimeout(timer);
     },
   };
+}
+
+function closeSurplus(server: Server, options: HttpPortOptions, clients: Map<Socket, HttpConnection>): void {
+  const { pickSurplus, settings } = options;
+  if (pickSurplus === undefined) return;
+  server.once("listening", () => {
+    const timer = setInterval(() => {
+      for (const { socket } of pickSurplus([...clients.values()])) socket.destroy();
+    }, settings?.connectionsCheckingInterval ?? HTTP_TIMEOUT_CHECK_MS);
+    server.once("close", () => clearInterval(timer));
+  });
 }
 
 function handleUpgrades(server: Server, upgrader: Upgrader, clients: Map<Socket, HttpConnection>): void {

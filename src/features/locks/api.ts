@@ -101,6 +101,8 @@ export interface NamedLocks {
   requestShare(request: ShareRequest): { readonly response: ShareResponse; readonly isAnswered: boolean };
   /** Tracks an open connection of the client. Call the returned function once, when the connection closes. */
   trackConnection(client: string): () => void;
+  /** Whether a connected client holds a lock or a partition. */
+  isHolder(client: string): boolean;
   /**
    * Tracks a pending request, and calls `notify` whenever its response may have changed. Call the returned function
    * once, when the request ends.

@@ -110,6 +110,10 @@ export class NodeLocks implements NamedLocks, Sessions {
     return this.local.requests.trackConnection(client);
   }
 
+  isHolder(client: string): boolean {
+    return this.local.requests.isHolder(client);
+  }
+
   trackWait(request: LockRequest | ShareRequest, notify: (notification: LockNotification) => void): () => void {
     const unsubscribe = this.local.subscribe(interestOf(request), notify);
     const endWait = request.client === null ? null : this.local.trackWait(request.client);

@@ -70,6 +70,11 @@ export class DefaultLock {
     return this.#issued.owner?.token ?? null;
   }
 
+  /** Whether the client is the owner of `ownedToken`. */
+  isOwner(client: string): boolean {
+    return this.#issued.owner?.name === client;
+  }
+
   status(now: Now, acceptsStretch = false): LeaderStatus {
     return statusOf(this.#core.lockView(now), this.#statusContext(acceptsStretch), now);
   }

@@ -165,6 +165,12 @@ export class PendingRequests {
     };
   }
 
+  /** Whether a connected client holds a lock or a partition. */
+  isHolder(client: string): boolean {
+    for (const { interest } of this.#connected.get(client) ?? []) if (this.holdsOf(interest).length > 0) return true;
+    return false;
+  }
+
   /** Records a poll, which creates the request or keeps it alive. */
   add(interest: Interest, now: Now): void {
     const key = keyOf(interest);
