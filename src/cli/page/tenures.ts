@@ -16,6 +16,7 @@ const MAX_ROWS = 16;
 function endOf({ end, lapsed, program }: PastTenure, next: PastTenure | undefined): string {
   if (lapsed === true || next?.cause === "expiry") return "lost its lease";
   if (end !== "released") return "ended";
+  if (next?.cause === "failure") return "application failed or exited";
   return program?.exit?.cause === "stop" ? "handed over" : "released";
 }
 
@@ -43,6 +44,7 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
       // The oldest observed tenure may have begun before this pod saw it, so its bar is open-ended.
       isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not observed by this pod",
       String(token),
+      tenure.cause ?? "",
     ];
 
     const isFailure = tenure.program !== undefined && hasFailed(tenure.program);
