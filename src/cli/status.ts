@@ -7,6 +7,7 @@
 import { styleText } from "node:util";
 import type { ClusterMember, ClusterResponse, HistoryResponse, PastTenure, Reason } from "../ports/application.ts";
 import type { LockListResponse } from "../features/locks/api.ts";
+import { describePredecessor } from "../node/predecessor.ts";
 import { type Holder, holderOf } from "./holder.ts";
 import { LOCK_HEADERS, lockRows } from "./locks.ts";
 import { formatElapsed, printable, renderTable, TERMINAL_WIDTH, wrapText } from "./format.ts";
@@ -31,6 +32,7 @@ export function renderStatus(
     `group     ${cluster.group}${cluster.waitingOutside === true ? "" : `, term ${cluster.term}`}`,
     `${INDENT}${groupLeaseLine(cluster)}`,
     ...(tickets === null ? [] : [`${INDENT}recovery tickets: ${tickets}`]),
+    ...(cluster.predecessor ? wrapText(describePredecessor(cluster.predecessor), INDENT, TERMINAL_WIDTH) : []),
     `holder    ${holderLine(holder, cluster.self)}`,
     ...(cluster.program ? [`program   ${programSummary(cluster.program)}`] : []),
     `this pod  ${cluster.self}: ${podStatusLine(cluster)}`,

@@ -17,6 +17,8 @@ export interface ElectionEventsOptions {
   readonly isVacant: () => boolean;
   /** Why the current tenure began, if that is known. */
   readonly cause?: () => string | null;
+  /** A predicate for "the group" that names its predecessor, if that is known. */
+  readonly replacement?: () => string | null;
 }
 
 export class ElectionEvents {
@@ -37,7 +39,9 @@ export class ElectionEvents {
     const currentToken = token();
     if (currentToken === this.#announcedToken) return;
     const cause = this.#options.cause?.() ?? null;
-    const why = cause === null ? "" : ` (cause: ${cause})`;
+    const replacement = cause === "bootstrap" ? (this.#options.replacement?.() ?? null) : null;
+    const why =
+      (cause === null ? "" : ` (cause: ${cause})`) + (replacement === null ? "" : `. The group ${replacement}`);
     try {
       // If another pod holds the lock, that pod announces the change.
       if (currentToken !== null) await this.#create(`${pod} became leader, with token ${currentToken}${why}`);

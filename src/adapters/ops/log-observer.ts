@@ -119,7 +119,7 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
       const repeatField = repeated === null || repeated === 0 ? {} : { repeated };
       const write = (name: string): void =>
         logger[lineLevel](
-          { event: name, ...truncateFields(fields), ...repeatField, message: undefined },
+          { event: name, ...truncateFields(fields), ...expiryField(event), ...repeatField, message: undefined },
           truncate(text),
         );
       write(kind);
@@ -131,6 +131,12 @@ export function createLogObserver(options: LogObserverOptions): LogObserver {
     },
     flush: () => output?.flush(),
   };
+}
+
+/** The time of a line is when it was written, which for a frozen pod is long after its lease has expired. */
+function expiryField(event: NodeEvent): { readonly expiredAt?: string } {
+  if (event.kind !== "lapsed" || event.expiredAgoMs === undefined) return {};
+  return { expiredAt: new Date(Date.now() - event.expiredAgoMs).toISOString() };
 }
 
 /** Bounds the length of a line despite external input, such as addresses and messages from peers. */

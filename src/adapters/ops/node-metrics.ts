@@ -22,7 +22,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
   ]);
   const leaderless = factory.counter(
     "tenure_leaderless_seconds_total",
-    "Total time during which this pod knew of no leader.",
+    "Total time during which this pod knew of no leader, including the time before it joined a group.",
   );
   const commitIndex = gauge("commit_index", "Index of the last Raft log entry that this pod knows to be committed.");
   const lastIndex = gauge("last_log_index", "Index of the last entry in this pod's Raft log.");

@@ -16,11 +16,11 @@ describe("HolderWatch", () => {
 
   it("records the first and last observation of a tenure, across a gap in contact", () => {
     const watch = new HolderWatch(monotonicMs(0), MAX_HISTORY);
-    watch.update(first, false, monotonicMs(1_000));
-    watch.update(null, false, monotonicMs(1_500));
-    watch.update(first, false, monotonicMs(1_600));
-    watch.update(null, false, monotonicMs(2_000));
-    watch.update(second, false, monotonicMs(2_500));
+    watch.update(first, monotonicMs(1_000));
+    watch.update(null, monotonicMs(1_500));
+    watch.update(first, monotonicMs(1_600));
+    watch.update(null, monotonicMs(2_000));
+    watch.update(second, monotonicMs(2_500));
     expect(watch.seenAgo(first.claim, monotonicMs(3_000.4))).toEqual({ firstSeenMs: 2_000, lastSeenMs: 1_400 });
     expect(watch.seenAgo(second.claim, monotonicMs(3_000.4))).toEqual({ firstSeenMs: 500, lastSeenMs: 500 });
   });
@@ -29,7 +29,7 @@ describe("HolderWatch", () => {
     const never = { firstSeenMs: null, lastSeenMs: null };
     const watch = new HolderWatch(monotonicMs(0), MAX_HISTORY);
     expect(watch.seenAgo(first.claim, monotonicMs(900))).toEqual(never);
-    for (let claim = 1; claim <= 129; claim += 1) watch.update(tenure(0, claim), false, monotonicMs(claim));
+    for (let claim = 1; claim <= 129; claim += 1) watch.update(tenure(0, claim), monotonicMs(claim));
     expect(watch.seenAgo(logIndex(1), monotonicMs(200))).toEqual(never);
     expect(watch.seenAgo(logIndex(2), monotonicMs(200))).toEqual({ firstSeenMs: 198, lastSeenMs: 198 });
   });

@@ -22,6 +22,9 @@ const status =
     return true;
   };
 
+/** The first token of a group. */
+const FIRST_TOKEN = 1_000;
+
 describe("Announcer", () => {
   let directory: TemporaryDirectory;
   let server: KubernetesServer;
@@ -39,7 +42,8 @@ describe("Announcer", () => {
       podUid: `uid-${pod}`,
       token: () => held,
       isVacant: () => isVacant,
-      cause: () => (held === 6 ? "transfer" : null),
+      cause: () => (held === 6 ? "transfer" : held === FIRST_TOKEN ? "bootstrap" : null),
+      replacement: () => "replaces an earlier group",
       onError: ({ code }, where) => failures.push(`${where}: ${code}`),
       root: directory.path,
     });
@@ -102,6 +106,12 @@ describe("Announcer", () => {
     await eventuallyAdvancing(() => expect(messages()).toHaveLength(2));
     expect(messages()).toContain("app-1 became leader, with token 6 (cause: transfer)");
     expect(failures).toEqual([]);
+  });
+
+  it("names the predecessor in the first Event of a group", async () => {
+    start("app-0")(FIRST_TOKEN);
+    const message = "app-0 became leader, with token 1000 (cause: bootstrap). The group replaces an earlier group";
+    await eventually(() => expect(messages()).toEqual([message]));
   });
 
   it("creates a warning on the pod for each problem of its program, at most one per interval", async () => {

@@ -60,6 +60,16 @@ const fault = (where: string, code: "peer_group" | "peer_timeout" | "discovery_f
 });
 
 describe("log lines", () => {
+  it("give the time at which a lease expired", () => {
+    const fixture = start();
+    const beforeMs = Date.now();
+    fixture.log.observe({ kind: "lapsed", term: T, token: TOKEN, expiredAgoMs: 13_000 });
+
+    const loggedMs = Date.parse(String(fixture.lines()[0]?.["expiredAt"])) + 13_000;
+    expect(loggedMs).toBeGreaterThanOrEqual(beforeMs);
+    expect(loggedMs).toBeLessThanOrEqual(Date.now());
+  });
+
   it("exist for every event of a feature", () => {
     // The type makes the compiler reject a missing kind.
     const kinds: Record<Exclude<NodeEvent["kind"], ElectionEvent["kind"]>, null> = {
