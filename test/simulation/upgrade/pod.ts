@@ -12,7 +12,7 @@ import { type ClusterNode, drawNode } from "../locations.ts";
 import { CONNECTION_TIMEOUT_MS, type TransportOwner } from "../ports/transport-port.ts";
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
 import type { Release } from "./current.ts";
-import { Sidecar } from "./sidecar.ts";
+import { type ApiFault, Sidecar } from "./sidecar.ts";
 import type { UpgradeWorld } from "./world.ts";
 
 export const NAMED_LOCKS = ["lock-0", "lock-1"] as const;
@@ -38,6 +38,9 @@ export class Pod {
   sidecar: Sidecar | null = null;
   /** The number of active faults that disconnect the pod from the API server. */
   apiCuts = 0;
+  /** Faults that a test aims at the next write to the disk, and at the next write of the Lease. */
+  nextSyncDelayMs = 0;
+  nextLeaseFault: ApiFault | null = null;
   /** False if a test sends the requests itself. */
   hasApplication = true;
   #pauses = 0;

@@ -7,6 +7,7 @@ import { type Member, memberId, monotonicMs } from "../../../src/base/types.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 import type { Clock } from "../../../src/ports/clock.ts";
 import type { GroupLeaseStore, ReadOptions } from "../../../src/ports/group-lease.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import { HEADER_BYTES } from "../../../src/adapters/transport/frame.ts";
@@ -15,12 +16,15 @@ import { SimulatedTransport, type TransportOwner } from "../ports/transport-port
 import { Violation } from "../violation.ts";
 import type { Release, Services } from "./current.ts";
 import type { Pod } from "./pod.ts";
-import type { UpgradeWorld } from "./world.ts";
+import type { Activity, UpgradeWorld } from "./world.ts";
 
 /** Prevents an endless loop in which rounding wakes a node slightly too early. */
 const TIMER_STEP_MS = 0.02;
 const API_TIMEOUT_MS = 3_000;
 const WALL_EPOCH_MS = Date.UTC(2025, 0, 1);
+const API_FAULTS = ["apiLost", "apiResponseLost", "apiLate"] as const;
+
+export type ApiFault = (typeof API_FAULTS)[number];
 
 export class Sidecar implements TransportOwner {
   readonly machine: Pod;
@@ -58,10 +62,10 @@ export class Sidecar implements TransportOwner {
       clock: this.clock,
       storage: this.#createStorage(),
       transport: this.#transport,
-      groupLease: this.#createGroupLease(),
+      groupLease: this.openGroupLease(),
       addresses: () => directory.addresses(),
       entropy: { id: () => memberId(id()), seed },
-      observer: { observe: (event) => world.onEvent(this, event) },
+      observer: { observe: (event) => this.#observe(event) },
       fatal: (error) => this.fatal(error),
       ...pod.options,
     });
@@ -97,7 +101,8 @@ export class Sidecar implements TransportOwner {
     this.#world.fail(new Violation("assertion", detail, { cause: error }));
   }
 
-  onSend(_to: Member, message: PeerMessage, { release }: Sidecar): PeerMessage | null {
+  onSend(to: Member, message: PeerMessage, { release }: Sidecar): PeerMessage | null {
+    this.#report({ kind: "message", to: to.name, message });
     this.messages += 1;
     this.#world.sent.messages += 1;
     // The main simulator checks that a version can decode its own messages.
@@ -111,6 +116,15 @@ export class Sidecar implements TransportOwner {
   /** Runs the action after a delay in true time: late if the process is paused, and never if it has exited. */
   after(delayMs: number, action: () => void): void {
     this.#world.scheduler.after(delayMs, () => this.machine.whenAwake(this, action));
+  }
+
+  #observe(event: NodeEvent): void {
+    this.#world.onEvent(this, event);
+    this.#report({ kind: "event", event });
+  }
+
+  #report(activity: Activity): void {
+    if (!this.ended) this.#world.onActivity(this.machine, activity);
   }
 
   #createClock(): Clock {
@@ -136,28 +150,39 @@ export class Sidecar implements TransportOwner {
     const { prng } = this.#world;
     const observer = { synced: () => undefined, tornWriteTruncated: () => undefined };
     const storage = new this.release.DiskStorage(this.machine.disk.open(), observer, () => Promise.resolve());
-    const delay = (): Promise<void> => new Promise((resolve) => this.after(prng.exponential(2), resolve));
-    const slowly = async <T>(operation: () => Promise<T>): Promise<T> => {
-      await delay();
+    const delay = (extraMs = 0): Promise<void> =>
+      new Promise((resolve) => this.after(extraMs + prng.exponential(2), resolve));
+    const slowly = async <T>(operation: () => Promise<T>, extraMs = 0): Promise<T> => {
+      await delay(extraMs);
       const result = await operation();
       await delay();
       return result;
     };
+    const write = async (operation: string, apply: () => Promise<void>): Promise<void> => {
+      this.#report({ kind: "diskWrite", operation });
+      const extraMs = this.machine.nextSyncDelayMs;
+      this.machine.nextSyncDelayMs = 0;
+      await slowly(() => apply().then(() => this.#report({ kind: "diskSync", operation })), extraMs);
+    };
     return {
       load: () => slowly(() => storage.load()),
-      saveIdentity: (identity, release) => slowly(() => storage.saveIdentity(identity, release)),
-      saveSnapshot: (snapshot) => slowly(() => storage.saveSnapshot(snapshot)),
-      append: (batch) => slowly(() => storage.append(batch)),
-      wipe: () => slowly(() => storage.wipe()),
+      saveIdentity: (identity, release) => write("saveIdentity", () => storage.saveIdentity(identity, release)),
+      saveSnapshot: (snapshot) => write("saveSnapshot", () => storage.saveSnapshot(snapshot)),
+      append: (batch) => write("append", () => storage.append(batch)),
+      wipe: () => write("wipe", () => storage.wipe()),
       close: () => slowly(() => storage.close()),
     };
   }
 
-  #createGroupLease(): GroupLeaseStore {
+  /** The sidecar has one connection to the Lease, and a command that runs in its container has another. */
+  openGroupLease(): GroupLeaseStore {
     const { lease } = this.#world;
     const write = (method: "create" | "patch") => (_path: string, body: object) => {
       const text = JSON.stringify(body);
-      return this.#request(() => lease[method](text));
+      this.#report({ kind: "leaseWrite" });
+      const fault = this.machine.nextLeaseFault;
+      this.machine.nextLeaseFault = null;
+      return this.#request(() => lease[method](text), fault).finally(() => this.#report({ kind: "leaseResponse" }));
     };
     const get = (_path: string, options?: ReadOptions) => {
       if (options?.isBackground === true) this.backgroundReads += 1;
@@ -174,12 +199,12 @@ export class Sidecar implements TransportOwner {
   }
 
   /** A request may be lost, lose its response, or take effect after it has timed out. */
-  #request(handle: () => object | ErrorCode): Promise<unknown> {
+  #request(handle: () => object | ErrorCode, aimedFault: ApiFault | null = null): Promise<unknown> {
     const { scheduler, prng, swarm, isFaultPhase, counters, apiDelayMs } = this.#world;
     this.apiRequests += 1;
     this.#world.sent.apiRequests += 1;
     const isFaulty = isFaultPhase && prng.happens(swarm.apiFault);
-    const fault = isFaulty ? prng.pick(["apiLost", "apiResponseLost", "apiLate"] as const) : null;
+    const fault = isFaulty ? prng.pick(API_FAULTS) : aimedFault;
     if (fault !== null) counters[fault] += 1;
     const isLost = fault === "apiLost" || this.machine.apiCuts > 0 || this.ended;
     return new Promise((resolve, reject) => {
