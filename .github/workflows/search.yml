@@ -41,6 +41,24 @@ jobs:
           npm run verify -- simulate --profile ${{ matrix.profile }} --minutes 30
           --first $((1000000 + GITHUB_RUN_NUMBER * 100000))
 
+  sweep:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        lease: [stretched, stretched-twice, shortened]
+        absence: [cut, frozen]
+        clocks: [exact, slow-leader, fast-leader]
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with: { node-version: 24, cache: npm }
+      - run: >-
+          npm run verify -- sweep --lease ${{ matrix.lease }} --absence ${{ matrix.absence }}
+          --clocks ${{ matrix.clocks }} --seed "$GITHUB_RUN_NUMBER"
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -19,6 +19,7 @@ describe.each([
   ["fuzz", ["--target NAME", "--seconds S", "default: 30", "--replay FILE"], ["--target", "moon"]],
   ["mutants", ["--workers N", "default: 2", "--checks"], ["--workers", "0.5"]],
   ["simulation", ["--profile NAME", "default: swarm", "churn, processes"], ["--minutes", "ten"]],
+  ["simulation/sweep", ["--history NAMES", "five-election", "slow-sync"], ["--history", "moon"]],
 ])("test/%s/main.ts", (program, expected, invalidArgs) => {
   const help = run(program, "--help");
 

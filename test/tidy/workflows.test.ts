@@ -7,6 +7,7 @@ import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../chart/support/helm.ts";
 import { PROFILES } from "../simulation/profiles.ts";
+import { CONDITIONS } from "../simulation/sweep/conditions.ts";
 
 const WORKFLOWS = ".github/workflows";
 
@@ -52,4 +53,9 @@ it("the nightly workflow runs every simulation profile", () => {
     "upgrade",
     "compare",
   ]);
+});
+
+it("the nightly workflow runs the sweep under all conditions", () => {
+  const workflow: unknown = parse(readFileSync(join(ROOT, WORKFLOWS, "search.yml"), "utf8"));
+  expect(workflow).toHaveProperty("jobs.sweep.strategy.matrix", CONDITIONS);
 });

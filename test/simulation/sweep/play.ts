@@ -1,0 +1,170 @@
+/** Plays one history, either without a fault or with one fault at one step. Must be called outside of microtasks. */
+import { assert, present } from "../../../src/base/assert.ts";
+import { namedLockTtlMs, usableLeaseMs } from "../../../src/core/lease/timing.ts";
+import type { NodeEvent } from "../../../src/ports/observer.ts";
+import { assertOutsideMicrotasks } from "../microtasks.ts";
+import { DEFAULT_LOCK } from "../upgrade/holds.ts";
+import type { Pod } from "../upgrade/pod.ts";
+import type { Activity } from "../upgrade/world.ts";
+import { Violation } from "../violation.ts";
+import type { Conditions } from "./conditions.ts";
+import { type Fault, type FaultName, FAULTS } from "./faults.ts";
+import { HISTORIES, type History } from "./histories.ts";
+import type { Margins } from "./ledger.ts";
+import { LONG_TIMING, OLD_RELEASE, Script } from "./script.ts";
+import { describeStep, type Step } from "./steps.ts";
+
+/** Outlasts every grant, so that a lock that has not moved by then no longer can move too early. */
+const SETTLE_LIMIT_MS = 30_000;
+const LONG_GRANT_MS = usableLeaseMs(namedLockTtlMs(LONG_TIMING.leaseDurationMs), LONG_TIMING.clockDrift);
+/** The last renewal, and the round on which it rests (N3), may each be a heartbeat interval old. */
+const MAX_GRANT_AGE_MS = 2 * LONG_TIMING.heartbeatIntervalMs;
+/** The old holder returns in the end, and then has this long to act on its stale state. */
+const RETURN_MS = 1_000;
+/** The steps of this period after the last grant still belong to the history. */
+const EPILOGUE_MS = 500;
+
+export interface Variant extends Conditions {
+  readonly history: string;
+  readonly seed: number;
+}
+
+export interface Injection {
+  /** An index into the steps of the play without a fault. Both plays are identical until then. */
+  readonly step: number;
+  readonly fault: FaultName;
+}
+
+export interface Outcome {
+  readonly steps: readonly Step[];
+  readonly margins: Margins;
+  readonly violation: Violation | null;
+  /**
+   * Whether the violation is the known fault of 0.14.0: if its first round as a founder requests the long lease, it
+   * does not wait for the named locks of the previous group (N10). No other version can make up for that.
+   */
+  readonly isKnown: boolean;
+  readonly transcript: () => string;
+}
+
+/** Throws if a play without a fault does not put the old grant at risk. */
+export function play(variant: Variant, injection: Injection | null): Outcome {
+  assertOutsideMicrotasks();
+  return new Play(variant, injection).run();
+}
+
+class Play {
+  readonly #history: History;
+  readonly #conditions: Conditions;
+  readonly #script: Script;
+  readonly #injection: Injection | null;
+  readonly #steps: Step[] = [];
+  #beganAtMs = Infinity;
+  #isOver = false;
+  #faultEndMs = 0;
+  /** Whether the Lease was released when a pod last wrote it. */
+  readonly #hasSeenRelease = new Map<Pod, boolean>();
+  /** The pods of the old release that have founded a group, with the time of their first round in it. */
+  readonly #oldFounders = new Map<Pod, number | null>();
+  #hasStalledOldFounder = false;
+
+  constructor(variant: Variant, injection: Injection | null) {
+    this.#history = present(HISTORIES[variant.history], `${variant.history} must be a history`);
+    this.#conditions = variant;
+    this.#script = new Script(this.#history, variant, variant.seed);
+    this.#injection = injection;
+    this.#script.stage.world.onActivity = (pod, activity) => this.#onActivity(pod, activity);
+  }
+
+  run(): Outcome {
+    const script = this.#script;
+    const { ledger, world } = script.stage;
+    let violation: Violation | null = null;
+    try {
+      script.begin();
+      this.#beganAtMs = script.stage.nowMs;
+      this.#history.play(script);
+      this.#settle();
+      if (this.#injection === null) this.#assertMeaningful();
+      else assert(script.isDisturbed, `the history must have a step ${this.#injection.step}`);
+      this.#isOver = true;
+      script.stage.bringBack();
+      script.wait(RETURN_MS);
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error;
+      violation = error;
+    }
+    const isKnown = violation?.rule === "named exclusion" && this.#hasStalledOldFounder;
+    return { steps: this.#steps, margins: ledger.margins, violation, isKnown, transcript: () => world.transcript.text };
+  }
+
+  /** Runs until the old holder has been succeeded, the fault is over, and healthy pods hold both locks. */
+  #settle(): void {
+    const script = this.#script;
+    const { stage } = script;
+    const { latest } = stage.world.holds;
+    const oldHold = present(script.oldHold, "the history must have begun");
+    const isHeld = (lock: string): boolean => {
+      const hold = latest.get(lock);
+      return hold !== undefined && hold !== oldHold && hold.untilMs > stage.nowMs && stage.isPresent(hold.client);
+    };
+    const isSettled = (): boolean => stage.nowMs > this.#faultEndMs && isHeld(DEFAULT_LOCK) && isHeld(oldHold.lock);
+
+    // The fault may be injected in the meantime, and then starts the wait again.
+    let faultEndMs;
+    do {
+      faultEndMs = this.#faultEndMs;
+      script.until("both locks have moved", isSettled, SETTLE_LIMIT_MS);
+      script.wait(EPILOGUE_MS);
+    } while (faultEndMs !== this.#faultEndMs);
+  }
+
+  /** The script has already waited for each move of the history, and for another pod to acquire the old lock. */
+  #assertMeaningful(): void {
+    const { oldHold, promotedAtMs, stage } = this.#script;
+    const { lease, absence } = this.#conditions;
+    const { outwaitsGrant = [], isRecovered = false } = this.#history;
+    assert(oldHold !== null && !stage.ledger.released.has(oldHold), "the old holder must not release its lock");
+    assert(promotedAtMs >= this.#beganAtMs, "a new leader must take office");
+    if (isRecovered) return;
+
+    // An application receives a long grant in installments, so only one that keeps running sees its end.
+    const grantEndMs = absence === "cut" ? oldHold.untilMs : this.#beganAtMs + LONG_GRANT_MS;
+    assert(grantEndMs > this.#beganAtMs + LONG_GRANT_MS - MAX_GRANT_AGE_MS, "the old grant must be long");
+    assert(promotedAtMs < grantEndMs || outwaitsGrant.includes(lease), "the old grant must outlast the last move");
+  }
+
+  #onActivity(pod: Pod, activity: Activity): void {
+    const script = this.#script;
+    const { stage } = script;
+    script.onActivity(pod, activity);
+    if (activity.kind === "event") this.#onEvent(pod, activity.event);
+    if (activity.kind === "leaseWrite") this.#hasSeenRelease.set(pod, script.isReleased);
+
+    if (this.#beganAtMs === Infinity || this.#isOver || script.isDisturbed) return;
+    const description = describeStep(activity);
+    if (description === null) return;
+    const atMs = stage.nowMs - this.#beganAtMs;
+    const isTarget = this.#steps.length === this.#injection?.step;
+    this.#steps.push({ atMs, pod: pod.name, kind: activity.kind, description, isCutOff: stage.isAbsent(pod) });
+    if (!isTarget) return;
+
+    const fault: Fault = FAULTS[this.#injection.fault];
+    stage.world.log(pod.position, `FAULT: ${this.#injection.fault}, as ${pod.name} ${description}`);
+    script.isDisturbed = true;
+    this.#faultEndMs = stage.nowMs + fault.durationMs;
+    fault.inject(stage, pod);
+  }
+
+  #onEvent(pod: Pod, event: NodeEvent): void {
+    const { ledger, nowMs } = this.#script.stage;
+    if (event.kind === "founded") {
+      ledger.onNewGroup(event.withTicket === true || this.#hasSeenRelease.get(pod) === true);
+      if (pod.image === OLD_RELEASE) this.#oldFounders.set(pod, null);
+    }
+    if (event.kind === "roleChanged" && event.role === "leader" && this.#oldFounders.get(pod) === null)
+      this.#oldFounders.set(pod, nowMs);
+    if (event.kind === "leaseStretched" && this.#oldFounders.get(pod) === nowMs)
+      this.#hasStalledOldFounder ||= event.leaseMs >= LONG_TIMING.leaseDurationMs;
+  }
+}

@@ -1,0 +1,265 @@
+/**
+ * The vocabulary of the histories. Pods are named after their parts: `first` is the first leader, `holder` is a
+ * locks-only pod that holds the named lock, and the others have letters. Without a `holder`, `first` holds that lock.
+ */
+import { assert, present } from "../../../src/base/assert.ts";
+import { recover } from "../../../src/cli/recover.ts";
+import type { AppendRequest } from "../../../src/core/raft/message.ts";
+import type { TenureNode } from "../../../src/node/node.ts";
+import type { NodeApplication } from "../../../src/node/services/application.ts";
+import { NodeOverview } from "../../../src/node/services/overview.ts";
+import { GUARD_GROUP_ID, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
+import { DEFAULT_TIMING, scaledTiming } from "../scenario.ts";
+import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
+import type { Pod } from "../upgrade/pod.ts";
+import { CURRENT, RELEASES } from "../upgrade/releases.ts";
+import type { Sidecar } from "../upgrade/sidecar.ts";
+import type { Activity } from "../upgrade/world.ts";
+import type { Conditions } from "./conditions.ts";
+import type { History } from "./histories.ts";
+import { Stage } from "./stage.ts";
+
+export const OLD_RELEASE = present(
+  RELEASES.find(({ version }) => version === "0.14.0"),
+  "the release must have been recorded",
+);
+
+export const LONG_TIMING = scaledTiming(DEFAULT_TIMING, 4);
+const SLOW = 1 - DEFAULT_TIMING.clockDrift;
+const FAST = 1 + DEFAULT_TIMING.clockDrift;
+const POLL_MS = 20;
+const WAIT_MS = 30_000;
+/** Far below the default of a larger group, so that the wait of `tenure recover` is as short as it can be. */
+const RECOVERED_GROUP_LEASE_MS = 45_000;
+
+export class Script {
+  readonly stage: Stage;
+  /** Once a fault has been injected, the events for which a script waits may never happen. */
+  isDisturbed = false;
+  /** The named lock of the old holder, from the time at which the group is ready. */
+  oldHold: Hold | null = null;
+  /** When a pod last became the Raft leader. */
+  promotedAtMs = 0;
+  readonly #history: History;
+  readonly #conditions: Conditions;
+  readonly #pods = new Map<string, Pod>();
+  /** The pods that are Raft leaders by their own account, the most recent last. */
+  readonly #leaders = new Set<Pod>();
+  readonly #recoveredByTicket = new Set<Pod>();
+  /** The latest append that any pod has sent. */
+  #append: AppendRequest | null = null;
+
+  constructor(history: History, conditions: Conditions, seed: number) {
+    this.stage = new Stage(seed);
+    this.#history = history;
+    this.#conditions = conditions;
+  }
+
+  get isReleased(): boolean {
+    const { annotations } = this.stage.world.lease;
+    return annotations["tenure/released"] === "true" || annotations["tenure/group"] === GUARD_GROUP_ID;
+  }
+
+  get hasNotice(): boolean {
+    return this.stage.world.lease.annotations["tenure/group"] === NOTICE_GROUP_ID;
+  }
+
+  /** The most recent leader other than the first. */
+  get successor(): string {
+    return [...this.#pods].find(([, pod]) => pod === this.#latestLeader && pod.name !== "first")?.[0] ?? "b";
+  }
+
+  get #latestLeader(): Pod | undefined {
+    return [...this.#leaders].at(-1);
+  }
+
+  get #tickets(): number {
+    return this.stage.world.lease.annotations["tenure/tickets"]?.split(" ").length ?? 0;
+  }
+
+  onActivity(pod: Pod, activity: Activity): void {
+    if (activity.kind === "message" && activity.message.kind === "appendRequest") this.#append = activity.message;
+    if (activity.kind !== "event") return;
+    const { event } = activity;
+    if (event.kind === "founded" && event.withTicket === true) this.#recoveredByTicket.add(pod);
+    if (event.kind !== "roleChanged") return;
+    this.#leaders.delete(pod);
+    if (event.role !== "leader") return;
+    this.#leaders.add(pod);
+    this.promotedAtMs = this.stage.nowMs;
+  }
+
+  /** Forms the group under a long lease, and ends just after a heartbeat, when the grants last longest. */
+  begin(): void {
+    const { stage } = this;
+    const { group, lock = "mutex" } = this.#history;
+    const { lease } = this.#conditions;
+    const { latest } = stage.world.holds;
+    const first = this.add("first");
+    this.until("the first pod leads", () => latest.has(DEFAULT_LOCK));
+    // The first stall stretches the lease enough to survive the second.
+    if (lease !== "shortened") for (const durationMs of [1_000, 2_000]) this.#stallAndWait(first, durationMs);
+
+    for (const name of group) this.add(name);
+    const voters = 1 + group.filter((name) => name !== "holder").length;
+    this.until("all pods are ready", () => stage.pods.every(({ isReady }) => isReady));
+    this.until("all voters have tickets", () => voters === 1 || this.#tickets >= voters);
+
+    const holder = this.#pods.get("holder") ?? first;
+    const namedHold = (): Hold | undefined => [...latest.values()].find((hold) => hold.lock !== DEFAULT_LOCK);
+    stage.applicationOf(holder).request(lock, "holder");
+    this.until("the old holder acquires its lock", () => namedHold() !== undefined);
+    stage.contend(lock, holder);
+    if (lease === "stretched-twice") this.#stallAndWait(first, 2_000);
+    this.wait(500);
+
+    const round = this.#append?.round;
+    this.until("the leader sends a heartbeat", () => this.#append?.round !== round);
+    assert(this.#append?.leaseDurationMs === LONG_TIMING.leaseDurationMs, "the leader must request the long lease");
+    this.wait(POLL_MS);
+    this.oldHold = namedHold() ?? null;
+  }
+
+  add(name: string): Pod {
+    const { lease, clocks } = this.#conditions;
+    const { oldPods = [], isRecovered = false } = this.#history;
+    const witness = name.startsWith("witness");
+    const timing = lease === "shortened" && name === "first" ? LONG_TIMING : DEFAULT_TIMING;
+    const isSlow = name === "holder" || (name === "first" && clocks === "slow-leader");
+    const driftingRate = isSlow ? SLOW : FAST;
+    const pod = this.stage.add({
+      // The other members recognize a witness by its name.
+      name: witness ? `simulated-${name}` : name,
+      release: oldPods.includes(name) ? OLD_RELEASE : CURRENT,
+      clockRate: clocks === "exact" ? 1 : driftingRate,
+      options: {
+        timing,
+        witness,
+        locksOnly: name === "holder",
+        applicationTimeoutMs: 10 * timing.leaseDurationMs,
+        renewalTimeoutMs: 2 * timing.leaseDurationMs,
+        ...(isRecovered && { groupLeaseDurationMs: RECOVERED_GROUP_LEASE_MS }),
+      },
+    });
+    this.#pods.set(name, pod);
+    return pod;
+  }
+
+  /** Cuts the pods off or freezes them. */
+  lose(...names: readonly string[]): void {
+    const { absence } = this.#conditions;
+    this.stage.world.log(-1, `${names.join(" and ")}: ${absence}`);
+    this.stage.lose(
+      names.map((name) => this.#pod(name)),
+      absence,
+    );
+  }
+
+  /** Deletes the pod, and waits for its exit. */
+  delete(name: string): void {
+    this.stage.delete(this.#pod(name));
+    this.until(`${name} exits`, () => this.#pod(name).isGone);
+  }
+
+  evict(name: string, graceMs?: number): void {
+    this.stage.evict(this.#pod(name), graceMs);
+  }
+
+  powerOff(...names: readonly string[]): void {
+    for (const name of names) this.stage.powerOff(this.#pod(name));
+  }
+
+  /** The sidecar restarts with the default lease. */
+  restart(name: string): void {
+    const pod = this.#pod(name);
+    pod.options = { ...pod.options, timing: DEFAULT_TIMING };
+    this.stage.crash(pod, 200);
+  }
+
+  /** Deletes the last pod of a group. */
+  release(name: string): void {
+    // A pod with a long configured lease would outwait the old grant, so the rollout replaces that pod first.
+    if (name === "first" && this.#conditions.lease === "shortened") {
+      this.join("rolled");
+      this.delete(name);
+      return this.release("rolled");
+    }
+    this.stage.delete(this.#pod(name));
+    this.until(`${name} releases the group`, () => this.isReleased);
+  }
+
+  found(name: string): void {
+    this.add(name);
+    this.awaitLeader(name);
+  }
+
+  /** Adds voters to a group of one. */
+  join(...names: readonly string[]): void {
+    for (const name of names) this.add(name);
+    this.until(`${names.join(" and ")} can vote`, () => this.#tickets > names.length);
+  }
+
+  /** Waits until one of these pods is the most recent Raft leader. */
+  awaitLeader(...names: readonly string[]): void {
+    this.until(`${names.join(" or ")} leads`, () => names.some((name) => this.#pod(name) === this.#latestLeader));
+  }
+
+  awaitTicketRecovery(): void {
+    this.until("a voter uses its ticket", () => [...this.#recoveredByTicket].some((pod) => pod === this.#latestLeader));
+  }
+
+  /** Runs `tenure recover` in the pod. Like an operator, it repeats the command after a refusal or an error. */
+  recover(name: string): void {
+    const pod = this.#pod(name);
+    const { world } = this.stage;
+    const confirmation = world.lease.annotations["tenure/group"]?.slice(0, 8);
+    /** The sidecar process beside which the command is running. Its crash ends the command too. */
+    let runningIn: Sidecar | null = null;
+    const run = async (sidecar: Sidecar): Promise<void> => {
+      const { node, application } = sidecar.services;
+      const overview = new NodeOverview(node as TenureNode, application as NodeApplication);
+      const sleep = (durationMs: number): Promise<void> =>
+        new Promise((resolve) => sidecar.after(durationMs / pod.clock.rate, resolve));
+      const cluster = () => sleep(0).then(() => overview.cluster());
+      runningIn = sidecar;
+      try {
+        await recover({ store: sidecar.openGroupLease(), cluster, confirmation, sleep, onProgress: () => undefined });
+      } catch (error) {
+        if (!(error instanceof sidecar.release.TenureError)) world.fail(error);
+      }
+      await sleep(1_000);
+      runningIn = null;
+    };
+
+    const runUntilReleased = (): boolean => {
+      if (this.isReleased) return true;
+      if (pod.sidecar !== null && pod.sidecar !== runningIn) void run(pod.sidecar);
+      return false;
+    };
+    this.until("the command releases the group", runUntilReleased, RECOVERED_GROUP_LEASE_MS);
+  }
+
+  wait(durationMs: number): void {
+    const { scheduler } = this.stage.world;
+    // The caller may have called into a sidecar, whose microtasks run only after an event.
+    scheduler.after(0, () => undefined);
+    scheduler.runUntil(scheduler.nowMs + durationMs);
+  }
+
+  until(description: string, condition: () => boolean, limitMs = WAIT_MS): void {
+    const endMs = this.stage.nowMs + limitMs;
+    while (!condition()) {
+      if (this.stage.nowMs >= endMs) return assert(this.isDisturbed, `timed out waiting until ${description}`);
+      this.wait(POLL_MS);
+    }
+  }
+
+  #stallAndWait(pod: Pod, durationMs: number): void {
+    this.stage.stall(pod, durationMs);
+    this.wait(durationMs + 100);
+  }
+
+  #pod(name: string): Pod {
+    return present(this.#pods.get(name), `the history must have added ${name}`);
+  }
+}
