@@ -97,16 +97,12 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
     expect(read("looped")).toBe("a 0\nb 0\nc 0\n");
   });
 
-  it("shows no false end of the input to a descendant that is reading when tenure-run is killed", async () => {
-    const producer = "while echo item; do sleep 0.1; done";
-    const reader = "until [ -e crash ]; do read -r item; done; echo started; kill -9 $PPID; wc -l";
+  it("leaves the whole input to a descendant that is reading when tenure-run is killed", async () => {
+    const producer = "{ echo first; until [ -s imported ]; do sleep 0.1; done; sleep 1; seq 3; }";
+    const reader = "read -r item; kill -9 $PPID; echo $item; cat";
     // The last command ends only after the descendant has.
-    const caller = call(group, "killed", 2, `${producer} | job sh -c '(${reader}); true' | cat >imported`);
-    await waitForOutput(caller, "acquired the lock");
-
-    write("crash", "");
-    await caller.exited;
-    expect(read("imported")).toBe("started\n");
+    await call(group, "killed", 2, `${producer} | job sh -c '(${reader}); true' | cat >imported`).exited;
+    expect(read("imported")).toBe("first\n1\n2\n3\n");
   });
 
   it("shortens the pause of a job whose earlier runs were frequent", async () => {

@@ -11,19 +11,13 @@ import (
 	"syscall"
 )
 
-// The events of poll(2) that show that no more data can arrive.
-const pollHangUp = 0x10 | 0x2000
-
 // input is the state of a descriptor that the program inherits.
 type input struct {
 	descriptor int
-	// offset is the position in a file, or -1 for a stream.
+	// offset is the position in a file, or -1.
 	offset int64
-	// unread is the number of bytes in a stream, or -1 if more can arrive, which hides whether any have been read.
-	unread int
-	// mirror stands in for an open stream during the attempt, and isIntact is true if it has found that no byte was read.
-	mirror   *mirror
-	isIntact bool
+	// watch is nil except for a pipe or a socket.
+	watch *watch
 }
 
 // markInputs notes the state of the standard input, and of the descriptors that redirections such as <(command) add.
@@ -54,47 +48,14 @@ func markInput(descriptor int) input {
 	if offset, err := syscall.Seek(descriptor, 0, io.SeekCurrent); err == nil {
 		return input{descriptor: descriptor, offset: offset}
 	}
-	return input{descriptor: descriptor, offset: -1, unread: unreadBytes(descriptor)}
+	isPipe := info.Mode&syscall.S_IFMT == syscall.S_IFIFO
+	return input{descriptor: descriptor, offset: -1, watch: watchStream(descriptor, isPipe)}
 }
 
-// unreadBytes returns -1 unless the stream's writer has closed it, as cron daemons do before they run a job.
-func unreadBytes(descriptor int) int {
-	entries := []pollEntry{{descriptor: int32(descriptor), events: pollHangUp}}
-	pollStreams(entries, &syscall.Timespec{})
-	if entries[0].results&pollHangUp == 0 {
-		return -1
-	}
-	return queuedBytes(descriptor)
-}
-
-// mirrorOpenStreams skips a stream that is inherited twice, because two copies would deliver its bytes twice.
-func mirrorOpenStreams(inputs []input) {
-	streamOf := func(each input) string { return process{pid: os.Getpid()}.file(strconv.Itoa(each.descriptor)) }
-	uses := map[string]int{}
+func closeWatches(inputs []input) {
 	for _, each := range inputs {
-		uses[streamOf(each)]++
-	}
-
-	for at, each := range inputs {
-		if each.unread < 0 && uses[streamOf(each)] == 1 {
-			inputs[at].mirror = startMirror(each.descriptor)
-		}
-	}
-}
-
-func attachLifelines(inputs []input, group int) {
-	for _, each := range inputs {
-		if each.mirror != nil {
-			each.mirror.lifeline.attach(group)
-		}
-	}
-}
-
-func stopMirrors(inputs []input) {
-	for at, each := range inputs {
-		if each.mirror != nil {
-			inputs[at].isIntact = each.mirror.stop()
-			inputs[at].mirror = nil
+		if each.watch != nil {
+			each.watch.close()
 		}
 	}
 }
@@ -110,8 +71,8 @@ func restoreInputs(inputs []input) error {
 			if _, err := syscall.Seek(each.descriptor, each.offset, io.SeekStart); err != nil {
 				return fmt.Errorf("%s cannot be rewound: %w", name, err)
 			}
-		} else if !each.isIntact && (each.unread < 0 || markInput(each.descriptor) != each) {
-			return fmt.Errorf("%s is a pipe, which the last attempt may have consumed", name)
+		} else if each.watch != nil && !each.watch.isIntact() {
+			return fmt.Errorf("%s is a pipe or a socket, which the last attempt may have consumed", name)
 		}
 	}
 	return nil
