@@ -4,12 +4,15 @@
  */
 import type { JobRecord } from "../../core/job-records/table.ts";
 
+/** After a longer gap, nothing shows that the schedule of the earlier runs still applies. */
+const MAX_SHORT_GAP_MS = 3_600_000;
+
 /** How soon the next run may follow the last one, or null after the first run. */
 export function shortestIntervalMs(record: JobRecord): number | null {
   const gaps = gapsOf(record);
   const last = gaps.at(-1) ?? null;
   // The earlier gaps may belong to a schedule that has been replaced.
-  if (last === gaps.at(-2)) return last;
+  if (last === null || last > MAX_SHORT_GAP_MS || last === gaps.at(-2)) return last;
 
   const recurring = recurringIn(gaps);
   return recurring.length === 0 ? last : Math.min(...recurring);

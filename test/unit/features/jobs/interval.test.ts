@@ -34,7 +34,9 @@ describe("the listed interval", () => {
   it.each<readonly [number, string, readonly Run[]]>([
     [1, "has run twice", [0, 1]],
     [1, "follows an outage", [0, 1, 2, 30]],
-    [1, "is due at 09:00 and 09:01", [540, 541, DAY + 540, DAY + 541, 2 * DAY + 540]],
+    [1, "is due at two minutes of each hour", [0, 1, 60, 61, 120]],
+    [600, "was tried every minute before its first night", [0, 1, 2, 602]],
+    [600, "was tried between two nights", [0, DAY, 2 * DAY - 602, 2 * DAY - 601, 2 * DAY - 600, 2 * DAY]],
     [DAY, "was run by hand just before its time", [0, DAY, 2 * DAY, 3 * DAY - 1, 3 * DAY]],
     [DAY, "was tried by hand before its first night", [0, 1, DAY + 1]],
     [DAY, "used to be due every minute", [0, 1, 2, DAY, 2 * DAY, 3 * DAY]],
