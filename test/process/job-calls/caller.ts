@@ -5,6 +5,9 @@ import { join } from "node:path";
 import type { Writable } from "node:stream";
 import type { Situation } from "./table.ts";
 
+/** A number is an open descriptor, which passes to the caller. */
+export type Input = Situation["input"] | number;
+
 const LINE = "item\n";
 
 /** Opens a new FIFO for both reading and writing, which does not block. */
@@ -13,9 +16,10 @@ export function createFifo(path: string): number {
   return openSync(path, "r+");
 }
 
-function openInput(input: Situation["input"], directory: string): number | "ignore" | "pipe" {
+function openInput(input: Input, directory: string): number | "ignore" | "pipe" {
+  if (typeof input === "number") return input;
   if (input === "none") return "ignore";
-  if (input === "idle" || input === "slow") return "pipe";
+  if (input === "idle" || input === "slow" || input === "unread") return "pipe";
 
   const path = join(directory, "input");
   const writer = input === "data" ? createFifo(path) : openSync(path, "w");
@@ -34,7 +38,7 @@ export class Caller {
   readonly #child: ChildProcess;
 
   /** The process waits for `start`. Spawning blocks the event loop, which would delay the calls of other rows. */
-  constructor(command: readonly string[], url: string, input: Situation["input"], directory: string) {
+  constructor(command: readonly string[], url: string, input: Input, directory: string) {
     const stdin = openInput(input, directory);
     const env = { ...process.env, TENURE_URL: url };
     const args = ["-c", 'read -r _ <&3 && exec "$@" 3<&-', "sh", ...command];
@@ -46,8 +50,8 @@ export class Caller {
     }
     this.#child.once("close", () => (this.endedAtMs = Date.now()));
 
-    if (input === "slow") {
-      // Only the job writes to the standard output, so the pipe is empty both before and after the attempt.
+    if (input === "slow" || input === "unread") {
+      // Only the job writes to the standard output, so the line arrives during the attempt.
       this.#child.stdout?.once("data", () => this.#child.stdin?.write(LINE));
       this.#child.stdin?.on("error", (error) => (this.output += `cannot write the input: ${error.message}\n`));
     }

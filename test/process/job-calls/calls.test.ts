@@ -16,7 +16,7 @@ import { DIFFERENCES, type Result, type Row, ROWS, type Situation } from "./tabl
 
 const BASELINE = process.env["BASELINE"] ?? VERSIONS.at(-1) ?? "";
 const CANDIDATE = process.env["CANDIDATE"];
-const DAILY_PAUSES_SECONDS = [25, 40];
+const USUAL_PAUSES_SECONDS = [25, 40];
 
 // The rows spend their time waiting for real minutes, so all of them run side by side.
 vi.setConfig({ maxConcurrency: ROWS.length, testTimeout: 2 * HANG_TIMEOUT_MS });
@@ -29,7 +29,7 @@ const hasDeadline = ({ situation: { every, event, job } }: Row): boolean =>
 function rankOf(row: Row): number {
   const { attempts, every } = row.situation;
   if (hasDeadline(row)) return 2;
-  return attempts === "3" || every === "minute" ? 0 : 1;
+  return Number(attempts) > 1 || every === "minute" ? 0 : 1;
 }
 
 const IN_ORDER = ROWS.toSorted((a, b) => rankOf(a) - rankOf(b));
@@ -88,9 +88,9 @@ describe.skipIf(NEEDS !== "")(`a job's call${NEEDS}`, () => {
     expect.soft(result, "a difference from the table").toEqual(row.result);
     expect.soft(released, `an unlisted difference in ${BASELINE}`).toEqual(withListedDifferences(name, result));
 
-    if (row.situation.every === "day") {
-      const short = newer.pausesSeconds.filter((seconds, index) => seconds < (DAILY_PAUSES_SECONDS[index] ?? 0));
-      expect(short, "the pauses that are too short for a daily job").toEqual([]);
+    if (row.situation.every !== "minute") {
+      const short = newer.pausesSeconds.filter((seconds, index) => seconds < (USUAL_PAUSES_SECONDS[index] ?? 0));
+      expect(short, "the pauses that are shorter than usual").toEqual([]);
     }
   });
 });

@@ -11,11 +11,14 @@ import type { Sidecar, SidecarResponse } from "../../support/sidecar.ts";
 import { expectWithin, WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";
 import { expectNoViolation } from "../../support/violation.ts";
 import { urlOf } from "../support/tenure-run.ts";
-import { Caller, createFifo } from "./caller.ts";
+import { Caller, createFifo, type Input } from "./caller.ts";
+import { Queue } from "./queue.ts";
 import type { Result, Situation } from "./table.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
+const INTERVALS_MS = { minute: MINUTE_MS, "2min": 2 * MINUTE_MS, day: DAY_MS } as const;
+const TRIED_MINUTES_AGO = [602, 601, 600];
 /** By then, a run has clearly outlasted one minute, but not two. */
 const HANG_MS = 100_000;
 /** Recording a crash takes up to five stretched leases, and the group then waits 2 minutes for another attempt. */
@@ -43,6 +46,7 @@ export class Scenario {
   readonly #group: LocalGroup;
   readonly #intervalMs: number;
   readonly #proceed: number;
+  readonly #queue: Queue | null;
   readonly #stopped = new AbortController();
   readonly #processes: Caller[] = [];
   /** The callers of the run under test by pod, beginning with the first pod. */
@@ -54,9 +58,13 @@ export class Scenario {
     this.#situation = situation;
     this.#programs = programs;
     this.#group = group;
-    this.#intervalMs = situation.every === "day" ? DAY_MS : MINUTE_MS;
+    this.#intervalMs = INTERVALS_MS[situation.every];
     this.#proceed = createFifo(join(group.directory, "proceed"));
     writeFileSync(join(group.directory, "starts"), "0\n");
+    if (situation.outage !== "-") writeFileSync(join(group.directory, "outage"), `${situation.outage}\n`);
+
+    this.#queue = ["large", "shared", "stream"].includes(situation.input) ? new Queue(group.directory) : null;
+    this.#queue?.fill(situation.input === "stream" ? 0.5 : 1);
   }
 
   /** Metrics do not name their job, so each scenario has its own group, with the lease of the guide's chart values. */
@@ -76,7 +84,10 @@ export class Scenario {
     await this.#prepareCallers();
     const dueMs = await this.#untilDue();
     const waits = await this.#callEveryPod(dueMs);
+    await this.#duringFirstAttempt();
     await this.#applyEvent();
+    this.#queue?.fill(1);
+    this.#queue?.close();
 
     let beforeNext: GroupState | null = null;
     let nextCallers: readonly Caller[] = [];
@@ -101,6 +112,7 @@ export class Scenario {
       record,
       shown,
       next: every === "minute" ? String(next) : "-",
+      items: this.#queue?.delivery ?? "-",
     };
   }
 
@@ -124,6 +136,7 @@ export class Scenario {
     this.#stopped.abort();
     for (const caller of this.#processes) caller.kill("SIGKILL");
     closeSync(this.#proceed);
+    this.#queue?.close();
     await this.#group.stop();
 
     const { attempts } = this.#situation;
@@ -140,17 +153,18 @@ export class Scenario {
 
   /** Gives the job the history of its schedule, waits until it is due, and returns the start of that minute. */
   async #untilDue(): Promise<number> {
-    const { attempts, period, every } = this.#situation;
-    // A daily job only needs all of its calls to fall into one minute, and its run into one period.
-    const earliestMs = Date.now() + (every === "day" ? -20_000 : 10_000);
+    const { attempts, period, every, past } = this.#situation;
+    // A less frequent job only needs all of its calls to fall into one minute, and its run into one period.
+    const earliestMs = Date.now() + (every === "minute" ? 10_000 : -20_000);
     let dueMs = Math.ceil(earliestMs / MINUTE_MS) * MINUTE_MS;
     if (every === "day" && period === "yes" && dueMs % DAY_MS >= DAY_MS - 2 * MINUTE_MS) dueMs += 2 * MINUTE_MS;
 
     // The calls of a plain --try leave no due times.
     if (attempts !== "-" || period === "yes") {
       const occurrenceMs = period === "yes" ? dueMs - (dueMs % this.#intervalMs) : dueMs;
-      for (const ago of [2, 1]) {
-        const due = new Date(occurrenceMs - ago * this.#intervalMs).toISOString();
+      const [counts, unitMs] = past === "tried" ? [TRIED_MINUTES_AGO, MINUTE_MS] : [[2, 1], this.#intervalMs];
+      for (const ago of counts) {
+        const due = new Date(occurrenceMs - ago * unitMs).toISOString();
         await this.#untilSucceeded(this.#prepareCall("app-0", "none", ["--due", due, "--", "true"]).start());
       }
     }
@@ -179,7 +193,7 @@ export class Scenario {
     // The leader is the last pod, so that no event removes the pod that counts the failures.
     const leader = await this.#group.untilFormed();
     for (const { name } of [...this.#group.othersThan(leader), leader]) {
-      this.#callers.set(name, this.#prepareCall(name, input, command));
+      this.#callers.set(name, this.#prepareCall(name, this.#queue?.openReader() ?? input, command));
     }
   }
 
@@ -207,7 +221,7 @@ export class Scenario {
       .map(([pod]) => this.#prepareCall(pod, "none", ["--", "echo", "the next run has completed"]).start());
   }
 
-  #prepareCall(pod: string, input: Situation["input"], args: readonly string[]): Caller {
+  #prepareCall(pod: string, input: Input, args: readonly string[]): Caller {
     const { attempts, period } = this.#situation;
     const options = ["--lock", "report", "--try"];
     if (attempts !== "-") options.push("--attempts", attempts);
@@ -215,12 +229,23 @@ export class Scenario {
     return this.#spawn(pod, input, [...options, ...args]);
   }
 
-  #spawn(pod: string, input: Situation["input"], args: readonly string[]): Caller {
+  #spawn(pod: string, input: Input, args: readonly string[]): Caller {
     this.#stopped.signal.throwIfAborted();
     const command = [this.#programs.tenureRun, ...args];
     const caller = new Caller(command, urlOf(this.#group.member(pod)), input, this.#group.directory);
     this.#processes.push(caller);
     return caller;
+  }
+
+  async #duringFirstAttempt(): Promise<void> {
+    const { input, job } = this.#situation;
+    if (job === "long") await this.#sleepUntil(Date.now() + this.#intervalMs / 3);
+    if (input === "stream") await this.#until(() => this.#queue?.delivery === "once");
+
+    if (input === "shared" && this.#queue !== null) {
+      const args = ["--lock", "other", "--try", "--attempts", "3", "--", "sh", "-c", 'read -r x && echo "$x" >>items'];
+      await this.#untilSucceeded(this.#spawn("app-0", this.#queue.openReader(), args).start());
+    }
   }
 
   /** Applies the event during the first attempt, and lets that attempt end. */

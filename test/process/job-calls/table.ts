@@ -24,8 +24,24 @@ export const DIMENSIONS = {
   event: ["-", "delete", "crash", "scale"],
 } as const;
 
-/** Only the length of the pauses needs a job that fails twice, so that value is not paired with all others. */
-const VALUES = { ...DIMENSIONS, job: [...DIMENSIONS.job, "fails-2"] } as const;
+/** The further values concern only the pauses or the input, so they are not paired with all others. */
+const VALUES = {
+  ...DIMENSIONS,
+  /** A `long` job would succeed, and its first attempt works for a third of the interval. */
+  job: [...DIMENSIONS.job, "fails-2", "long"],
+  attempts: [...DIMENSIONS.attempts, "2"],
+  /**
+   * An `unread` input is a slow one that the job ignores. The others are open pipes with 10,000 items. The job takes a
+   * `large` one in a single read. Another job takes the first item of a `shared` one during the attempt. The second
+   * half of a `stream` arrives after the event, and its reader is a descendant of the job.
+   */
+  input: [...DIMENSIONS.input, "unread", "large", "shared", "stream"],
+  every: [...DIMENSIONS.every, "2min"],
+  /** Every attempt fails for this many seconds from the end of the first. One usual pause outlasts 24, and two 60. */
+  outage: ["-", "24", "60"],
+  /** The earlier runs have followed the `same` schedule, or the job was `tried` every minute some hours ago. */
+  past: ["same", "tried"],
+} as const;
 
 export type Situation = { readonly [Name in keyof typeof VALUES]: (typeof VALUES)[Name][number] };
 
@@ -52,6 +68,8 @@ export interface Result {
   readonly stuck: string;
   /** How often the next minute's run, which has a healthy program, completed. */
   readonly next: string;
+  /** Whether the readers took each item of the input `once`, or some were `lost` or `repeated`. */
+  readonly items: string;
 }
 
 const TABLE = `
@@ -92,6 +110,23 @@ missing  1        yes    file  1    day    crash  | 0      0    -     kill      
 missing  3        no     data  3    day    scale  | 0      0    yes   fail,123,fail  failed      1     1     0     -
 `;
 
+const SINGLE_POD_TABLE = `
+job      attempts input  every event outage past  | starts done statuses record      total shown items
+succeeds 3        shared day   -     -      same  | 1      1    0        succeeded   0     0     once
+succeeds 3        large  day   -     -      same  | 1      1    0        succeeded   0     0     once
+succeeds 3        stream day   crash -      same  | 1      0    kill     interrupted 1     1     once
+fails-1  3        large  day   -     -      same  | 1      0    3        failed      1     1     once
+fails-1  3        unread day   -     -      same  | 1      0    3        failed      1     1     -
+
+succeeds 3        none   day   -     60     same  | 3      1    0        succeeded   0     0     -
+succeeds 3        none   day   -     60     tried | 3      1    0        succeeded   0     0     -
+long     2        none   2min  -     24     same  | 2      1    0        succeeded   0     0     -
+`;
+
+/** The cells of the columns that a table omits. */
+const USUAL_SITUATION: Partial<Situation> = { period: "no", pods: "1", outage: "-", past: "same" };
+const USUAL_RESULT: Partial<Result> = { waits: "-", stuck: "0", next: "-", items: "-" };
+
 export interface Row {
   /** The cells of the situation, separated by single spaces. */
   readonly name: string;
@@ -106,62 +141,66 @@ export interface Difference {
   readonly rows: Readonly<Record<string, Partial<Result>>>;
 }
 
+const LOST_RUN = { done: "0", statuses: "3", record: "failed", total: "1", shown: "1" } as const;
+
 /** Only the entries of the last release apply, so earlier ones can be deleted. */
 export const DIFFERENCES: readonly Difference[] = [
   {
-    release: "0.13.0",
-    reason: "A run that outlasts its interval is stuck, even if no cron calls the job again.",
+    release: "0.14.0",
+    reason: "The job inherits its real input instead of a copy.",
     rows: {
-      "hangs 1 no none 3 minute -": { stuck: "0" },
-      "hangs 1 yes data 1 minute -": { stuck: "0" },
+      "succeeds 3 shared day - - same": { items: "repeated" },
+      "succeeds 3 large day - - same": { items: "lost" },
+      "succeeds 3 stream day crash - same": { items: "lost" },
+      "fails-1 3 large day - - same": { items: "lost" },
     },
   },
   {
-    release: "0.13.0",
-    reason: "Input from which no byte was read does not end the retries.",
+    release: "0.14.0",
+    reason: "Nothing proves that data which has arrived on a socket during the attempt is still unread.",
     rows: {
-      "fails-1 3 no idle 1 day -": {
-        starts: "1",
-        done: "0",
-        statuses: "3",
-        record: "failed",
-        total: "1",
-        shown: "1",
+      "fails-1 3 unread day - - same": {
+        starts: "2",
+        done: "1",
+        statuses: "0",
+        record: "succeeded",
+        total: "0",
+        shown: "0",
       },
-      "fails 3 yes idle 1 minute -": { starts: "1", record: "running", shown: "0" },
     },
   },
   {
-    release: "0.13.0",
-    reason: "The attempts end before the next run without --period, so cron does not skip that run.",
+    release: "0.14.0",
+    reason: "A pause is shortened only if the usual pauses would themselves make the next run late.",
     rows: {
-      "fails-2 3 no none 3 minute -": { next: "0" },
-      "fails 3 no file 1 minute -": { next: "0" },
-      "missing 1 no slow 1 minute -": { next: "0" },
+      "succeeds 3 none day - 60 tried": LOST_RUN,
+      "long 2 none 2min - 24 same": LOST_RUN,
     },
   },
 ];
 
 const cellsOf = (text: string): readonly string[] => text.trim().split(/ +/u);
 
-function parseCells(headings: string, text: string): unknown {
+function parseCells(headings: string, text: string, usual: object): unknown {
   const names = cellsOf(headings);
   const cells = cellsOf(text);
   if (cells.length !== names.length) throw new Error(`expected ${names.length} cells in "${text}"`);
-  return Object.fromEntries(names.map((name, index) => [name, cells[index]]));
+  return { ...usual, ...Object.fromEntries(names.map((name, index) => [name, cells[index]])) };
 }
 
 function parseRow(header: string, line: string): Row {
   const [dimensions = "", columns = ""] = header.split("|");
   const [given = "", expected = ""] = line.split("|");
 
-  const situation = parseCells(dimensions, given) as Situation;
+  const situation = parseCells(dimensions, given, USUAL_SITUATION) as Situation;
   for (const [name, value] of Object.entries(situation)) {
     const allowed: readonly string[] = VALUES[name as keyof Situation];
     if (!allowed.includes(value)) throw new Error(`${name} is ${value}, but must be one of ${allowed.join(", ")}`);
   }
-  return { name: cellsOf(given).join(" "), situation, result: parseCells(columns, expected) as Result };
+  return { name: cellsOf(given).join(" "), situation, result: parseCells(columns, expected, USUAL_RESULT) as Result };
 }
 
-const [HEADER = "", ...LINES] = TABLE.split("\n").filter(Boolean);
-export const ROWS: readonly Row[] = LINES.map((line) => parseRow(HEADER, line));
+export const ROWS: readonly Row[] = [TABLE, SINGLE_POD_TABLE].flatMap((table) => {
+  const [header = "", ...lines] = table.split("\n").filter(Boolean);
+  return lines.map((line) => parseRow(header, line));
+});
