@@ -59,10 +59,10 @@ describe("a run in progress", () => {
     expect(stuckIn(pods)).toEqual([0, 0]);
   });
 
-  it("is stuck after its period, even if the only scheduler waits for the run", async () => {
+  it("is stuck after two periods, even if the only scheduler waits for the run", async () => {
     const pods = await JobPods.start(1);
     await pods.run(0, { dueAt: pods.now(), periodMs: PERIOD_MS, workMs: HOUR_MS });
-    await pods.world.run(0.9 * PERIOD_MS);
+    await pods.world.run(1.9 * PERIOD_MS);
     expect(stuckIn(pods)).toEqual([0]);
     await pods.world.run(0.2 * PERIOD_MS);
     expect(stuckIn(pods)).toEqual([1]);

@@ -21,6 +21,11 @@ export const HEALTHY_JOBS: Readonly<Record<string, readonly Run[]>> = {
   "a run by hand for a missed day": [0, 2 * DAY, 3 * DAY, { at: 3 * DAY + 600, due: DAY }],
   "a frequent job that has become a daily one": [0, 1, 2, 3, 600],
   "a daily job with a shorter period": [0, DAY].map((at) => ({ at, due: at, period: 40 })),
+  "the last of a day's eight runs, with a period": [0, 1, 2, 3, 4, 5, 6, 7].map((n) => ({
+    at: 40 * n,
+    due: 40 * n,
+    period: 40,
+  })),
 };
 
 /** The last run is in progress. */

@@ -21,9 +21,7 @@ export function shortestIntervalMs(record: JobRecord): number | null {
 /** How late the next run may follow the last one, or null if nothing shows that the job has a schedule. */
 export function longestIntervalMs(record: JobRecord): number | null {
   const gaps = gapsOf(record);
-  const periodMs = periodOfLastRun(record);
-  if (periodMs === null && recurringIn(gaps).length === 0) return null;
-  return Math.max(periodMs ?? 0, ...gaps);
+  return recurringIn(gaps).length === 0 ? null : Math.max(...gaps);
 }
 
 export function periodOfLastRun({ period, dueAt }: JobRecord): number | null {

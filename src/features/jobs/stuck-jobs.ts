@@ -52,8 +52,9 @@ function outlastsInterval(record: JobRecord, wallMs: number): boolean {
   const { dueAt, startedAt } = record;
   if (dueAt === null) return false;
 
+  // A call at any time in the next period is on time, so a run is missed only when that period has ended.
   const periodMs = periodOfLastRun(record);
-  if (periodMs !== null && wallMs > dueAt + 2 * periodMs) return true;
+  if (periodMs !== null) return wallMs > dueAt + 2 * periodMs;
 
   // A due time can be long past, as in a run for a missed day.
   const intervalMs = longestIntervalMs(record);

@@ -98,7 +98,7 @@ fails    3        yes    idle  1    minute -      | 3      0    -     3         
 
 hangs    -        no     idle  3    minute scale  | 1      0    no    live,0,0       running     0     0     1     0
 hangs    1        no     none  3    minute -      | 1      0    yes   live,live,live running     0     0     1     0
-hangs    1        yes    data  1    minute -      | 1      0    -     live           running     0     0     1     0
+hangs    1        yes    data  1    minute -      | 1      0    -     live           running     0     0     0     0
 hangs    3        no     file  3    day    delete | 2      0    yes   kill,live,live running     0     0     0     -
 hangs    3        yes    slow  1    day    crash  | 1      0    -     kill           interrupted 1     1     0     -
 
@@ -176,6 +176,11 @@ export const DIFFERENCES: readonly Difference[] = [
       "succeeds 3 none day - 60 tried": LOST_RUN,
       "long 2 none 2min - 24 same": LOST_RUN,
     },
+  },
+  {
+    release: "0.14.0",
+    reason: "With --period, a run that no further call follows is stuck only after two periods.",
+    rows: { "hangs 1 yes data 1 minute -": { stuck: "1" } },
   },
 ];
 

@@ -19,7 +19,7 @@ describe("a run that no further call follows", () => {
     [2, "has missed a minute", [0, 1, 2, 4]],
     [DAY, "is daily, and was also run by hand", [0, DAY, 2 * DAY, 2 * DAY + 3, 3 * DAY]],
     [DAY - 5, "is due at 09:00 and 09:05", [540, 545, DAY + 540, DAY + 545]],
-    [DAY, "has a period, and first runs at 02:00", [{ at: 120, due: 0, period: DAY }]],
+    [2 * DAY - 120, "has a period, and first runs at 02:00", [{ at: 120, due: 0, period: DAY }]],
     [10, "has a period, and follows an outage", [0, 600].map((at) => ({ at, due: at, period: 5 }))],
   ])("is stuck after %i minutes if the job %s", (minutes, _, runs) => {
     expect([stuckJobsAfter(runs, minutes), stuckJobsAfter(runs, minutes + 0.1)]).toEqual([0, 1]);
