@@ -25,6 +25,11 @@ const KUBERNETES_STREAM = 2 ** 48;
 const SERVICE = "app-peers.default.svc.cluster.local";
 const LINK = { latencyMs: 0.5, jitterMs: 0.2, loss: 0, duplicate: 0, replay: 0, longDelay: 0, ordered: true };
 
+/** The limits of a Deployment's rolling update, as fractions of the replicas, or the update of a StatefulSet. */
+export type Strategy = { readonly maxSurge: number; readonly maxUnavailable: number } | "statefulSet";
+
+export const DEFAULT_STRATEGY: Strategy = { maxSurge: 0.25, maxUnavailable: 0.25 };
+
 export class Fleet {
   readonly world: UpgradeWorld;
   readonly prng: Prng;
@@ -33,10 +38,13 @@ export class Fleet {
   replicas = 0;
   /** Assigning a new object starts a rollout. */
   template: Template;
+  strategy = DEFAULT_STRATEGY;
   /** A pod's sidecar starts at a random time in this range after its creation. */
   startMs: readonly [number, number] = [1_000, 4_000];
   /** How long an application keeps running after it has left the election on SIGTERM. Its sidecar stops after it. */
   exitMs = 0;
+  /** Adds further work to each application that starts. The returned function is called when the application exits. */
+  startWork: (pod: FleetPod) => () => void = () => () => undefined;
   /** The pods that belong to the Deployment, including those that are terminating. */
   readonly #own = new Set<FleetPod>();
   readonly #bySlot: (FleetPod | undefined)[] = [];
@@ -109,11 +117,10 @@ export class Fleet {
   }
 
   /** Adds a pod of another workload, which the controller leaves alone. */
-  addPod(template: Template): FleetPod {
+  addPod(template: Template, name = `app-${this.#created + 1}`): FleetPod {
     const slot = this.world.machines.findIndex(({ paused }, each) => !paused && this.#bySlot[each]?.isGone !== false);
     const node = present(this.nodes[this.#created % this.nodes.length], "a node must be alive");
     this.#created += 1;
-    const name = `app-${this.#created}`;
     const pod = new FleetPod(this, present(this.world.machines[slot], "a slot must be free"), node, name, template);
     this.#bySlot[slot] = pod;
     return pod;
@@ -192,9 +199,22 @@ export class Fleet {
     return this.nowMs - (this.world.holds.latest.get(DEFAULT_LOCK)?.untilMs ?? this.nowMs);
   }
 
-  /** The Deployment controller with its default strategy. It deletes unready pods first, and then the newest. */
   #reconcile(): void {
-    for (const pod of this.#own) if (pod.isGone) this.#own.delete(pod);
+    const gone = [...this.#own].filter(({ isGone }) => isGone);
+    for (const pod of gone) this.#own.delete(pod);
+    if (this.strategy === "statefulSet") this.#reconcileStatefulSet(gone);
+    else this.#reconcileDeployment(this.strategy.maxSurge, this.strategy.maxUnavailable);
+  }
+
+  /** Replaces one pod at a time, under the same name. It does not scale. */
+  #reconcileStatefulSet(gone: readonly FleetPod[]): void {
+    for (const { name } of gone) this.#own.add(this.addPod(this.template, name));
+    const pods = [...this.#own];
+    if (pods.every(({ isReady }) => isReady)) pods.findLast(({ template }) => template !== this.template)?.terminate();
+  }
+
+  /** The Deployment controller deletes unready pods first, and then the newest. */
+  #reconcileDeployment(maxSurge: number, maxUnavailable: number): void {
     const { pods, replicas, template } = this;
     const remove = (candidates: readonly FleetPod[], count: number): void => {
       const ordered = candidates.toReversed().toSorted((a, b) => Number(a.isReady) - Number(b.isReady));
@@ -202,9 +222,9 @@ export class Fleet {
     };
     const current = pods.filter((pod) => pod.template === template);
     remove(current, current.length - replicas);
-    const missing = Math.min(replicas - current.length, replicas + Math.ceil(replicas / 4) - pods.length);
+    const missing = Math.min(replicas - current.length, replicas + Math.ceil(replicas * maxSurge) - pods.length);
     for (let count = 0; count < missing; count += 1) this.#own.add(this.addPod(template));
-    const minAvailable = replicas - Math.floor(replicas / 4);
+    const minAvailable = replicas - Math.max(Math.floor(replicas * maxUnavailable), maxSurge === 0 ? 1 : 0);
     const old = pods.filter((pod) => pod.template !== template);
     remove(old, pods.length - minAvailable - current.filter(({ isReady }) => !isReady).length);
   }

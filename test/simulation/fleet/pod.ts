@@ -8,6 +8,7 @@ import type { ClusterResponse } from "../../../src/ports/application.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { Storage } from "../../../src/ports/storage.ts";
+import { UNPROMOTED } from "../../../src/ports/rights.ts";
 import type { SidecarOptions } from "../features.ts";
 import type { ClusterNode } from "../locations.ts";
 import { Prng } from "../prng.ts";
@@ -32,6 +33,8 @@ const DEFAULTS = {
 export interface Template extends Partial<SidecarOptions> {
   /** The sidecar's version, if it is a released one. */
   readonly version?: string;
+  /** The pod starts as a canary. */
+  readonly isUnpromoted?: boolean;
 }
 
 interface Owner {
@@ -41,6 +44,7 @@ interface Owner {
   readonly exitMs: number;
   addresses(): Promise<readonly PeerAddress[]>;
   noteGap(): void;
+  startWork(pod: FleetPod): () => void;
 }
 
 export class FleetPod {
@@ -57,6 +61,7 @@ export class FleetPod {
   #hasApplication = false;
   #hold: Hold | null = null;
   #disconnects: readonly (() => void)[] = [];
+  #endWork: (() => void) | null = null;
 
   constructor(owner: Owner, machine: Pod, node: ClusterNode, name: string, template: Template) {
     this.#owner = owner;
@@ -101,7 +106,13 @@ export class FleetPod {
       this.#resign();
       for (const disconnect of this.#disconnects) disconnect();
     });
+    this.#after(this.#owner.exitMs + 100, () => this.#endWork?.());
     this.#after(this.#owner.exitMs + prng.between(150, 600), () => this.machine.terminate(() => this.kill(), 0));
+  }
+
+  /** The kubelet passes on a change of the label tenure/promoted. */
+  setPromoted(isPromoted: boolean): void {
+    void this.api.setExcludedBy(isPromoted ? null : UNPROMOTED);
   }
 
   /** The application dies with its pod, so the gap begins now. */
@@ -142,6 +153,7 @@ export class FleetPod {
       ...template,
     };
     machine.start();
+    if (template.isUnpromoted === true) this.setPromoted(false);
     this.#probe();
   }
 
@@ -161,6 +173,7 @@ export class FleetPod {
 
   #startApplication(): void {
     this.#hasApplication = true;
+    if (this.template.witness !== true && !this.isTerminating) this.#endWork = this.#owner.startWork(this);
     if (this.template.locksOnly === true || this.template.witness === true) return;
     this.#disconnects = [this.api.trackWait(this.name), this.api.trackConnection(this.name)];
     this.api.onChange(() => this.#after(0.2, () => this.#poll()));
