@@ -26,7 +26,7 @@ describe("witnesses add at most 15 s without a leader", () => {
     expect(addedMs).toBeLessThanOrEqual(15_000);
   });
 
-  it.each([1, 3, 4])("with the schedule of seed %i", async (seed) => {
+  it.each([1, 3, 4, 131_400_010])("with the schedule of seed %i", async (seed) => {
     expect(await outsideMicrotasks(() => compareWitnesses(drawWitnessSchedule(seed)))).toBeLessThanOrEqual(15_000);
   });
 });

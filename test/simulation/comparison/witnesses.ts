@@ -1,12 +1,11 @@
 /**
  * A witness never makes a group worse. A schedule of faults is played once without witnesses and once with them, and
- * each step may cost at most 15 s more without a leader.
+ * each step may cost at most 15 s more without a leader, or longer if an earlier stall has stretched the lease.
  *
  * A step begins once the group has recovered from the previous one, but partitions and missing witnesses persist. The
  * schedules therefore leave out the exceptions in docs/internals/group-lease.md#what-a-witness-can-cost.
  */
 import { present } from "../../../src/base/assert.ts";
-import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
 import { TenureNode } from "../../../src/node/node.ts";
 import { Prng } from "../prng.ts";
 import { DEFAULT_TIMING } from "../scenario.ts";
@@ -16,6 +15,8 @@ import { begin, GRACE_MS, type Step } from "./steps.ts";
 import { type Instance, type Shape, Workload } from "./workload.ts";
 
 const MAX_ADDED_MS = 15_000;
+/** The part of that bound that stretches: an election, and then the TTL of a named lock. */
+const STRETCHING_LEASES = 3.5;
 /** A random sequence that is independent of the seed's world and scenario. */
 const SCHEDULE_STREAM = 2 ** 49;
 const STEPS = 5;
@@ -25,9 +26,11 @@ const SHAPE = {
   hasLocks: false,
   onDeletion: "lingers",
 } as const;
-const DELETING_FAULTS: readonly Step["fault"][] = ["scale", "recreate", "roll", "recreateWhileWitnessesLackApi"];
 const FAULTS: readonly Step["fault"][] = [
-  ...DELETING_FAULTS,
+  "scale",
+  "recreate",
+  "roll",
+  "recreateWhileWitnessesLackApi",
   "scale",
   "replaceNode",
   "replaceNode",
@@ -66,7 +69,7 @@ interface StepResult {
   readonly leaderlessMs: number;
   /** The duration in the Lease when the step began. */
   readonly groupLeaseMs: number;
-  /** The longest leader lease when the step began, which a stall in an earlier step may have stretched. */
+  /** The longest leader lease, as far as a stall in an earlier step may have stretched it. */
   readonly leaseMs: number;
 }
 
@@ -78,29 +81,40 @@ function promiseMsOf({ pod }: Instance): number {
 /** Returns the results of the installation and of each step. */
 function play({ seed, steps, ...size }: WitnessSchedule): readonly StepResult[] {
   const workload = new Workload({ ...SHAPE, ...size }, CURRENT, seed);
-  const measure = (action: () => void): StepResult => {
-    const groupLeaseMs = workload.world.lease.durationMs;
-    const leaseMs = Math.max(SHAPE.leaseMs, ...workload.live.pods.map(promiseMsOf));
-    return { leaderlessMs: workload.measure(action).leaderlessMs, groupLeaseMs, leaseMs };
+  const { live, world } = workload;
+  const currentLeaseMs = (): number =>
+    Math.max(SHAPE.leaseMs, ...[...live.pods, ...live.witnesses].map((instance) => promiseMsOf(instance)));
+  let longestLeaseMs = 0;
+  const sample = (): void => {
+    longestLeaseMs = Math.max(longestLeaseMs, currentLeaseMs());
+    world.scheduler.after(SHAPE.leaseMs, sample);
   };
-  const installation = measure(() => workload.fill("witnesses", "pods"));
-  return [installation, ...steps.map((step) => measure(() => begin(workload, step)))];
+  sample();
+
+  const measure = (action: () => void, earlier: readonly Step[]): StepResult => {
+    const groupLeaseMs = world.lease.durationMs;
+    const initialLeaseMs = currentLeaseMs();
+    longestLeaseMs = initialLeaseMs;
+    const { leaderlessMs } = workload.measure(action);
+    // The stall of a follower stretches the lease only once that pod leads.
+    const hasStalled = earlier.some(({ fault }) => fault === "stall" || fault === "stallInApiOutage");
+    return { leaderlessMs, groupLeaseMs, leaseMs: hasStalled ? longestLeaseMs : initialLeaseMs };
+  };
+  const installation = measure(() => workload.fill("witnesses", "pods"), []);
+  return [installation, ...steps.map((step, index) => measure(() => begin(workload, step), steps.slice(0, index)))];
 }
 
-/** Throws a `Violation`. Returns the longest time that the witnesses added to a step. */
+/** Throws a `Violation`. Returns the longest time that the witnesses added to a step, apart from a stretch. */
 export function compareWitnesses(schedule: WitnessSchedule): number {
   const { steps } = schedule;
   const without = play({ ...schedule, witnesses: 0 });
   const added = play(schedule).map(({ leaderlessMs, groupLeaseMs, leaseMs }, index) => {
     const control = present(without[index], "both runs must have every step");
-    const step = steps[index - 1];
     // A group that is lost either way waits for its group lease, whose default is longer with three voters.
     const isLost = control.leaderlessMs >= control.groupLeaseMs;
     const longerLeaseMs = isLost ? Math.max(0, groupLeaseMs - control.groupLeaseMs) : 0;
-    // The runs can differ in whether a stall has stretched the lease, and a notice lasts as long as a named lock.
-    const isEviction = step?.graceMs === GRACE_MS.short && DELETING_FAULTS.includes(step.fault);
-    const longerNoticeMs = isEviction ? namedLockTtlMs(Math.max(0, leaseMs - control.leaseMs)) : 0;
-    const addedMs = leaderlessMs - control.leaderlessMs - longerLeaseMs - longerNoticeMs;
+    const stretchMs = STRETCHING_LEASES * (leaseMs - SHAPE.leaseMs);
+    const addedMs = leaderlessMs - control.leaderlessMs - longerLeaseMs - stretchMs;
     const times = `${leaderlessMs} ms with witnesses, and ${control.leaderlessMs} ms without`;
     const played = JSON.stringify({ ...schedule, steps: steps.slice(0, index) });
     check(addedMs <= MAX_ADDED_MS, "comparison", () => `the last step has no leader for ${times}: ${played}`);
