@@ -25,7 +25,7 @@ def locked_order(order_id: int) -> Iterator[tuple[psycopg.Connection, int, bool]
     # The lock raises LockLostError if it ended before its block did. The transaction has then committed safely.
     with suppress(tenure.LockLostError):
         try:
-            with tenure.lock(f"orders/{order_id}", timeout=10) as hold, connect() as db, fence.transaction(db, hold):
+            with tenure.lock(f"orders/{order_id}", timeout=30) as hold, connect() as db, fence.transaction(db, hold):
                 db.execute("INSERT INTO orders (id) VALUES (%s) ON CONFLICT DO NOTHING", [order_id])
                 [(total, paid)] = db.execute("SELECT total, paid FROM orders WHERE id = %s", [order_id])
                 yield db, total, paid

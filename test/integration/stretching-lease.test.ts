@@ -7,6 +7,7 @@ import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
 import { JobPods } from "./support/job-pods.ts";
+import { stallLeader } from "./support/kubelet.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
 import { starve } from "./support/starvation.ts";
@@ -26,17 +27,6 @@ async function settled(size: number, timing = TIMING): Promise<NodeWorld> {
 function currentLeaseMs(world: NodeWorld, pod = world.leader()): number {
   const node = world.node(pod);
   return new NodeOverview(node, new NodeApplication(node)).sample().currentLeaseDurationMs;
-}
-
-/** Pauses the leader from just before a heartbeat, so that the heartbeat is about `delayMs` late. */
-async function stallLeader(world: NodeWorld, delayMs = 1_100): Promise<void> {
-  const leader = world.leader();
-  const core = present(world.core(leader), "the leader has a core");
-  await world.until("a heartbeat is due", () => core.wakeAt(world.clock.now()) - world.clock.nowMs <= 10);
-  world.pause(leader);
-  await world.run(delayMs);
-  world.resume(leader);
-  await world.run(50);
 }
 
 async function failoverMs(world: NodeWorld): Promise<number> {

@@ -4,7 +4,7 @@
  * ```ts
  * import { withLock } from "tenure-client";
  *
- * const receipt = await withLock(`orders/${id}`, (hold) => charge(id, hold.token), { timeoutMs: 10_000 });
+ * const receipt = await withLock(`orders/${id}`, (hold) => charge(id, hold.token), { timeoutMs: 30_000 });
  * ```
  */
 export { elect, type Election, type ElectOptions } from "./elect.ts";

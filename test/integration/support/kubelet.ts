@@ -1,4 +1,5 @@
 /** What the kubelet does to pods whose applications ignore SIGTERM. */
+import { present } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import { MAX_SURVIVAL_MS } from "../../simulation/machine.ts";
@@ -21,6 +22,17 @@ export async function stretchLease(world: NodeWorld, leaseMs: number): Promise<v
   await world.run(0.6 * leaseMs, 100);
   world.resume(leader);
   await world.run(leaseMs, 100);
+}
+
+/** Pauses the leader from just before a heartbeat, so that the heartbeat is about `delayMs` late. */
+export async function stallLeader(world: NodeWorld, delayMs = 1_100): Promise<void> {
+  const leader = world.leader();
+  const core = present(world.core(leader), "the leader has a core");
+  await world.until("a heartbeat is due", () => core.wakeAt(world.clock.now()) - world.clock.nowMs <= 10);
+  world.pause(leader);
+  await world.run(delayMs);
+  world.resume(leader);
+  await world.run(50);
 }
 
 /** In each pod, an application polls for leadership and extends its deadlines, until its sidecar has exited. */

@@ -31,7 +31,7 @@ def lock(
 ) -> "Lock":
     """Returns a context manager that holds the named lock, for `with` or `async with`.
 
-        with tenure.lock(f"orders/{order_id}", timeout=10) as hold:
+        with tenure.lock(f"orders/{order_id}", timeout=30) as hold:
             charge(order_id, hold.token)
 
     The block runs at most once, and the lock is not reentrant. Entering raises LockTimeoutError after the timeout, and
