@@ -14,8 +14,9 @@
  *   covers it, and otherwise with the configured duration. This includes replies that wait for the disk.
  * - A node acknowledges a configuration only after all of its earlier writes.
  *
- * With EARLY_HANDOVER, node 0 also stands for a successor that has taken over before the deadline (L11). Its rounds may
- * request any duration at once, and it knows how long the deadline lasts. drain.pml has its wait for the lock.
+ * With EARLY_HANDOVER, node 0 also stands for a successor that has taken over before the deadline (L11). It knows how
+ * long the deadline lasts, and decides once, as it takes over, from when its rounds will cover the rest. They may request
+ * any duration at once. drain.pml has its wait for the lock.
  *
  * A set of nodes is a number in which node i is bit i. MUTANT_* breaks one rule and must be refuted. REACH_* denies
  * something that must be possible. See cases.ts.
@@ -41,8 +42,8 @@ byte duration = 1, age = LONGEST;
 byte voters = 1, committed = 1, stored;
 byte deadline;
 bool leads = true;
-/* What remains of the deadline that the leader has inherited. */
-byte inherited;
+/* What remains of the deadline that the leader has inherited, and the duration that it counts on until then. */
+byte inherited, covered;
 byte k;
 
 #ifdef MUTANT_COUNTS_BEFORE_WRITE
@@ -52,8 +53,10 @@ byte k;
 #endif
 #ifdef MUTANT_SHRINKS_AT_ONCE
 #define MAY_REQUEST(d) true
-#else
+#elif defined(MUTANT_COVER_SHRINKS)
 #define MAY_REQUEST(d) ((d) + age >= duration)
+#else
+#define MAY_REQUEST(d) ((d) + age >= duration && (d) >= covered)
 #endif
 #ifdef MUTANT_RESTART_FORGETS_STRETCH
 #define AFTER_RESTART(n) 1
@@ -69,7 +72,7 @@ byte k;
 #ifdef MUTANT_CHANGES_WHILE_UNCOVERED
 #define IS_COVERED true
 #else
-#define IS_COVERED (inherited + age <= duration || inherited == 0)
+#define IS_COVERED (inherited <= covered)
 #endif
 
 /* L2, L3 */
@@ -88,6 +91,13 @@ proctype Request(byte d) {
       k = 0;
 #endif
       duration = d; age = 0; accept(0) }
+#ifdef EARLY_HANDOVER
+  :: d_step {
+      leads && voters == committed ->
+      printf("a successor that requests %d takes over early\n", d);
+      inherited = deadline; covered = (inherited > 0 -> d : 0);
+      duration = d; age = 0; acked[0] = 0; acked[1] = 0; acked[2] = 0; accept(0) }
+#endif
   od
 }
 
@@ -132,16 +142,11 @@ init {
       printf("time passes\n");
       for (k : 0 .. N - 1) { promise[k] = LESS(promise[k], 1); acked[k] = LESS(acked[k], 1) }
       k = 0; deadline = LESS(deadline, 1); inherited = LESS(inherited, 1);
+      if :: inherited == 0 -> covered = 0 :: else fi;
       if :: age < LONGEST -> age++ :: else fi }
   :: d_step {
       UNBACKED(voters) || UNBACKED(committed) ->
       printf("a quorum could elect a leader that does not wait for the deadline\n"); assert(false) }
-#ifdef EARLY_HANDOVER
-  :: d_step {
-      leads && voters == committed ->
-      printf("a successor with the shortest lease takes over early\n");
-      inherited = deadline; duration = 1; age = 0; acked[0] = 0; acked[1] = 0; acked[2] = 0; accept(0) }
-#endif
 #ifdef REACH_LONGEST_DEADLINE
   :: d_step { committed == 7 && deadline == LONGEST -> assert(false) }
 #endif

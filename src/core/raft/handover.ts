@@ -69,14 +69,17 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   const previous = state.lock.latest;
 
   // New voters and new tickets back the old deadline only if this node's rounds request enough to outlast it (L11).
+  // The stretch may shrink before then, so only what remains of it at the deadline counts.
+  const inheritedDeadline = monotonicMs(now.monotonicMs + waitMs);
   state.stretch.cover(waitMs, now.monotonicMs);
-  const uncoveredMs = Math.max(0, waitMs - state.timing.leaseDurationMs * state.stretch.factorAt(now.monotonicMs));
+  const uncoveredMs = Math.max(0, waitMs - state.timing.leaseDurationMs * state.stretch.factorAt(inheritedDeadline));
+
   // The old leader's lease duration may be longer than this node's.
   const leftMs = Math.min(leaseLeftMs, usableMs(state, now));
   const end = leftMs > 0 ? holderMs(originAt + leftMs) : null;
 
   const leadership = initLeadership(state, monotonicMs(now.monotonicMs + uncoveredMs), { round, end }, now, out);
-  leadership.inheritedDeadline = monotonicMs(now.monotonicMs + waitMs);
+  leadership.inheritedDeadline = inheritedDeadline;
   if (waitMs > 0) out.event({ kind: "waiting", term, waitMs });
   leadership.isManual = message.isManual === true;
   leadership.cause = message.cause ?? (leadership.isManual ? "transfer" : null);

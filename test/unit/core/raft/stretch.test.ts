@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { memberAt } from "../../../support/cluster.ts";
 import { CoreFixture, type CoreFixtureOptions } from "../../../support/core-fixture.ts";
-import { baseOf, hardStateOf, votersOf } from "../../../support/entries.ts";
-import { appendReply, type AppendReplyFields } from "../../../support/messages.ts";
+import { baseOf, hardStateOf, nowOf, votersOf } from "../../../support/entries.ts";
+import { appendReply, type AppendReplyFields, appendRequest, handover, originAt } from "../../../support/messages.ts";
 import { D, H, U } from "../../../support/timing.ts";
 
 /** A holder whose heartbeat has just been late by 0.6 D, so that it requests 4 D. */
@@ -24,6 +24,27 @@ function ack(node: CoreFixture, position: number, fields: AppendReplyFields = {}
 function ttlStretchOf(node: CoreFixture, position: number): number | undefined {
   return node.core.leadershipView().leading?.ttlStretchOf(memberAt(position).id);
 }
+
+describe("a successor that inherits a deadline beyond its longest lease (L11)", () => {
+  it("does not count on a stretch that ends before the deadline", () => {
+    const node = new CoreFixture({ timing: { maxLeaseStretch: 4 } });
+    node.receive(1, appendRequest(1));
+    node.after(H + 0.6 * D).receive(1, appendRequest(1, { round: 2 }));
+
+    const waitMs = 50 * D;
+    node.receive(1, { ...handover(1, { round: 2, origin: originAt(node.nowMs, node.core.leadershipView().bootId) }), waitMs });
+    expect(node.lastAppendTo(2).leaseDurationMs).toBe(4 * D);
+
+    const deadlineMs = node.nowMs + waitMs;
+    while (!node.core.mayChange(nowOf(node.nowMs))) {
+      node.after(H).tick();
+      node.persisted();
+      node.ackAll();
+    }
+    expect(node.nowMs).toBeLessThan(deadlineMs);
+    expect(node.nowMs + node.lastAppendTo(2).leaseDurationMs).toBeGreaterThanOrEqual(deadlineMs);
+  });
+});
 
 describe("a stretched lease", () => {
   it("is requested at once, with a no-op, and persisted", () => {
