@@ -2,17 +2,18 @@
  * The notice of a closed group (rule G9 of docs/internals/group-lease.md), for the model checker Spin. Pod 0 is the last
  * voter. Pod 1 may join its group, and pod 2 is a replacement that cannot reach either and has only the Lease.
  *
- * Checked: the replacement never starts a group while an application of the old one has a valid deadline, and a
- * notice contains the record of every run that has started.
+ * Checked: the replacement never starts a group while an application of the old one has a valid deadline for the default
+ * lock, and grants no named lock before the old group's have expired. A notice contains the record of every run that
+ * has started.
  *
  * Abstractions:
  * - Spans are stored as remaining ticks. The old group has the slowest clock and the replacement the fastest, which the
  *   drift margin makes equal.
- * - No deadline exceeds LONGEST, which stands for the longest lease or named lock. The Lease lasts T until the notice.
+ * - No deadline exceeds LEASE for the default lock, or LONGEST for a named lock. The Lease lasts T until the notice.
+ * - The replacement's own lease may be much shorter, so it has a grace period only if a release states the longest lease.
  * - A write may be applied at any time or never, even after its sender has died. The replacement reads at once.
  * - Pod 1 has read the long version, and may pass its expiry on for as long as that lasts (G2). It does not read again.
- * - The release does not wait for pod 1, so it covers a removal of that pod at any time. The named locks of a removed
- *   member are left to rules N5 and N10.
+ * - The release waits neither for pod 1 nor for a named lock, so it covers a removal of that pod at any time.
  * - A restarted pod 0 may run any version. Only this one completes the release.
  *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
@@ -26,6 +27,7 @@
 #ifndef DRAIN
 #define DRAIN 5
 #endif
+#define LEASE (2 * LONGEST / 5)
 
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
 #define MIN(a, b) ((a) < (b) -> (a) : (b))
@@ -49,6 +51,8 @@ mtype lease = group;
 byte wait = T;
 /* Per pod of the old group: its group lease, and its application's deadline. */
 byte end[2] = T, deadline[2];
+/* The latest deadline of any named lock of the old group, and the replacement's grace period (N5). */
+byte named, grace;
 /* The pod that leads the old group, or 2 if none does. */
 byte leader;
 bool joined, closed, onDisk = true, stored, restarted;
@@ -73,6 +77,11 @@ bool started, recorded;
 #else
 #define MAY_START !closed
 #endif
+#ifdef MUTANT_OMITS_LONGEST_LEASE
+#define GRACE 0
+#else
+#define GRACE LONGEST
+#endif
 #ifdef MUTANT_NOTICE_BEFORE_ERASING
 #define IS_ERASED true
 #else
@@ -84,8 +93,9 @@ proctype Group() {
   /* G4 */
   :: d_step {
       leader < 2 && end[leader] > 0 && deadline[1 - leader] == 0 ->
-      deadline[leader] = MAX(deadline[leader], MIN(LONGEST, end[leader]));
-      printf("%d may act for %d\n", leader, deadline[leader]);
+      deadline[leader] = MAX(deadline[leader], MIN(LEASE, end[leader]));
+      named = MAX(named, MIN(LONGEST, end[leader]));
+      printf("%d may act for %d, and named locks last for %d\n", leader, deadline[leader], named);
 #ifdef REACH_DRAINS_AFTER_NOTICE
       assert(lease != notice || wait > 1);
 #endif
@@ -124,7 +134,7 @@ proctype Group() {
       printf("0 is killed, and restarts\n");
       leader = (onDisk -> 0 : 2); closed = false; restarted = true; end[0] = 0;
 #ifndef MUTANT_RESTART_RELEASES_AT_ONCE
-      restartWait = LONGEST;
+      restartWait = LEASE;
 #endif
     }
   :: d_step { restarted && stored && restartWait == 0 -> printf("0 sends its stored release\n"); releasing = true }
@@ -138,10 +148,11 @@ proctype Group() {
 #endif
       assert(deadline[0] == 0 && deadline[1] == 0);
       assert(lease != notice || !stored || recorded == started);
-      lease = replaced }
+      grace = (lease == released -> GRACE : 0); lease = replaced }
+  :: d_step { lease == replaced && grace == 0 -> printf("2 grants a named lock\n"); assert(named == 0) }
   :: d_step {
       printf("time passes\n");
-      wait = LESS(wait); restartWait = LESS(restartWait);
+      wait = LESS(wait); restartWait = LESS(restartWait); named = LESS(named); grace = LESS(grace);
       end[0] = LESS(end[0]); end[1] = LESS(end[1]); deadline[0] = LESS(deadline[0]); deadline[1] = LESS(deadline[1]) }
   od
 }

@@ -9,9 +9,12 @@
  * - With CUT_OFF, the group may lose the API server for good, and relies on its last write.
  * - With DELETION, the Lease may be deleted, and the group creates it again.
  * - With RESTORE, a backup of etcd once brings back the very version that the pod saw last.
+ * - With LONG_PAUSES, the pod notices every pause between its reads. Otherwise, recurring short outages can cost a live
+ *   group its Lease after it has expired, which EXPIRY_ONLY accepts, and a second deletion can go unnoticed.
  *
- * Abstractions: the drift margin makes the clocks equal, as in bootstrap-wait.pml. Outside a gap, the pod reads after
- * every change. `isSeen` replaces the version number, and all missing Leases are alike.
+ * Abstractions: the drift margin makes the clocks equal, as in bootstrap-wait.pml. Outside a pause, the pod reads after
+ * every change. It notices a pause as a gap only if that exceeds T / 5. `isSeen` replaces the version number, and all
+ * missing Leases are alike.
  *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
  */
@@ -30,7 +33,16 @@ byte end = T, due = RENEWAL_GAP - 1;
 bool isCutOff;
 /* The pod: the rest of its wait, and for how long it has watched this version. */
 byte wait = T, watched;
-bool sawMissing, isInGap;
+/* Whether its reads have paused, and for how long. */
+bool sawMissing, isPaused;
+byte paused;
+
+#ifdef LONG_PAUSES
+#define MAY_RESUME (paused > T / 5)
+#else
+#define MAY_RESUME true
+#endif
+#define IS_GAP (paused > T / 5)
 
 #if defined(MUTANT_NO_TIME_TO_RECONNECT)
 #define AFTER_GAP 0
@@ -49,22 +61,23 @@ bool sawMissing, isInGap;
 
 inline read() {
   if
-  :: !isSeen || (isInGap && RESTARTS) -> wait = T; watched = 0
-  :: else -> wait = MAX(wait, (isInGap -> AFTER_GAP : 0))
+  :: !isSeen || (IS_GAP && RESTARTS) -> wait = T; watched = 0
+  :: isSeen && IS_GAP && !RESTARTS -> wait = MAX(wait, AFTER_GAP)
+  :: else -> watched = MIN(watched + paused, T)
   fi;
-  isSeen = true; sawMissing = isMissing; isInGap = false
+  isSeen = true; sawMissing = isMissing; isPaused = false; paused = 0
 }
 
 inline change(missing, seen) {
   isMissing = missing; isSeen = seen; due = RENEWAL_GAP - 1;
-  if :: !isInGap -> read() :: else fi
+  if :: !isPaused -> read() :: else fi
 }
 
 active proctype World() {
   do
   :: d_step { !isDown && !isCutOff -> printf("the group renews\n"); end = T; change(false, false) }
-  :: d_step { !isInGap -> printf("a gap begins\n"); isInGap = true }
-  :: d_step { isInGap && !isDown -> printf("the gap ends\n"); read() }
+  :: d_step { !isPaused -> printf("a pause begins\n"); isPaused = true }
+  :: d_step { isPaused && !isDown && MAY_RESUME -> printf("the pause ends\n"); read() }
 #ifdef OUTAGES
   :: d_step {
       !isDown && !wasDown ->
@@ -72,7 +85,7 @@ active proctype World() {
 #ifdef ONE_OUTAGE
       wasDown = true;
 #endif
-      isDown = true; isInGap = true }
+      isDown = true; isPaused = true }
   :: d_step { isDown -> printf("the outage ends\n"); isDown = false; due = MAX(due, RECONNECT - 1) }
 #endif
 #ifdef CUT_OFF
@@ -85,16 +98,19 @@ active proctype World() {
   :: d_step { !wasRestored && !isSeen -> printf("etcd is restored\n"); wasRestored = true; change(sawMissing, true) }
 #endif
   :: d_step {
-      !isInGap && wait == 0 ->
+      !isPaused && wait == 0 ->
       printf("the pod may bootstrap a group\n");
 #ifdef REACH_GAP_COUNTS
       assert(watched == T);
 #endif
-      assert(end == 0 && isCutOff) }
+#ifndef EXPIRY_ONLY
+      assert(isCutOff);
+#endif
+      assert(end == 0) }
   :: d_step {
       due > 0 || isDown || isCutOff ->
       printf("time passes\n");
       end = LESS(end, 1); due = LESS(due, 1); wait = LESS(wait, 1);
-      if :: !isInGap -> watched = MIN(watched + 1, T) :: else fi }
+      if :: isPaused -> paused = MIN(paused + 1, T / 5 + 1) :: else -> watched = MIN(watched + 1, T) fi }
   od
 }
