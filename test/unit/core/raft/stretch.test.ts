@@ -32,7 +32,10 @@ describe("a successor that inherits a deadline beyond its longest lease (L11)", 
     node.after(H + 0.6 * D).receive(1, appendRequest(1, { round: 2 }));
 
     const waitMs = 50 * D;
-    node.receive(1, { ...handover(1, { round: 2, origin: originAt(node.nowMs, node.core.leadershipView().bootId) }), waitMs });
+    node.receive(1, {
+      ...handover(1, { round: 2, origin: originAt(node.nowMs, node.core.leadershipView().bootId) }),
+      waitMs,
+    });
     expect(node.lastAppendTo(2).leaseDurationMs).toBe(4 * D);
 
     const deadlineMs = node.nowMs + waitMs;
