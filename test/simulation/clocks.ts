@@ -8,7 +8,7 @@ import { assert } from "../../src/base/assert.ts";
 import { type HolderMs, holderMs } from "../../src/base/types.ts";
 
 /** The wall-clock time at which every simulation starts, in ms since 2025-01-01. */
-const WALL_EPOCH_MS = 60_000_000_000;
+export const WALL_EPOCH_MS = 60_000_000_000;
 
 export class MachineClock {
   #trueMs: number;

@@ -9,8 +9,9 @@ import { TenureError } from "../../src/base/errors.ts";
 import { JOB_ATTEMPT_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { historyOf } from "../../src/core/job-records/history.ts";
 import { forgetJob } from "../../src/features/jobs/forget.ts";
-import { unixMs } from "../../src/ports/wall-clock.ts";
+import { EPOCH_2025_MS } from "../../src/ports/wall-clock.ts";
 import { REPORTED_OUTCOMES } from "../../src/features/jobs/api.ts";
+import { WALL_EPOCH_MS } from "./clocks.ts";
 import { type JobCall, JobClient } from "./job-client.ts";
 import { describeNodes, longestLeaseMs } from "./liveness.ts";
 import { isServed, recoveryMs, responseMs } from "./lock-service.ts";
@@ -38,7 +39,20 @@ interface Attempt {
   readonly outcome: Outcome;
 }
 
+interface Start {
+  readonly pod: string;
+  readonly outcome: Outcome;
+  readonly forgets: number;
+  /** Whether this run or an earlier one of the same due time had the longer period. */
+  readonly hasLongRun: boolean;
+}
+
+/** The schedule starts with the simulation. The records of a much earlier one would expire, and never change groups. */
+export const SCHEDULE_START_MS = EPOCH_2025_MS + WALL_EPOCH_MS;
 const PERIOD_PACES = 2;
+/** Rolling updates alternate the job "overlap" between the usual period and this multiple of it (J12). */
+const LONG_PERIODS = 4;
+const RESCHEDULE_EVERY = 7;
 /** An operator forgets the job "due" once in this many occurrences. */
 const FORGET_EVERY = 8;
 const ROUNDS = [
@@ -52,10 +66,12 @@ export class JobSchedule {
   readonly #clients: readonly JobClient[];
   readonly #periodMs: number;
   /** The last run of each occurrence, by group, job and occurrence. */
-  readonly #starts = new Map<string, { readonly pod: string; readonly outcome: Outcome; readonly forgets: number }>();
+  readonly #starts = new Map<string, Start>();
   /** The count with which each occurrence of "counted" has last started, by group and occurrence. */
   readonly #counts = new Map<string, number>();
   readonly #lastOutcomes = new Map<string, Outcome>();
+  /** The periods with which "overlap" has been called, by the first occurrence of each longer period. */
+  readonly #periodsInUse = new Map<number, ReadonlySet<number>>();
   #occurrence = 0;
   #forgets = 0;
 
@@ -137,7 +153,7 @@ export class JobSchedule {
   /** Each pod starts a job of its own, which is still running when the pod is stopped. */
   startLongRuns(): void {
     for (const client of this.#clients) {
-      const [lock, calledAt] = [`long/${client.machine.position}`, unixMs({ wallSeconds: () => 0 })];
+      const [lock, calledAt] = [`long/${client.machine.position}`, SCHEDULE_START_MS];
       client.call({ lock, calledAt, keepMs: 0, workMs: 2 * this.#periodMs, timeoutMs: this.#periodMs });
     }
   }
@@ -187,11 +203,29 @@ export class JobSchedule {
     });
   }
 
-  #call(client: JobClient, job: JobName, occurrence: number, attempt: Attempt): JobCall {
+  /** The pods change their schedules one after another, so both periods are in use for a while. */
+  #periodsOf({ machine }: JobClient, job: JobName, tick: number): number {
+    const isRescheduled = Math.floor((tick + machine.position) / RESCHEDULE_EVERY) % 2 === 1;
+    return job === "overlap" && isRescheduled && this.#world.env.isFaultPhase ? LONG_PERIODS : 1;
+  }
+
+  /** A withdrawal can erase what the record knew of a run whose period has ended, if both periods were in use (J12). */
+  #isLateAmidChange(occurrence: number, periods: number): boolean {
+    const first = occurrence - (occurrence % LONG_PERIODS);
+    return this.#occurrence >= occurrence + periods && this.#periodsInUse.get(first)?.size === 2;
+  }
+
+  #call(client: JobClient, job: JobName, tick: number, attempt: Attempt): JobCall {
     const { lateMs, timeoutMs, retryFailed, attemptsLeft, outcome } = attempt;
     const { prng, counters } = this.#world.env;
+    const periods = this.#periodsOf(client, job, tick);
+    const occurrence = tick - (tick % periods);
     // The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong.
-    const dueAt = unixMs({ wallSeconds: () => 0 }) + occurrence * this.#periodMs;
+    const timeOf = (ticks: number): number => SCHEDULE_START_MS + ticks * this.#periodMs;
+    const dueAt = timeOf(occurrence);
+    const first = tick - (tick % LONG_PERIODS);
+    if (job === "overlap") this.#periodsInUse.set(first, new Set(this.#periodsInUse.get(first)).add(periods));
+
     const forgets = this.#forgets;
     const onStart = (groupId: string | null): void => {
       const key = `${groupId} ${job} ${occurrence}`;
@@ -203,17 +237,23 @@ export class JobSchedule {
       const isRetry = job === "keep" ? retryFailed && lastOutcome === "failed" : earlier?.outcome === "failed";
       // Only a request that was made after the call can erase its run, however often that request is decided (J14).
       const mayBeForgotten = job === "due" && earlier?.forgets !== this.#forgets;
-      check(earlier === undefined || isRetry || mayBeForgotten, "job once", detail);
-      this.#starts.set(key, { pod, outcome, forgets });
+      const isRepeated = earlier !== undefined && !isRetry && !mayBeForgotten;
+      // The longer period has one run of its own, even if the shorter one has had a run with that due time (J12).
+      const isFirstLongRun = periods > 1 && earlier?.hasLongRun !== true;
+      const isExempt = job === "overlap" && (isFirstLongRun || this.#isLateAmidChange(occurrence, periods));
+      check(!isRepeated || isExempt, "job once", detail);
+      if (isRepeated) counters.jobRescheduled += 1;
+
+      this.#starts.set(key, { pod, outcome, forgets, hasLongRun: periods > 1 || earlier?.hasLongRun === true });
       this.#lastOutcomes.set(`${groupId} ${job}`, outcome);
       counters.jobStarted += 1;
     };
     return client.call({
       lock: job === "overlap" ? `overlap/${occurrence}` : job,
       name: job,
-      calledAt: dueAt + Math.floor(lateMs),
+      calledAt: timeOf(tick) + Math.floor(lateMs),
       keepMs: job === "keep" ? Math.floor(this.#periodMs / 2) : 0,
-      ...(job !== "keep" && { dueAt }),
+      ...(job !== "keep" && { dueAt, periodMs: periods * this.#periodMs }),
       workMs: this.#periodMs * prng.logUniform(0.000_5, 0.2),
       timeoutMs,
       outcome,

@@ -8,6 +8,7 @@ import { assertOutsideMicrotasks } from "./microtasks.ts";
 import { injectPlannedFaults } from "./planned-faults.ts";
 import { play } from "./play.ts";
 import { Prng } from "./prng.ts";
+import { playRace } from "./races.ts";
 import { withRoles } from "./roles.ts";
 import { withDeployment, withScenario } from "./scenario.ts";
 import { withLocations } from "./spread.ts";
@@ -61,6 +62,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     if (world.swarm.comparesWitnesses) checkWitnesses(seed, world.counters);
     if (world.swarm.takeoverDelayMs > 0) injectOfferFaults(seed, world.counters);
     if (world.swarm.operatorEveryMs > 0) injectPlannedFaults(seed, world.counters);
+    playRace(seed, world.counters);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error;
@@ -70,7 +72,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     seed,
     swarm,
     violation,
-    // The scenarios of witnesses, offers and planned handovers run after this world has passed.
+    // The scripted scenarios run after this world has passed.
     transcript: violation === null || liveness !== null ? "" : transcript.text,
     fingerprint: transcript.fingerprint,
     counters,
