@@ -1,6 +1,6 @@
 /** Generates docs/reference/metrics.md from the metrics registry in src/adapters/ops. */
 import { fileURLToPath } from "node:url";
-import { TIMER_LAG_WINDOW_MS, MAX_SLEEP_MS } from "../../src/base/limits.ts";
+import { MAX_SLEEP_MS } from "../../src/base/limits.ts";
 import { holderMs, monotonicMs } from "../../src/base/types.ts";
 import type { MetricRow } from "../../src/adapters/ops/metrics.ts";
 import { createAllMetrics } from "../../test/support/all-metrics.ts";
@@ -57,7 +57,6 @@ export function renderMetrics(): string {
     "",
     "The event loop delay measures how late the sidecar's own timers fire.",
     `A timer fires at least every ${MAX_SLEEP_MS} ms, so a shorter stall may be underreported or missed.`,
-    `A delay stays visible to all scrapers for ${TIMER_LAG_WINDOW_MS / 1_000} s.`,
   ].join("\n")}\n`;
 }
 

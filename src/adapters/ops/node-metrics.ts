@@ -16,7 +16,7 @@ export function createNodeMetrics(factory: MetricFactory): (sample: NodeSample, 
   const remaining = gauge("lease_remaining_seconds", "Time remaining on this pod's leader lease, or 0 if it has none.");
   const setGroupLease = createGroupLeaseMetrics(factory);
 
-  const term = gauge("term", "Current Raft term. A rapid increase indicates frequent elections.");
+  const term = gauge("term", "Current Raft term.");
   const role = factory.gauge("tenure_raft_role", "1 for this pod's current Raft role, 0 for the other roles.", [
     "role",
   ]);
