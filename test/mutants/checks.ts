@@ -65,5 +65,6 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   footprint: "cancelled requests are retained until they are acknowledged",
   "job once": "a started occurrence is not recognized",
   "job liveness": "a job waits for a reply that is never sent",
+  monitoring: "the time without a leader is forgotten when one is found",
   assertion: "a voter votes twice in a term",
 };

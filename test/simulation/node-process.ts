@@ -278,6 +278,7 @@ export class NodeProcess {
     if (event.kind === "lockHeld" && this.node.pod.excludedBy === UNPROMOTED) this.#checkUnpromotedGrant(event.name);
     if (event.kind === "founded" && !this.ended) this.machine.mayPauseAfterBootstrap();
     this.#monitor.onEvent(event, this.clock.isInTimer);
+    this.#env.checks.monitoring.onEvent(this, event);
     this.#env.spectator.onNodeEvent(this.machine, event);
     if (!CORE_EVENTS.has(event.kind)) this.#log(event.kind.length, () => `* ${JSON.stringify(event)}`);
   }

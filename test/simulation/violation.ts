@@ -60,6 +60,7 @@ export const RULES = [
   "footprint",
   "job once",
   "job liveness",
+  "monitoring",
   "assertion",
 ] as const;
 export type Rule = (typeof RULES)[number];

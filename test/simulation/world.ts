@@ -140,6 +140,7 @@ export class World {
     drainMicrotasks();
     const { scheduler } = this;
     this.checks.onGroupLease(this.env.groupLease.object?.record ?? null);
+    this.checks.monitoring.afterEvent();
     this.env.spectator.afterEvent();
     if (scheduler.events % BUSY_EVENTS === 0) {
       const passedMs = scheduler.nowMs - this.#progressCheckedAtMs;
