@@ -162,6 +162,37 @@ describe("a broken group", () => {
   });
 });
 
+describe("the last samples of a dead leader, if they get no staleness marker", () => {
+  const witnesses = (connected: number): Record<string, number> => ({
+    tenure_witnesses: 1,
+    tenure_witness_voters_connected: connected,
+  });
+
+  it.for<readonly [alert: string, forS: number, last: State, survivors: State]>([
+    ["TenureNoHolder critical", 60, {}, { leads: false }],
+    ["TenureNoHolder critical", 60, { drains: true }, { leads: false }],
+    ["TenureGroupLeaseEnding critical", 0, {}, { groupLeaseS: 4 }],
+    ["TenureQuorumAtRisk critical", 300, {}, { connected: 2 }],
+    ["TenureProgramDown critical", 120, { hasProgram: true }, { other: { 'tenure_program_state{state="ready"}': 0 } }],
+    ["TenureApiServerUnavailable warning", 0, {}, { other: { tenure_group_lease_failing_seconds: 30 } }],
+    ["TenureLeaderIdle warning", 120, {}, { silentS: 600 }],
+    ["TenureMemberMissing warning", 600, {}, { other: { 'tenure_peer_connected{peer="other"}': 0 } }],
+    ["TenureNoRecoveryTickets warning", 600, {}, { other: { tenure_recovery_tickets: 0 } }],
+    ["TenureWitnessMissing warning", 600, { other: witnesses(1) }, { other: witnesses(0) }],
+  ])("delay %s by at most 90 s (%#)", ([expected, forS, last, survivors], context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const at = (second: number): State => ({ leads: true, ...(second === CHANGE_S - 30 && last) });
+    const dead = { name: "dead", fromS: 0, untilS: CHANGE_S, lingers: true, at };
+    // Pods that start later have a higher token.
+    const others = group("app", 2, 30, Infinity, (second) => ({
+      voters: 3,
+      ...(second < CHANGE_S ? { leads: false } : survivors),
+    }));
+    const { status, output } = checkAlerts([dead, ...others], CHANGE_S + 60 + forS, [expected]);
+    expect(status, output).toBe(0);
+  });
+});
+
 describe("pods that wait outside the group", () => {
   const WAITING = {
     tenure_waiting_outside: 1,

@@ -123,6 +123,29 @@ describe("the dashboard's leader panel", () => {
   });
 });
 
+describe("the dashboard's variable cluster", () => {
+  it.for(["us", ""])("selects only the series with the value '%s'", (cluster, context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const query = queriesOf(readDashboard()).find(({ where }) => where === "Leader");
+    const test = {
+      interval: "1m",
+      input_series: ["us", "eu", ""].map((each) => ({
+        series: `tenure_is_leader{namespace="default",group="app",pod="in-${each}"${each && `,cluster="${each}"`}}`,
+        values: "1",
+      })),
+      promql_expr_test: [
+        {
+          expr: fillIn(query?.expr ?? "", undefined, cluster),
+          eval_time: "0m",
+          exp_samples: [{ labels: `{pod="in-${cluster}"}`, value: 1 }],
+        },
+      ],
+    };
+    const { status, output } = checkRules({ tests: [test] }, "test");
+    expect(status, output).toBe(0);
+  });
+});
+
 describe("the dashboard's clock panel", () => {
   it("shows a slow clock, but neither a late scrape of a new pod nor a deleted pod", (context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
@@ -196,7 +219,7 @@ describe("the dashboard's counters and histograms", () => {
 
 describe("the production checklist", () => {
   const check = (query: string, series: Readonly<Record<string, number>>, expected: readonly string[]): ToolRun => {
-    const expr = `group by (deployment, node) (${recipe(query, "docs/operations/monitoring.md")})`;
+    const expr = `group by (cluster, deployment, node) (${recipe(query, "docs/operations/monitoring.md")})`;
     const test = {
       input_series: Object.entries(series).map(([name, value]) => ({ series: name, values: String(value) })),
       promql_expr_test: [{ expr, eval_time: "0m", exp_samples: expected.map((labels) => ({ labels, value: 1 })) }],
@@ -235,8 +258,8 @@ describe("the production checklist", () => {
     const series: Record<string, number> = { 'kube_pod_info{namespace="shop",pod="unrelated",node="s"}': 1 };
     const place = (prefix: string, nodes: string): readonly string[] =>
       nodes.split("").map((letter, index) => {
-        const labels = `namespace="shop",pod="${prefix}-${index}"`;
-        series[`kube_pod_info{${labels},node="${letter.replace("-", "")}"}`] = 1;
+        const labels = `namespace="shop",pod="${prefix}-${index}",node="${letter.replace("-", "")}"`;
+        series[`kube_pod_info{${labels}}`] = 1;
         return labels;
       });
     place("app-witness", witnesses);
@@ -246,6 +269,27 @@ describe("the production checklist", () => {
       series[`tenure_members{${labels},group="app",kind="voter"}`] = voters;
     }
     const { status, output } = check("shared-node", series, node === null ? [] : [`{node="${node}"}`]);
+    expect(status, output).toBe(0);
+  });
+
+  it.for([
+    { on: "both sources", kube: true, sidecar: true },
+    { on: "kube-state-metrics alone", kube: true, sidecar: false },
+    { on: "the sidecars alone", kube: false, sidecar: true },
+  ])("finds a shared node if the label cluster is on $on", ({ kube, sidecar }, context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const series: Record<string, number> = {};
+    // Only in "us" is the witness beside the pod. Without the label, the larger group in "eu" would hide that.
+    const clusters = [["us", "a", "a", 2] as const, ...(kube ? [["eu", "b", "c", 5] as const] : [])];
+    for (const [cluster, podNode, witnessNode, voters] of clusters) {
+      const labels = (isLabeled: boolean): string => `${isLabeled ? `cluster="${cluster}",` : ""}namespace="shop"`;
+      const pod = `pod="app-0",node="${podNode}"`;
+      series[`kube_pod_info{${labels(kube)},pod="app-witness-0",node="${witnessNode}"}`] = 1;
+      series[`kube_pod_info{${labels(kube)},${pod}}`] = 1;
+      series[`tenure_raft_role{${labels(sidecar)},${pod},group="app",role="leader"}`] = 1;
+      series[`tenure_members{${labels(sidecar)},${pod},group="app",kind="voter"}`] = voters;
+    }
+    const { status, output } = check("shared-node", series, [kube ? '{cluster="us",node="a"}' : '{node="a"}']);
     expect(status, output).toBe(0);
   });
 });
@@ -381,6 +425,8 @@ describe("the number of series", () => {
       tenure_jobs: LISTED_OUTCOMES.length,
       tenure_raft_role: 6,
       tenure_members: 2,
+      tenure_application_failures_total: 2,
+      tenure_application_failure_streak: 2,
       tenure_locks: 3,
       tenure_peer_connected: peers.length,
       tenure_peer_round_trip_seconds_bucket: 14 * MAX_METRIC_PEERS,

@@ -12,7 +12,9 @@ const RUNBOOKS = join(ROOT, "docs", "runbooks");
 const RULE_TESTS = join(ROOT, "test", "chart", "rules");
 const SECTIONS = ["Meaning", "Impact", "Diagnosis", "Mitigation"];
 /** Labels that Prometheus adds when scraping. `token` comes from count_values. */
-const TARGET_LABELS = ["namespace", "pod", "node", "group", "job", "endpoint", "token"];
+const TARGET_LABELS = ["cluster", "namespace", "pod", "node", "group", "job", "endpoint", "token"];
+/** The labels of `ALERTS` and of kube-state-metrics. */
+const FOREIGN_LABELS = new Set(["alertstate", "reason"]);
 
 const rules = readRules();
 const alerts = alertsOf(rules);
@@ -115,13 +117,21 @@ describe("queries", () => {
     const series = seriesIn(expr);
     expect(series.length).toBeGreaterThan(0);
     expect(series.filter((name) => !known(name))).toEqual([]);
-    const labels = labelsIn(expr).filter((label) => label !== "alertstate");
+    const labels = labelsIn(expr).filter((label) => !FOREIGN_LABELS.has(label));
     expect(labels.filter((label) => !metricLabels.has(label) && !TARGET_LABELS.includes(label))).toEqual([]);
   });
 
   it.each(rules)("of $record$alert have the release placeholder in every selector", ({ expr }) => {
     const selectors = expr.match(/(?:\w+:\w+:\w+|tenure_\w+|\bup\b)(?:\{[^}]*\})?/gu) ?? [];
     expect(selectors.filter((selector) => !selector.includes('{group!=""'))).toEqual([]);
+  });
+
+  it("keep clusters apart, except where one side may lack the label", () => {
+    const merging = rules.filter(({ expr }) => /\b(?:by|on) \((?!cluster, )/u.test(expr));
+    expect(merging.map(({ alert, record }) => alert ?? record)).toEqual([
+      "pod:tenure_application_failure_streak:crash_looping",
+      "TenureNoHolder",
+    ]);
   });
 
   it("use every recorded series", () => {
@@ -146,7 +156,7 @@ describe("alert annotations", () => {
           .matchAll(/\$labels\.(\w+)/gu),
       ].map(([, name]) => name),
     );
-    const dropsPod = /^\s*(?:\(\s*)?(?:group:|max by \(namespace, group\)|absent)/u.test(expr);
+    const dropsPod = /^\s*(?:\(\s*)?(?:group:|max by \(cluster, namespace, group\)|absent)/u.test(expr);
     if (dropsPod) expect(used.has("pod")).toBe(false);
     for (const label of used) expect([...TARGET_LABELS, "peer", "outcome"]).toContain(label);
   });
@@ -178,17 +188,18 @@ describe("the dashboard", () => {
     for (const { x, w } of panels.map(({ gridPos }) => gridPos)) expect(x + w).toBeLessThanOrEqual(24);
   });
 
-  it("describes every panel, and filters every query by namespace and group", () => {
+  it("describes every panel, and filters every query by namespace, group and cluster", () => {
     for (const { type, title, description, targets = [] } of dashboard.panels) {
       if (type === "row") continue;
       expect(description, title).toMatch(/\S{3,}.*\.$/u);
       for (const { expr, legendFormat } of targets) {
         expect(legendFormat, title).not.toBe("");
         const selectors = expr.match(/(?:tenure|process)_\w+(?:\{[^}]*\})?/gu) ?? [];
-        for (const selector of selectors) expect(selector).toContain('{namespace="$namespace",group="$group"');
+        for (const selector of selectors)
+          expect(selector).toContain('{namespace="$namespace",group="$group",cluster="$cluster"');
       }
     }
-    expect(dashboard.templating.list.map(({ name }) => name)).toEqual(["datasource", "namespace", "group"]);
+    expect(dashboard.templating.list.map(({ name }) => name)).toEqual(["datasource", "namespace", "group", "cluster"]);
   });
 
   it("gives each state of a timeline its own label and color", () => {

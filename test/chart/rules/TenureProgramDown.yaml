@@ -25,8 +25,8 @@ tests:
               runbook: docs/runbooks/TenureProgramDown.md
               summary: The program of group app is not working.
               description: >-
-                For 2 minutes, the program that tenure-run starts in the leader of shop/app has not been ready, or has
-                been crashing repeatedly.
+                For 2 minutes, the application of shop/app has kept failing as the leader, or the program that
+                tenure-run starts has not been ready.
       - eval_time: 6m30s
         alertname: TenureProgramDown
         exp_alerts: []

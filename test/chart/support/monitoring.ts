@@ -118,12 +118,13 @@ export function queriesOf({
 }
 
 /** Substitutes the dashboard variables as Grafana would for a time range of one hour, or another rate interval. */
-export function fillIn(expr: string, rateIntervalS = 120): string {
+export function fillIn(expr: string, rateIntervalS = 120, cluster = ""): string {
   return expr
     .replaceAll("$__rate_interval", `${rateIntervalS}s`)
     .replaceAll("$__range", "3600s")
     .replaceAll("$namespace", "default")
-    .replaceAll("$group", "app");
+    .replaceAll("$group", "app")
+    .replaceAll("$cluster", cluster);
 }
 
 /** The names of the metrics and recorded series in a query, ignoring comments and strings. */
