@@ -10,6 +10,33 @@ describe("the generated README", () => {
     expect(rows.length).toBeGreaterThan(50);
     expect(rows.filter((row) => /\|\s*\|$/u.test(row))).toEqual([]);
   });
+
+  const described = renderReadme("# a\n<!-- values -->\n", readFileSync(VALUES_FILE, "utf8"))
+    .replaceAll("\\", "")
+    .split("\n")
+    .filter((line) => line.startsWith("| `"))
+    .map((line) => line.split(" | "))
+    .map(([name = "", fallback = "", text = ""]) => ({ name, text, isEmpty: /^`(?:""|null)`$/u.test(fallback) }));
+
+  it("says what each value does, instead of pointing to a variable or another value", () => {
+    expect(described.filter(({ text }) => /^(?:Sets TENURE_|As for)/u.test(text))).toEqual([]);
+  });
+
+  it("says what applies while a value is empty", () => {
+    const statesDefault = /If (?:empty|null)|defaults to/iu;
+    expect(described.filter(({ isEmpty, text }) => isEmpty && !statesDefault.test(text))).toEqual([]);
+  });
+
+  it("gives the same default durations as the sidecar's reference", () => {
+    const reference = readFileSync(new URL("../../docs/reference/configuration.md", import.meta.url), "utf8");
+    const pairs = described.flatMap(({ isEmpty, text }) => {
+      const variable = /Sets (TENURE_\w+)/u.exec(text)?.[1];
+      const fallback = reference.split(`| \`${variable}\` | `)[1]?.split(" | ")[0] ?? "";
+      return isEmpty ? (fallback.match(/\b\d+[sm]\b/gu) ?? []).map((duration) => ({ text, duration })) : [];
+    });
+    expect(pairs).not.toEqual([]);
+    expect(pairs.filter(({ text, duration }) => !text.includes(` ${duration}`))).toEqual([]);
+  });
 });
 
 describe("the generator", () => {

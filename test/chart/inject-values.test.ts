@@ -41,6 +41,12 @@ function unusedIn({ report }: Injected): string[] {
 describe("--values", () => {
   needs("helm");
 
+  it("keeps the group in the workload's namespace", async () => {
+    const result = await withValues({ namespaceOverride: "elsewhere" });
+    expect(unusedIn(result)).toEqual(["namespaceOverride"]);
+    expect(result.output.text).not.toContain("elsewhere");
+  });
+
   it("reports the keys that do not reach the workload", async () => {
     const values = {
       replicas: 5,

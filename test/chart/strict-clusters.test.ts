@@ -6,6 +6,9 @@ import { describe, expect, it } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { at, type KubeObject, needs, renderError, render, type Rendering } from "./support/helm.ts";
 
+const HTTP = { name: "http", containerPort: 80 };
+const setJson = (key: string, value: object): string => `--set-json=${key}=${JSON.stringify(value)}`;
+
 interface Pod {
   readonly kind: string;
   readonly metadata: unknown;
@@ -101,6 +104,43 @@ describe("a namespace-wide policy", () => {
         annotations: { "linkerd.io/inject": "disabled" },
       });
     }
+  });
+
+  it.each([
+    ["its own workload", { workload: { image: "a", command: ["a"], singleton: true, relay: true, ports: [HTTP] } }],
+    ["the example worker", { monitoring: { serviceMonitor: { enabled: true } }, maxMembers: 16 }],
+    ["injection", { inject: true, verifyRollouts: true, monitoring: { podMonitor: { enabled: true } } }],
+  ])("that sets any of the chart's own labels or annotations repeats no key, with %s", (_, values) => {
+    const args = ["witness", "networkPolicy.egress", "monitoring.prometheusRule", "monitoring.dashboard"].map(
+      (key) => `--set=${key}.enabled=true`,
+    );
+    const rendering = render({ values, args });
+    const all = [...rendering.objects, ...podsOf(rendering)];
+    const keysOf = (field: string, value: string): object =>
+      Object.fromEntries(
+        all.flatMap(({ metadata }) => Object.keys(at(metadata, field) ?? {}).map((key) => [key, value])),
+      );
+    const labels = keysOf("labels", "mine");
+    // Helm would drop an object with an unknown hook.
+    const annotations = keysOf("annotations", "pre-install");
+
+    const monitors = ["podMonitor", "serviceMonitor", "prometheusRule", "dashboard"].map((key) => `monitoring.${key}`);
+    const setOwn = [
+      ...["commonLabels", ...monitors.map((key) => `${key}.labels`)].map((key) => setJson(key, labels)),
+      ...["service", ...monitors].map((key) => setJson(`${key}.annotations`, annotations)),
+      ...["jobs", "witness", "workload"].map((key) => setJson(`${key}.podAnnotations`, annotations)),
+    ];
+    // A rendering throws if a key is repeated.
+    const overridden = render({ values, args: [...setOwn, ...args] });
+    expect(overridden.objects).toHaveLength(rendering.objects.length);
+    expect(overridden.get("Service", "app-peers").metadata.labels).toMatchObject({ "tenure/group": "app" });
+    expect(overridden.get("Pod").metadata.annotations).toMatchObject({ "helm.sh/hook": "test" });
+  });
+
+  it("that sets a common label leaves a monitor the value that Prometheus selects", () => {
+    const monitoring = { podMonitor: { enabled: true, labels: { release: "prometheus" } } };
+    const rendering = render({ values: { commonLabels: { release: "shop" }, monitoring } });
+    expect(rendering.get("PodMonitor").metadata.labels).toMatchObject({ release: "prometheus" });
   });
 
   it("that adds a label gives the immutable Job a new name", () => {

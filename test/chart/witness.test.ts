@@ -53,6 +53,35 @@ describe("witness.enabled", () => {
     expect(at(podSpecOf(own), "topologySpreadConstraints")).toBeUndefined();
   });
 
+  it.each([
+    ["1.30.0", {}],
+    ["1.31.0", { matchLabelKeys: ["pod-template-hash"] }],
+  ])("prefers different zones on Kubernetes %s, and requires none", (kubernetes, revision) => {
+    const spec = podSpecOf(render({ values: { witness }, kubernetes }).get("Deployment"));
+    const labelSelector = { matchLabels: { "tenure/witness": "app" } };
+    expect(at(spec, "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution")).toContainEqual({
+      weight: 40,
+      podAffinityTerm: { topologyKey: "topology.kubernetes.io/zone", labelSelector, ...revision },
+    });
+    expect(JSON.stringify(at(spec, "topologySpreadConstraints"))).not.toContain("zone");
+  });
+
+  it.each([
+    ["app", "app-witness"],
+    ["1.app", "tenure-1-app-witness"],
+  ])(
+    "lists the witnesses of %s in a Service before they are ready, as Istio's mutual TLS requires",
+    (release, name) => {
+      const rendering = render({ release, values: { witness, service: { name: "peers" } } });
+      expect(at(rendering.get("Service", name), "spec")).toMatchObject({
+        clusterIP: "None",
+        publishNotReadyAddresses: true,
+        selector: at(rendering.get("Deployment"), "spec", "selector", "matchLabels"),
+        ports: [{ port: 7400 }],
+      });
+    },
+  );
+
   it("warns if both witnesses have to share a named node", () => {
     const values = JSON.stringify({ witness: onOneNode });
     const { stdout } = runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-"], values);

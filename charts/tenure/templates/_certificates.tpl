@@ -70,7 +70,14 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "tenure.metadata" (list . $name) | nindent 2 }}
+{{- /*
+A policy can require this field, but the pods here do not need it, so an existing account does not gain it. Helm 3 would
+leave it in place when a failed upgrade is reverted, and the pods of charts before 0.14.0 rely on the automatic token.
+*/}}
+{{- $account := lookup "v1" "ServiceAccount" (include "tenure.namespace" .) $name }}
+{{- if or (not $account) (not (dig "automountServiceAccountToken" true $account)) }}
 automountServiceAccountToken: false
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -84,13 +91,13 @@ metadata:
   {{- include "tenure.metadata" (list . $name) | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }
+  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ include "tenure.namespace" . | quote }} }
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "tenure.metadata" (list . (printf "%s-%s" $name (printf "%s\n%s" $jobMetadata $pod | sha256sum | trunc 8))) | nindent 2 }}
-    {{- include "tenure.certificateSelector" . | nindent 4 }}
+  {{- $hash := printf "%s\n%s" $jobMetadata $pod | sha256sum | trunc 8 }}
+  {{- include "tenure.labeledMetadata" (list . (printf "%s-%s" $name $hash) (include "tenure.certificateSelector" . | fromYaml)) | nindent 2 }}
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
     argocd.argoproj.io/compare-options: IgnoreExtraneous
@@ -109,7 +116,7 @@ kind: CronJob
 metadata:
   {{- include "tenure.metadata" (list . $name) | nindent 2 }}
 spec:
-  schedule: "0 3 {{ add1 (mod (adler32sum (printf "%s/%s" .Release.Namespace $name)) 28) }} 1,7 *"
+  schedule: "0 3 {{ add1 (mod (adler32sum (printf "%s/%s" (include "tenure.namespace" .) $name)) 28) }} 1,7 *"
   concurrencyPolicy: Forbid
   successfulJobsHistoryLimit: 1
   failedJobsHistoryLimit: 1

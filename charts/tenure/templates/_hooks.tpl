@@ -39,7 +39,7 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .name | quote }} }
 subjects:
   {{- range prepend .accounts .name | uniq }}
-  - { kind: ServiceAccount, name: {{ . | quote }}, namespace: {{ $.root.Release.Namespace | quote }} }
+  - { kind: ServiceAccount, name: {{ . | quote }}, namespace: {{ include "tenure.namespace" $.root | quote }} }
   {{- end }}
 {{- end -}}
 

@@ -8,9 +8,8 @@ one can include its template with a different context.
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "tenure.metadata" (list $t (include "tenure.serviceName" $t)) | nindent 2 }}
-    # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
-    {{- include "tenure.selectorLabels" $t | nindent 4 }}
+  {{- /* A ServiceMonitor selects the group's label, because tools such as Argo CD overwrite the common labels. */}}
+  {{- include "tenure.labeledMetadata" (list $t (include "tenure.serviceName" $t) (include "tenure.selectorLabels" $t | fromYaml)) | nindent 2 }}
   {{- with $t.Values.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -85,7 +84,7 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name | quote }} }
 subjects:
   {{- range include "tenure.accounts" $t | splitList " " }}
-  - { kind: ServiceAccount, name: {{ . | quote }}, namespace: {{ $t.Release.Namespace | quote }} }
+  - { kind: ServiceAccount, name: {{ . | quote }}, namespace: {{ include "tenure.namespace" $t | quote }} }
   {{- end }}
 {{- end -}}
 

@@ -59,14 +59,14 @@ user must set fullnameOverride and storage.
 {{- $name := .Values.nameOverride | default .Chart.Name -}}
 {{- $old := printf "%s-%s" .Release.Name $name | trunc 46 | trimSuffix "-" -}}
 {{- if not (or .Values.fullnameOverride (contains $name .Release.Name)) -}}
-{{- $found := lookup "apps/v1" "StatefulSet" .Release.Namespace $old -}}
-{{- if not $found }}{{ $found = lookup "v1" "Service" .Release.Namespace (printf "%s-peers" $old) }}{{ end -}}
+{{- $found := lookup "apps/v1" "StatefulSet" (include "tenure.namespace" .) $old -}}
+{{- if not $found }}{{ $found = lookup "v1" "Service" (include "tenure.namespace" .) (printf "%s-peers" $old) }}{{ end -}}
 {{- /* The object could belong to a different release that is named `app-tenure`. */ -}}
 {{- if eq .Release.Name (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $found) -}}
 {{- $_ := set .Values "fullnameOverride" $old -}}
 {{- end -}}
 {{- end -}}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "tenure.fullname" .) -}}
+{{- $set := lookup "apps/v1" "StatefulSet" (include "tenure.namespace" .) (include "tenure.fullname" .) -}}
 {{- range dig "spec" "volumeClaimTemplates" list $set -}}
 {{- if eq .metadata.name "tenure-data" -}}
 {{- $_ := set $.Values.storage "persistent" true -}}
@@ -86,7 +86,7 @@ Resolves the mode `auto`. An existing group keeps its certificate source, and a 
 {{- .Values.tls.mode -}}
 {{- else if not (.Capabilities.APIVersions.Has "cert-manager.io/v1") -}}
 chart
-{{- else if and .Release.IsUpgrade (not (lookup "cert-manager.io/v1" "Certificate" .Release.Namespace $name)) -}}
+{{- else if and .Release.IsUpgrade (not (lookup "cert-manager.io/v1" "Certificate" (include "tenure.namespace" .) $name)) -}}
 chart
 {{- else -}}
 cert-manager
@@ -99,7 +99,7 @@ pods need them. The Secret is therefore rendered one last time, unchanged, with 
 */}}
 {{- define "tenure.releasedSecret" -}}
 {{- if .Release.IsUpgrade -}}
-{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "tenure.tlsSecretName" .) -}}
+{{- $secret := lookup "v1" "Secret" (include "tenure.namespace" .) (include "tenure.tlsSecretName" .) -}}
 {{- $annotations := dig "metadata" "annotations" dict $secret -}}
 {{- if and (eq .Release.Name (dig "meta.helm.sh/release-name" "" $annotations)) (not (hasKey $annotations "helm.sh/resource-policy")) }}
 ---

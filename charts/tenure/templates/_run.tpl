@@ -33,7 +33,7 @@ as long as it keeps its image.
 {{- $isOld := include "tenure.isOldImage" . -}}
 {{- $tag := .Values.image.tag | toString -}}
 {{- if and .Release.IsUpgrade (or $tag .Values.image.digest) (not (regexMatch `^v?[0-9]+\.[0-9]+` $tag)) -}}
-{{- $existing := lookup "v1" "PodTemplate" .Release.Namespace (include "tenure.fullname" .) -}}
+{{- $existing := lookup "v1" "PodTemplate" (include "tenure.namespace" .) (include "tenure.fullname" .) -}}
 {{- range dig "template" "spec" "initContainers" list $existing -}}
 {{- if and (eq .name "tenure-run") (eq .image (include "tenure.image" $)) -}}
 {{- $isOld = not (dig "metadata" "annotations" "tenure/run-features" "" $existing) -}}

@@ -7,7 +7,7 @@ The StatefulSet's status changes whenever a pod is replaced. Two minutes leave a
 */ -}}
 {{- if and .Release.IsUpgrade .Chart.IsRoot -}}
 {{- $name := include "tenure.fullname" . -}}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $set := lookup "apps/v1" "StatefulSet" (include "tenure.namespace" .) $name -}}
 {{- $isFirstChart := eq (dig "metadata" "labels" "helm.sh/chart" "" $set) "tenure-0.1.0" -}}
 {{- /* The other build of 0.1.0 does not set this variable. */ -}}
 {{- $isFirstBuild := and $isFirstChart (contains "TENURE_REPLICAS" (toJson $set.spec)) -}}

@@ -8,8 +8,8 @@ only the fields that are added to a singleton's container.
 apiVersion: v1
 kind: PodTemplate
 metadata:
-  {{- include "tenure.metadata" (list . (include "tenure.fullname" .)) | nindent 2 }}
-    tenure/inject: {{ include "tenure.fullname" . | quote }}
+  {{- $name := include "tenure.fullname" . }}
+  {{- include "tenure.labeledMetadata" (list . $name (dict "tenure/inject" $name)) | nindent 2 }}
   annotations:
     tenure/run-features: {{ include "tenure.runFeatures" . | quote }}
 template:

@@ -58,6 +58,13 @@ spec:
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels) }}
       {{- $terms = append $terms (dict "weight" (index (list 100 50) $index) "podAffinityTerm" $term) }}
       {{- end }}
+      {{- /* Both witnesses vote, so a zone with both and one more voter has a majority. A spread constraint would need zones. */}}
+      {{- $zone := dict "topologyKey" "topology.kubernetes.io/zone" "labelSelector" (dict "matchLabels" $selector) }}
+      {{- /* The old pods of a rolling update must not count. workload.yaml explains the condition. */}}
+      {{- if and .Values.sidecar.native (semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version) }}
+      {{- $_ := set $zone "matchLabelKeys" (list "pod-template-hash") }}
+      {{- end }}
+      {{- $terms = append $terms (dict "weight" 40 "podAffinityTerm" $zone) }}
       {{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" $terms) }}
       {{- end }}
       affinity:
@@ -78,6 +85,22 @@ spec:
             matchLabels:
               {{- toYaml $selector | nindent 14 }}
       {{- end }}
+---
+# Istio uses mutual TLS only for the endpoints of a Service. Nothing resolves this name.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- /* Unlike the group's name, that of a Service cannot contain a dot or begin with a digit. */}}
+  {{- include "tenure.metadata" (list . (regexReplaceAll "^[0-9]" (replace "." "-" $name) "tenure-${0}")) | nindent 2 }}
+spec:
+  type: ClusterIP
+  clusterIP: None
+  # A witness is ready only after it has joined the group.
+  publishNotReadyAddresses: true
+  selector:
+    {{- toYaml $selector | nindent 4 }}
+  ports:
+    - { name: peer, port: {{ .Values.sidecar.ports.peer }}, targetPort: {{ .Values.sidecar.ports.peer }}, protocol: TCP }
 {{- if .Values.networkPolicy.enabled }}
 {{- /* The group's own policy admits only pods with its label. These two add the traffic to and from the witnesses. */}}
 {{- range $suffix, $labels := dict "" $selector "-peers" (first $members) }}

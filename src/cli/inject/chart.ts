@@ -25,7 +25,7 @@ export interface ChartOptions {
 export function renderGroup({ helm, chart, valuesFile, leaseDuration, env }: ChartOptions): unknown[] {
   const args = [
     ["template", GROUP_PLACEHOLDER, chart, `--namespace=${NAMESPACE_PLACEHOLDER}`, "--no-hooks"],
-    [`--kube-version=${KUBERNETES_VERSION}`, "--set=inject=true,fullnameOverride="],
+    [`--kube-version=${KUBERNETES_VERSION}`, "--set=inject=true,fullnameOverride=,namespaceOverride="],
     valuesFile === undefined ? [] : [`--values=${valuesFile}`],
     leaseDuration === undefined ? [] : [`--set-string=lease.duration=${leaseDuration}`],
   ].flat();

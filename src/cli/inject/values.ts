@@ -66,6 +66,11 @@ const RULES: readonly Rule[] = [
     isEffective: (name, { options }) => name === options.group,
   },
   {
+    keys: /^namespaceOverride$/u,
+    remedy: "The group is in the workload's namespace.",
+    isEffective: (name, { added }) => added.every(({ namespace }) => namespace === name),
+  },
+  {
     keys: /^(?:workloads?|serviceAccount\.(?:name|sidecarOnly))(?:\.|$)/u,
     remedy: "Set this in the workload's own manifest, or with the command's options.",
   },

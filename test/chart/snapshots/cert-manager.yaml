@@ -113,7 +113,6 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.15.0
     helm.sh/chart: tenure-0.15.0
-    # A ServiceMonitor selects this label, because tools such as Argo CD overwrite the common labels.
     tenure/group: app
 spec:
   type: ClusterIP
@@ -433,12 +432,11 @@ metadata:
     app.kubernetes.io/version: 0.15.0
     helm.sh/chart: tenure-0.15.0
     sidecar.istio.io/inject: "false"
-    # The NetworkPolicy allows pods with this label to reach the operations port.
-    tenure/test: "app"
+    tenure/test: app
   annotations:
-    linkerd.io/inject: disabled
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    linkerd.io/inject: disabled
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false

@@ -5,12 +5,9 @@ every series, regardless of which monitor scraped it.
 
 {{/* Object metadata. Takes a dict: root, name and settings (namespace, labels, annotations). */}}
 {{- define "tenure.monitoring.metadata" -}}
-{{ dict "name" .name "namespace" (.settings.namespace | default .root.Release.Namespace) | toYaml }}
+{{ dict "name" .name "namespace" (.settings.namespace | default (include "tenure.namespace" .root)) | toYaml }}
 labels:
-  {{- include "tenure.labels" .root | nindent 2 }}
-  {{- with .settings.labels }}
-  {{- toYaml . | nindent 2 }}
-  {{- end }}
+  {{- mergeOverwrite (include "tenure.labels" .root | fromYaml) .settings.labels | toYaml | nindent 2 }}
 {{- with .settings.annotations }}
 annotations:
   {{- toYaml . | nindent 2 }}

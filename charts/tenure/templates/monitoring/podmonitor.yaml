@@ -8,7 +8,7 @@ metadata:
   {{- include "tenure.monitoring.metadata" (dict "root" $ "name" (include "tenure.fullname" $) "settings" .) | nindent 2 }}
 spec:
   namespaceSelector:
-    matchNames: [{{ $.Release.Namespace | quote }}]
+    matchNames: [{{ include "tenure.namespace" $ | quote }}]
   selector:
     matchLabels:
       {{- include "tenure.selectorLabels" $ | nindent 6 }}

@@ -7,7 +7,7 @@ group can raise the second rule of TenureLeaderIdle, so the alert's `severity` a
 {{- with .Values.monitoring.prometheusRule -}}
 {{- if .enabled -}}
 {{- $settings := . -}}
-{{- $selector := printf "namespace=%q,group=%q" $.Release.Namespace (include "tenure.fullname" $) -}}
+{{- $selector := printf "namespace=%q,group=%q" (include "tenure.namespace" $) (include "tenure.fullname" $) -}}
 {{- $known := list -}}
 {{- $groups := list -}}
 {{- range ($.Files.Get "files/rules.yaml" | fromYaml).groups -}}

@@ -7,7 +7,7 @@ metadata:
   {{- include "tenure.monitoring.metadata" (dict "root" $ "name" (include "tenure.fullname" $) "settings" .) | nindent 2 }}
 spec:
   namespaceSelector:
-    matchNames: [{{ $.Release.Namespace | quote }}]
+    matchNames: [{{ include "tenure.namespace" $ | quote }}]
   # The headless Service of the peers, which also publishes pods that are not ready.
   selector:
     matchLabels:

@@ -40,18 +40,13 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  {{- dict "name" $name "namespace" .Release.Namespace | toYaml | nindent 2 }}
-  labels:
-    {{- merge (include "tenure.jobLabels" . | fromYaml) (include "tenure.labels" . | fromYaml) | toYaml | nindent 4 }}
-    # The NetworkPolicy allows pods with this label to reach the operations port.
-    tenure/test: {{ include "tenure.fullname" . | quote }}
+  {{- /* The NetworkPolicy allows pods with this label to reach the operations port. */}}
+  {{- $labels := set (include "tenure.jobLabels" . | fromYaml) "tenure/test" (include "tenure.fullname" .) }}
+  {{- include "tenure.labeledMetadata" (list . $name $labels) | nindent 2 }}
   annotations:
-    {{- with .Values.jobs.podAnnotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-    helm.sh/hook: test
     {{- /* With hook-succeeded, Helm 3 would delete the pod before reading its logs. */}}
-    helm.sh/hook-delete-policy: before-hook-creation{{ if semverCompare ">=4.0.0-0" .Capabilities.HelmVersion.Version }},hook-succeeded{{ end }}
+    {{- $policy := semverCompare ">=4.0.0-0" .Capabilities.HelmVersion.Version | ternary "before-hook-creation,hook-succeeded" "before-hook-creation" }}
+    {{- merge (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" $policy) .Values.jobs.podAnnotations | toYaml | nindent 4 }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
