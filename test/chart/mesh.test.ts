@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { meshRow } from "../support/mesh-table.ts";
+import { findingsOf, GROUP, injected, workload as manifest } from "../unit/cli/inject/support.ts";
 import { at, CHART, type KubeObject, needs, podOf, podSpecOf, render, runHelm, sidecarOf } from "./support/helm.ts";
 
 type Annotations = Readonly<Record<string, string>>;
@@ -22,8 +23,9 @@ function istio(minor: number): Injector {
   return {
     proxyUser: 1337,
     exclusion: "traffic.sidecar.istio.io/excludeInboundPorts",
-    // Later versions default to a native proxy, but only while every node runs Kubernetes 1.33 or later.
-    isProxyNative: (annotations) => minor >= 24 && annotations["sidecar.istio.io/nativeSidecar"] === "true",
+    // This assumes Kubernetes 1.33 or later, without which no version defaults to a native proxy.
+    isProxyNative: (annotations) =>
+      minor >= 27 || (minor >= 24 && annotations["sidecar.istio.io/nativeSidecar"] === "true"),
     rewritesProbes: (annotations) => annotations["sidecar.istio.io/rewriteAppHTTPProbers"] !== "false",
   };
 }
@@ -36,16 +38,22 @@ const LINKERD: Injector = {
   rewritesProbes: () => false,
 };
 
+const LINKERD_ROW = "Linkerd 2.15 to 2.19, or with the policy `all-authenticated`";
+
 function problemsOf(workload: KubeObject, injector: Injector): readonly string[] {
   const annotations = at(podOf(workload), "metadata", "annotations") as Annotations;
   const initContainers = (at(podSpecOf(workload), "initContainers") ?? []) as readonly unknown[];
   const awaitsProbe = initContainers.some((container) => at(container, "startupProbe", "httpGet") !== undefined);
   const excluded = annotations[injector.exclusion]?.split(",") ?? [];
   const ports = at(sidecarOf(workload), "ports") as readonly { containerPort: number }[];
+  // A witness is a regular container itself, and has no application that must stop first.
+  const isWitness = at(podOf(workload), "metadata", "labels", "tenure/witness") !== undefined;
+  const isBypassing = at(sidecarOf(workload), "securityContext", "runAsUser") === injector.proxyUser;
   const checks = {
     "stays in Init": awaitsProbe && injector.rewritesProbes(annotations) && !injector.isProxyNative(annotations),
-    "connects through the proxy": at(sidecarOf(workload), "securityContext", "runAsUser") !== injector.proxyUser,
-    "accepts through the proxy": !ports.every(({ containerPort }) => excluded.includes(String(containerPort))),
+    "outlives the proxy that it connects through": !isBypassing && !isWitness && !injector.isProxyNative(annotations),
+    "accepts through the proxy":
+      isBypassing && !ports.every(({ containerPort }) => excluded.includes(String(containerPort))),
   };
   return Object.entries(checks).flatMap(([problem, isFound]) =>
     isFound ? [`${workload.metadata.name} ${problem}`] : [],
@@ -67,16 +75,28 @@ describe("the table of service meshes", () => {
   needs("helm");
 
   it.each([
-    ["Istio 1.24 or later", istio(24)],
+    ["Istio from 1.24, with a regular proxy", istio(24)],
     ["Istio before 1.24", istio(23)],
     ["Istio before 1.24, with injection", istio(23)],
-    ["Linkerd 2.15 or later", LINKERD],
+    [LINKERD_ROW, LINKERD],
   ])("lets the pods and the witnesses start and connect with %s", (mesh, injector) => {
     const { values, annotations } = meshRow(mesh, "7400,9465");
     expect(install([...values, "sidecar.ports.ops=9465"], annotations, injector)).toEqual({
       problems: [],
       warnings: [],
     });
+  });
+
+  it("is needed only if the proxy is a regular container", () => {
+    expect(install([], {}, istio(27))).toEqual({ problems: [], warnings: [] });
+    expect(install([], {}, istio(26)).problems).toContain("app stays in Init");
+    expect(install([], {}, LINKERD).problems).toEqual(["app outlives the proxy that it connects through"]);
+  });
+
+  it("is not applied by default, because Linkerd rejects some pods that request a native proxy", () => {
+    const rendering = render({ values: { witness: { enabled: true } } });
+    const metadata = ["StatefulSet", "Deployment"].map((kind) => at(podOf(rendering.get(kind)), "metadata"));
+    expect(JSON.stringify(metadata)).not.toMatch(/istio|linkerd/u);
   });
 
   it("is needed for a regular Istio proxy, and the notes say so", () => {
@@ -88,7 +108,7 @@ describe("the table of service meshes", () => {
   });
 
   it("is needed for the configured operations port, and the notes say so", () => {
-    const { values, annotations } = meshRow("Linkerd 2.15 or later");
+    const { values, annotations } = meshRow(LINKERD_ROW);
     expect(install([...values, "sidecar.ports.ops=9465"], annotations, LINKERD)).toEqual({
       problems: ["app accepts through the proxy"],
       warnings: [expect.stringContaining("scrapes from outside the mesh")],
@@ -96,9 +116,30 @@ describe("the table of service meshes", () => {
   });
 
   it("is needed for the peer port, and the notes say so", () => {
-    expect(install(meshRow("Linkerd 2.15 or later").values, {}, LINKERD)).toEqual({
+    expect(install(meshRow(LINKERD_ROW).values, {}, LINKERD)).toEqual({
       problems: ["app accepts through the proxy"],
       warnings: [expect.stringContaining("rejects their connections")],
     });
+  });
+});
+
+describe("tenure inject", () => {
+  const ISTIO = { "sidecar.istio.io/inject": "true" };
+  const MESHED = { "linkerd.io/inject": "enabled" };
+
+  it.each<readonly [labels: Annotations, annotations: Annotations, isNamed: boolean]>([
+    [{}, {}, false],
+    [ISTIO, {}, true],
+    [{}, ISTIO, true],
+    [{ "istio.io/rev": "canary" }, {}, true],
+    [{ "istio.io/rev": "canary", "sidecar.istio.io/inject": "false" }, {}, false],
+    [ISTIO, meshRow("Istio from 1.24, with a regular proxy").annotations, false],
+    [ISTIO, meshRow("Istio before 1.24, with injection").annotations, false],
+    [{}, MESHED, true],
+    [{}, { "linkerd.io/inject": "disabled" }, false],
+    [{}, { ...MESHED, ...meshRow(LINKERD_ROW).annotations }, false],
+  ])("names a pod with the labels %j and the annotations %j: %s", async (labels, annotations, isNamed) => {
+    const { report } = await injected([manifest({ labels, annotations })], GROUP);
+    expect(findingsOf(report).includes("service-mesh")).toBe(isNamed);
   });
 });

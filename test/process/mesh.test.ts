@@ -20,7 +20,10 @@ const NAMES = ["app-0", "app-1", "app-2"];
 const PEER_PORT = 7400;
 const missing = missingCapabilities(`mesh${process.pid}`, false).get("namespaces") ?? null;
 
-const ROWS: Readonly<Record<string, string>> = { Istio: "Istio 1.24 or later", Linkerd: "Linkerd 2.15 or later" };
+const ROWS: Readonly<Record<string, string>> = {
+  Istio: "Istio before 1.24",
+  Linkerd: "Linkerd 2.15 to 2.19, or with the policy `all-authenticated`",
+};
 
 function valuesFor(mesh: string): { readonly user: number; readonly ports: string } {
   const { values, annotations } = meshRow(ROWS[mesh] ?? mesh);

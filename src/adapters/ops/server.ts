@@ -11,7 +11,13 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf } from "../../base/errors.ts";
-import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS, READY_WAIT_MS, SCRAPE_INTERVAL_MS } from "../../base/limits.ts";
+import {
+  FIRST_PROBE_TIMEOUT_MS,
+  MAX_OPS_CONNECTIONS,
+  OPS_EXCHANGE_TIMEOUT_MS,
+  READY_WAIT_MS,
+  SCRAPE_INTERVAL_MS,
+} from "../../base/limits.ts";
 import { createHttpPort, type OnFault } from "../net/http-port.ts";
 import type { Metrics } from "./metrics.ts";
 import { negotiateFormat } from "./open-metrics.ts";
@@ -35,6 +41,8 @@ export interface OpsServerOptions {
   readonly live: () => boolean;
   readonly metrics: Pick<Metrics, "render">;
   readonly onFault: OnFault;
+  /** Called once if no probe has arrived within FIRST_PROBE_TIMEOUT_MS. */
+  readonly onMissingProbe?: () => void;
 }
 
 export interface OpsServer {
@@ -50,7 +58,10 @@ export async function startOpsServer(options: OpsServerOptions): Promise<OpsServ
   const sparse = new SparseSeries();
   const renderMetrics = async (scraper: string): Promise<string> => sparse.filter(await renderAll(), scraper);
   const limits = { maxConnections: MAX_OPS_CONNECTIONS, maxRequests: 1, lifetimeMs: OPS_EXCHANGE_TIMEOUT_MS };
+  const probeTimer = setTimeout(() => options.onMissingProbe?.(), FIRST_PROBE_TIMEOUT_MS).unref();
+
   const http = createHttpPort({ name: "operations port", onFault, isSingleRequest: true, ...limits }, (req, res) => {
+    if (/^\/(?:healthz|readyz)/u.test(req.url ?? "")) clearTimeout(probeTimer);
     void handle(req, options, renderMetrics).then(({ status, headers, body }) => {
       const commonHeaders = {
         "Content-Length": Buffer.byteLength(body),
@@ -60,7 +71,12 @@ export async function startOpsServer(options: OpsServerOptions): Promise<OpsServ
       res.writeHead(status, { "Content-Type": "text/plain; charset=utf-8", ...commonHeaders, ...headers }).end(body);
     });
   });
-  return { port: await http.listen({ host, port }), close: () => http.close() };
+
+  const close = (): Promise<void> => {
+    clearTimeout(probeTimer);
+    return http.close();
+  };
+  return { port: await http.listen({ host, port }), close };
 }
 
 interface OpsResponse {

@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { ErrorCode } from "../../../../src/base/errors.ts";
-import { MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS } from "../../../../src/base/limits.ts";
+import { FIRST_PROBE_TIMEOUT_MS, MAX_OPS_CONNECTIONS, OPS_EXCHANGE_TIMEOUT_MS } from "../../../../src/base/limits.ts";
 import { startOpsServer, type OpsServer } from "../../../../src/adapters/ops/server.ts";
 import {
   sendRequest,
@@ -21,6 +21,7 @@ import { createAllMetrics } from "../../../support/all-metrics.ts";
 interface Fixture {
   readonly server: OpsServer;
   readonly faults: [ErrorCode, string, string][];
+  readonly onMissingProbe: () => void;
   /** `samples` counts how often the metrics were rendered. */
   readonly state: { isReady: boolean; isLive: boolean; isRecovering: boolean; isBroken: boolean; samples: number };
   send(request: TestRequest): Promise<TestResponse>;
@@ -37,6 +38,7 @@ afterEach(async () => {
 async function start(isWaitingOutside = false): Promise<Fixture> {
   const state = { isReady: false, isLive: true, isRecovering: false, isBroken: false, samples: 0 };
   const faults: Fixture["faults"] = [];
+  const onMissingProbe = vi.fn<() => void>();
   const metrics = createAllMetrics({
     sample() {
       state.samples += 1;
@@ -55,9 +57,10 @@ async function start(isWaitingOutside = false): Promise<Fixture> {
     live: () => state.isLive,
     metrics,
     onFault: (...fault) => faults.push(fault),
+    onMissingProbe,
   });
   cleanups.push(() => server.close());
-  return { server, faults, state, send: (request) => sendRequest({ port: server.port, ...request }) };
+  return { server, faults, onMissingProbe, state, send: (request) => sendRequest({ port: server.port, ...request }) };
 }
 
 describe("probes", () => {
@@ -253,3 +256,21 @@ async function isOwnedByServer({ localPort, remotePort }: Socket): Promise<boole
     if (row?.[3] !== ESTABLISHED) return (row?.[9] ?? "0") !== "0";
   }
 }
+
+describe("a missing probe", () => {
+  it.each([
+    ["/metrics", 1],
+    ["/readyz?recovering", 0],
+    ["/healthz", 0],
+  ])("is reported after a request for %s: %i times", async (path, count) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    cleanups.push(() => void vi.useRealTimers());
+    const fixture = await start();
+    await fixture.send({ path });
+
+    vi.advanceTimersByTime(FIRST_PROBE_TIMEOUT_MS - 1);
+    expect(fixture.onMissingProbe).not.toHaveBeenCalled();
+    vi.advanceTimersByTime(10 * FIRST_PROBE_TIMEOUT_MS);
+    expect(fixture.onMissingProbe).toHaveBeenCalledTimes(count);
+  });
+});
