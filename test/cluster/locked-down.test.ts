@@ -1,6 +1,6 @@
 /**
- * The installation page's chart in a locked-down namespace. This cluster does not enforce NetworkPolicies, so the tests
- * evaluate them against the connections that the nodes have seen.
+ * The installation page's chart, with every option switched on, in a locked-down namespace. This cluster does not
+ * enforce NetworkPolicies, so the tests evaluate them against the connections that the nodes have seen.
  */
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { at, Rendering } from "../chart/support/helm.ts";
@@ -12,7 +12,7 @@ import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { NODES, recordConnections, type Recording } from "./support/connections.ts";
 import { Group } from "./support/group.ts";
 import { CLUSTER_TIMEOUT_MS, faultSkipReason, machine, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
-import { createLockedChart, lockDown } from "./support/lockdown.ts";
+import { createLockedChart, lockDown, prepareCluster } from "./support/lockdown.ts";
 
 const NAME = "shop-shop-tenure";
 const POLL_MS = 3_000;
@@ -63,13 +63,15 @@ describe.skipIf(reason !== null)(`a locked-down namespace${reason === null ? "" 
     defer(() => group.checkAndRemove());
     namespace = await Namespace.create("tenure-locked");
     defer(() => namespace.remove());
+    await prepareCluster(namespace, defer);
     await lockDown(namespace, defer);
 
     const directory = await createTemporaryDirectory();
     defer(() => directory.remove());
-    const address = "-o=jsonpath={.endpoints[0].addresses[0]}";
-    const apiServer = await kubectl("get", "endpointslice", "kubernetes", "--namespace=default", address);
-    chart = await createLockedChart(directory.path, { journal: group.journal, apiServer });
+    const format = "-o=jsonpath={.items[0].spec.clusterIP} {.items[1].endpoints[0].addresses[0]}";
+    const addresses = await kubectl("get", "service,endpointslice", "kubernetes", "--namespace=default", format);
+    const [apiService = "", apiEndpoint = ""] = addresses.split(" ");
+    chart = await createLockedChart(directory.path, { journal: group.journal, apiService, apiEndpoint });
 
     recording = recordConnections(namespace.name);
     defer(() => recording.stop());
@@ -91,7 +93,7 @@ describe.skipIf(reason !== null)(`a locked-down namespace${reason === null ? "" 
     await change("--insert");
     onTestFinished(() => change("--delete"));
 
-    await deploy("tenure.witness.enabled=true");
+    await deploy("replicaCount=3");
     await expectDiagnosis("kubernetes_unreachable");
   });
 
@@ -104,6 +106,32 @@ describe.skipIf(reason !== null)(`a locked-down namespace${reason === null ? "" 
     await group.nextHolder(null);
     const output = await namespace.helm("test", "shop", "--logs", "--filter=!name=shop-test-connection");
     expect(output).toContain("leaders: 1 of");
+  });
+
+  it("has two witnesses that vote, on the stable nodes and in their Service", async () => {
+    const witnesses = (field: string): Promise<string> =>
+      kubectl("get", "pods", "--selector=tenure/witness", "--sort-by=.spec.nodeName", `-o=jsonpath={..${field}}`);
+    expect(await witnesses("spec.nodeName")).toBe("node-2 node-3");
+
+    const slices = ["endpointslices", `--selector=kubernetes.io/service-name=${NAME}-witness`];
+    const listed = await kubectl("get", ...slices, "-o=jsonpath={..addresses[0]}");
+    expect(new Set(listed.split(" "))).toEqual(new Set((await witnesses("status.podIP")).split(" ")));
+
+    const status = (): Promise<string> => kubectl("exec", "deployment/shop", "-c=tenure", "--", "tenure", "status");
+    const haveVotes = async (): Promise<void> =>
+      expect((await status()).match(/^\S+-witness-.* voter /gmu)).toHaveLength(2);
+    await waitFor(haveVotes, CLUSTER_TIMEOUT_MS, POLL_MS);
+  });
+
+  it("has rules, a dashboard, and a monitor that selects the application's sidecars", async () => {
+    const monitor: unknown = JSON.parse(await kubectl("get", "podmonitor", NAME, "-o=json"));
+    const [[key, value] = []] = Object.entries(at(monitor, "spec", "selector", "matchLabels") as object);
+    const port = String(at(monitor, "spec", "podMetricsEndpoints", 0, "port"));
+    const format = `-o=jsonpath={..ports[?(@.name=="${port}")].containerPort}`;
+    expect(await kubectl("get", "pods", `--selector=${key}=${value}`, format)).toBe("9465 9465 9465");
+
+    expect(await kubectl("get", "prometheusrules", "--selector=release=prometheus", "-o=yaml")).toContain("NoHolder");
+    expect(await kubectl("get", "configmaps", "--selector=grafana_dashboard", "-o=name")).toContain(NAME);
   });
 
   it("rejects the same pod with an automatic token", async () => {

@@ -1,9 +1,8 @@
 /** The restrictions of a locked-down namespace, and an application that meets them. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { changeDeployment, createChart } from "../../chart/support/created-chart.ts";
+import { changeDeployment, createChart, productionValues, replaceValues } from "../../chart/support/created-chart.ts";
 import { denyAll } from "../../chart/support/network-policy.ts";
-import { recipe } from "../../chart/support/recipes.ts";
 import { CODE, IMAGE, type Namespace } from "./kubernetes.ts";
 
 const TAINT = "dedicated=shop:NoSchedule";
@@ -20,6 +19,32 @@ function tokenPolicy(name: string): readonly object[] {
     { ...common, kind: "ValidatingAdmissionPolicy", spec: { matchConstraints, validations } },
     { ...common, kind: "ValidatingAdmissionPolicyBinding", spec: { policyName: name, validationActions: ["Deny"] } },
   ];
+}
+
+/** Stands in for the Prometheus Operator, which this cluster does not run. */
+function definitionOf(kind: string): object {
+  const group = "monitoring.coreos.com";
+  const plural = `${kind.toLowerCase()}s`;
+  const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
+  const versions = [{ name: "v1", served: true, storage: true, schema }];
+  return {
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: "CustomResourceDefinition",
+    metadata: { name: `${plural}.${group}`, labels: { test: "locked-down" } },
+    spec: { group, scope: "Namespaced", names: { kind, plural }, versions },
+  };
+}
+
+/** Gives the cluster what the examples on the installation page assume. */
+export async function prepareCluster(namespace: Namespace, defer: (step: () => unknown) => void): Promise<void> {
+  const definitions = ["customresourcedefinitions", "--selector=test=locked-down"];
+  await namespace.create({ apiVersion: "v1", kind: "List", items: ["PodMonitor", "PrometheusRule"].map(definitionOf) });
+  defer(() => namespace.kubectl("delete", ...definitions));
+  await namespace.kubectl("wait", "--for=condition=Established", ...definitions);
+
+  await namespace.kubectl("label", "node", "node-1", "pool=shop");
+  await namespace.kubectl("label", "node", "node-2", "node-3", "pool=stable");
+  defer(() => namespace.kubectl("label", "nodes", "--all", "pool-"));
 }
 
 /** @param defer the result of `cleanUpAfterAll` */
@@ -49,17 +74,18 @@ const APPLICATION = `     spec:
 
 export interface Addresses {
   readonly journal: string;
-  readonly apiServer: string;
+  /** The address of the Service `kubernetes`. */
+  readonly apiService: string;
+  readonly apiEndpoint: string;
 }
 
-/** Creates the installation page's chart with its values for such a namespace, and returns the arguments for Helm. */
+/** Creates the installation page's chart with every option switched on, and returns the arguments for Helm. */
 export async function createLockedChart(directory: string, addresses: Addresses): Promise<readonly string[]> {
   const chart = createChart(directory);
   changeDeployment(chart, APPLICATION);
 
-  const documented = join(directory, "locked-down.yaml");
-  const block = recipe("locked-down", "docs/install/helm-dependency.md");
-  await writeFile(documented, block.replace("192.0.2.1", addresses.apiServer));
+  const subnet = addresses.apiEndpoint.replace(/\d+$/u, "0");
+  replaceValues(chart, productionValues().replace("198.51.100.1", addresses.apiService).replace("192.0.2.0", subnet));
 
   const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
   const values = {
@@ -81,5 +107,5 @@ export async function createLockedChart(directory: string, addresses: Addresses)
   const own = join(directory, "values.json");
   await writeFile(own, JSON.stringify(values));
 
-  return [chart, `--values=${documented}`, `--values=${own}`];
+  return [chart, `--values=${own}`];
 }

@@ -37,8 +37,7 @@ export async function createPollerChart(directory: string, journal: string): Pro
 
   const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
   const values = {
-    // The page tells its reader to change these two values.
-    tenure: { image: { repository, tag }, podDisruptionBudget: { enabled: false } },
+    tenure: { image: { repository, tag } },
     image: { repository, tag },
     service: { port: 8080 },
     readinessProbe: { periodSeconds: 1 },
