@@ -31,12 +31,12 @@ volumeMounts: []
 minReadySeconds: 10
 rollingUpdate: { maxSurge: 25%, maxUnavailable: 0 }
 
-# [workloads]
 tenure:
   serviceAccount: { sidecarOnly: true }
+  # [workloads]
   workloads:
     web: { serviceAccount: shop-web, locksOnly: true }
     worker: { serviceAccount: shop-worker }
     report: { serviceAccount: shop-report }
     migration: { hook: true }
-# [/workloads]
+  # [/workloads]

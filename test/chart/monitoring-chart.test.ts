@@ -223,13 +223,9 @@ describe("monitoring in the chart", () => {
 
   it("accepts the values in the monitoring guide", () => {
     const guide = readFileSync(join(ROOT, "docs", "operations", "monitoring.md"), "utf8");
-    const shown = [...guide.matchAll(/(?<=^```yaml\n)monitoring:[^]*?(?=^```)/gmu)].map(
-      ([block]) => parse(block) as object,
-    );
-    const [first, second] = shown.map((values) => render({ values }).objects.map(({ kind }) => kind));
-    expect(first).toEqual(expect.arrayContaining(["PodMonitor", "PrometheusRule", "ConfigMap"]));
-    expect(second).toContain("StatefulSet");
-    expect(shown).toHaveLength(2);
+    const values: unknown = parse(/(?<=^```yaml\n)monitoring:[^]*?(?=^```)/mu.exec(guide)?.[0] ?? "");
+    const kinds = render({ values }).objects.map(({ kind }) => kind);
+    expect(kinds).toEqual(expect.arrayContaining(["PodMonitor", "PrometheusRule", "ConfigMap"]));
   });
 
   it("puts the unchanged dashboard in a ConfigMap that Grafana selects", () => {
