@@ -213,7 +213,8 @@ it("an application that keeps crashing in its only pod counts as flapping, and i
     poller.isStopped = true;
     await world.run(25_000, HEARTBEAT_MS);
     expect(countedTenures(world)).toBe(1 + crashes);
-    expect(overviewOf(world, 0).cluster().trouble).toContain("Is it running?");
+    const hint = crashes < 3 ? "Is it running?" : `disconnected without resigning ${crashes} times`;
+    expect(overviewOf(world, 0).cluster().trouble).toContain(hint);
   }
 });
 

@@ -50,6 +50,8 @@ export class DefaultLock {
   readonly drainer: Drainer;
   /** The latest token that ended between two polls of an owner that always polls that slowly. */
   slowPollerToken: FencingToken | null = null;
+  /** The latest token whose owner accepts stretched deadlines, as the libraries do. They poll without pauses. */
+  libraryToken: FencingToken | null = null;
   #preemptedToken: FencingToken | null = null;
 
   constructor(options: DefaultLockOptions) {
@@ -90,7 +92,9 @@ export class DefaultLock {
    * passes. The first client with an ID to request the lock owns the token, and other clients are issued no deadline.
    */
   issueStatus(now: Now, client: string | null, acceptsStretch = false): LeaderStatus {
-    return this.#issued.issue(this.status(now, acceptsStretch), client, now);
+    const status = this.#issued.issue(this.status(now, acceptsStretch), client, now);
+    if (acceptsStretch && client !== null && status.client === client) this.libraryToken = status.token;
+    return status;
   }
 
   /** Records and returns a new deadline for the tenure that is being drained, or null if it gets no more time (L10). */

@@ -10,6 +10,7 @@ import type { Input } from "../../core/raft/effect.ts";
 import { CAUSES, type Intent } from "../../core/succession/causes.ts";
 import { type HandoverEffect, type HandoverInput, HandoverMachine } from "../../core/succession/handover.ts";
 import { targetError } from "../../core/succession/successor.ts";
+import type { FailureCause, NodeEvent } from "../../ports/observer.ts";
 import type { NodeOptions } from "../options.ts";
 import type { PodState } from "../pod-state.ts";
 import { DeadlineTimer } from "../timers.ts";
@@ -25,6 +26,7 @@ export interface HandoverDriverOptions {
   readonly perform: (input: Input) => Promise<void>;
   readonly requestSeat: (name: string) => void;
   readonly recentSyncMs: () => number;
+  readonly observe: (event: NodeEvent) => void;
   readonly fail: (error: unknown) => void;
 }
 
@@ -64,8 +66,7 @@ export class HandoverDriver {
     if (error !== null) throw error;
     lock.noteResignation(current, isExpiring, now);
     if (hasFailed && !isExpiring && !lock.draining) {
-      // `tenure-run` has already reported the failure of its program, which the status describes.
-      if (pod.failure?.token !== current) pod.failureStreak.record(now.monotonicMs);
+      this.#reportFailure(current, "error", now);
       pod.recordFailure(current);
     }
     const cause = pod.failure?.token === current ? "failure" : lock.wasPreempted(current) ? "expiry" : "resign";
@@ -114,8 +115,20 @@ export class HandoverDriver {
     const { sessions } = pod.activity;
     const isOwnerLate = client !== null && sessions.isLate(client, now.monotonicMs);
     if (isOwnerLate || (client !== null && sessions.pollsRarely(client))) lock.slowPollerToken = token;
-    pod.recordFailure(token, client !== null && sessions.isConnected(client) ? client : null);
+    const silentClient = client !== null && sessions.isConnected(client) ? client : null;
+    // A library that is gone after its first request looks like a slow poller, but has no pause to return from.
+    if (silentClient === null && (lock.slowPollerToken !== token || lock.libraryToken === token))
+      this.#reportFailure(token, "disconnect", now);
+    pod.recordFailure(token, silentClient);
     this.submit({ cause: "failure", target: null, drainTimeoutMs: 0, isOwnerLate }, undefined, now);
+  }
+
+  #reportFailure(token: FencingToken, cause: FailureCause, now: Now): void {
+    const { pod, observe } = this.#options;
+    // `tenure-run` has already reported the failure of its program.
+    if (pod.failure?.token === token) return;
+    pod.failureStreak.record(now.monotonicMs, cause);
+    observe({ kind: "applicationFailed", token, cause });
   }
 
   /** A holder that becomes ineligible drains, and regaining eligibility takes effect after that. */
