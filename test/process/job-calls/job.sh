@@ -37,8 +37,8 @@ if [ -e outage ]; then
   read -r length <outage
   read -r now _ </proc/uptime
   [ "$attempt" = 1 ] && echo $((${now%.*} + length)) >recovery
-  read -r recovery <recovery
-  if [ "${now%.*}" -lt "$recovery" ]; then
+  read -r end <recovery
+  if [ "${now%.*}" -lt "$end" ]; then
     note failed
     exit 3
   fi
