@@ -29,6 +29,7 @@ export const SPRING_AND_JUNIT = [
 export const OPTIONAL_SPRING = [
   "org.springframework.boot:spring-boot-actuator:4.0.7",
   "org.springframework.integration:spring-integration-core:7.0.5",
+  "org.springframework:spring-test:7.0.8",
 ];
 
 function entryFor(inputs: unknown): string {

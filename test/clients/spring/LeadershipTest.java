@@ -18,9 +18,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.autoconfigure.availability.ApplicationAvailabilityAutoConfiguration;
 import org.springframework.boot.autoconfigure.context.LifecycleAutoConfiguration;
 import org.springframework.boot.autoconfigure.task.TaskExecutionAutoConfiguration;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -30,6 +33,8 @@ import org.springframework.core.annotation.Order;
 import org.springframework.integration.config.EnableIntegration;
 import org.springframework.integration.endpoint.AbstractEndpoint;
 import org.springframework.integration.leader.event.OnRevokedEvent;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
@@ -52,7 +57,8 @@ class LeadershipTest {
     private ConfigurableApplicationContext context;
 
     @ImportAutoConfiguration({ElectionAutoConfiguration.class, LifecycleAutoConfiguration.class,
-            TaskExecutionAutoConfiguration.class, TaskSchedulingAutoConfiguration.class})
+            TaskExecutionAutoConfiguration.class, TaskSchedulingAutoConfiguration.class,
+            ApplicationAvailabilityAutoConfiguration.class})
     static class App {
         @EventListener
         void onGranted(LeadershipGrantedEvent event) {
@@ -121,6 +127,15 @@ class LeadershipTest {
         @Order(-1)
         void fail() {
             throw new IllegalStateException("the cleanup failed");
+        }
+    }
+
+    @EnableAsync
+    static class FailingWork {
+        @Async
+        @EventListener
+        void work(LeadershipGrantedEvent event) {
+            event.hold().fail(new IllegalStateException("the broker is down"));
         }
     }
 
@@ -264,6 +279,30 @@ class LeadershipTest {
 
         sidecar.drain(DEFAULT_LOCK);
         until(() -> !context.isActive() && sidecar.held().isEmpty());
+    }
+
+    @Test
+    void endsTheTermIfAsynchronousWorkReportsItsFailure() {
+        start(FailingWork.class, ENABLED);
+        until(() -> EVENTS.contains("revoked"));
+    }
+
+    @Test
+    void keepsLeadingWhileUnready() {
+        start(App.class, ENABLED);
+        untilEvents("granted");
+
+        AvailabilityChangeEvent.publish(context, ReadinessState.REFUSING_TRAFFIC);
+        remains(leadership()::isLeader);
+    }
+
+    @Test
+    void endsEveryTermWhileUnreadyWithTheListenerOfTheReadme() {
+        start(Readiness.class, ENABLED);
+        untilEvents("granted");
+
+        AvailabilityChangeEvent.publish(context, ReadinessState.REFUSING_TRAFFIC);
+        until(() -> EVENTS.stream().filter("revoked"::equals).count() >= 2);
     }
 
     private void start(Class<?> source, String... properties) {

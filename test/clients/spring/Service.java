@@ -1,11 +1,17 @@
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Profile;
 import org.springframework.context.event.EventListener;
 import org.springframework.integration.dsl.IntegrationFlow;
 import org.springframework.integration.dsl.Pollers;
@@ -14,6 +20,7 @@ import org.springframework.integration.leader.event.OnGrantedEvent;
 import org.springframework.integration.leader.event.OnRevokedEvent;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 import tenure.spring.election.LeadershipGrantedEvent;
@@ -24,13 +31,23 @@ import tenure.spring.election.LeadershipGrantedEvent;
  */
 @EnableAutoConfiguration
 @EnableScheduling
+@Import(Readiness.class)
 @RestController
 public class Service {
+    @Autowired
+    private ApplicationContext application;
     private volatile Context context;
     private volatile long token;
 
     public static void main(String[] args) {
         SpringApplication.run(Service.class, args);
+    }
+
+    /** Spring Boot uses this scheduler with virtual threads. */
+    @Bean
+    @Profile("thread-per-run")
+    static SimpleAsyncTaskScheduler taskScheduler() {
+        return new SimpleAsyncTaskScheduler();
     }
 
     @Bean
@@ -84,6 +101,11 @@ public class Service {
     @PostMapping("/yield")
     void resign() {
         context.yield();
+    }
+
+    @PostMapping("/unready")
+    void refuseTraffic() {
+        AvailabilityChangeEvent.publish(application, ReadinessState.REFUSING_TRAFFIC);
     }
 
     private static void print(String event, Object value) {

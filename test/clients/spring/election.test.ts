@@ -1,5 +1,4 @@
 /** The Spring module's leader election, in real applications on each major version of Spring Boot. */
-import { execFile } from "node:child_process";
 import { globSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,27 +8,27 @@ import { claimsOf, violationsOf } from "../../support/oracle.ts";
 import { startGroup } from "../../support/process-test.ts";
 import { checkSafetyAtEnd } from "../../support/safety.ts";
 import { waitFor } from "../../support/timeout.ts";
-import { compileModules, compileSources, downloadJars, JVM_OPTIONS } from "../java.ts";
-import { Application } from "./application.ts";
+import { compileModules, compileSources, downloadJars } from "../java.ts";
+import { Application, duringTask, failureOfTests, LINT, STARTER } from "./application.ts";
 
 const VERSIONS = [
-  { boot: "3.5.7", junit: "1.12.2" },
-  { boot: "4.0.7", junit: "6.0.3" },
+  { boot: "3.5.7", spring: "6.2.12", shedLock: "6.10.0", junit: "1.12.2" },
+  { boot: "4.0.7", spring: "7.0.8", shedLock: "7.9.0", junit: "6.0.3" },
 ];
-const STARTER = "org.springframework.boot:spring-boot-starter";
-/** Spring's classes refer to annotations that are not on the class path. */
-const LINT = ["-Xlint:all,-classfile", "-Werror"];
-/** A successor would start within this time if the lock were released too early. */
-const TASK_MS = 3_000;
+const SCHEDULERS = ["default", "thread-per-run"];
 
 /** Starts two services in a group of three pods, and returns once the first leads and the second is ready. */
-async function startServices(classPath: string): Promise<{ first: Application; second: Application; token: number }> {
+async function startServices(
+  classPath: string,
+  profile = "default",
+): Promise<{ first: Application; second: Application; token: number }> {
   const group = await startGroup({ size: 3, defaultTiming: true });
   const holder = await group.untilFormed();
-  const first = new Application(holder, classPath, "Service");
+  const command = ["Service", `--spring.profiles.active=${profile}`];
+  const first = new Application(holder, classPath, ...command);
   const token = await first.seen("polled");
 
-  const second = new Application(group.member(holder.name === "app-0" ? "app-1" : "app-0"), classPath, "Service");
+  const second = new Application(group.member(holder.name === "app-0" ? "app-1" : "app-0"), classPath, ...command);
   checkSafetyAtEnd(() => violationsOf(claimsOf([...first.actions, ...second.actions])));
   await waitFor(async () => expect(await second.request("/actuator/info")).toEqual(infoOf(first, false)));
   return { first, second, token };
@@ -39,35 +38,29 @@ function infoOf(leader: Application, isLeader: boolean): unknown {
   return { leaderElection: { leaderId: leader.sidecar.name, role: "reports", isLeader } };
 }
 
-/** Ends the leader's term during its scheduled method, which continues for a while. */
-async function duringTask(leader: Application, token: number, endTerm: () => unknown): Promise<void> {
-  leader.set("slow", true);
-  await leader.seen("reporting", token);
-
-  const ended = endTerm();
-  await leader.seen("revoked", token);
-  await delay(TASK_MS);
-  leader.set("slow", false);
-  await ended;
-}
-
 const describeWithJava = describe.skipIf(missingProgram(["javac", "mvn"]) !== null);
 
-describeWithJava.each(VERSIONS)("the election in Spring Boot $boot (needs javac and mvn)", ({ boot, junit }) => {
+describeWithJava.each(VERSIONS)("the election in Spring Boot $boot (needs javac and mvn)", (versions) => {
+  const { boot, spring, shedLock, junit } = versions;
   let classPath = "";
   let minimalClassPath = "";
 
   beforeAll(async () => {
     const modules = await compileModules();
     const starters = ["web", "actuator", "integration", "test"].map((name) => `${STARTER}-${name}:${boot}`);
-    const jars = await downloadJars([...starters, `org.junit.platform:junit-platform-console:${junit}`]);
+    const jars = await downloadJars([
+      ...starters,
+      `org.springframework:spring-context:${spring}`,
+      `net.javacrumbs.shedlock:shedlock-spring:${shedLock}`,
+      `org.junit.platform:junit-platform-console:${junit}`,
+    ]);
     const programs = compileSources(globSync(join(import.meta.dirname, "*.java")), [...modules, jars], LINT);
     classPath = [programs, ...modules, jars].join(delimiter);
     minimalClassPath = [programs, ...modules, await downloadJars([`${STARTER}:${boot}`])].join(delimiter);
   });
 
-  it("starts once the service is ready, and lets a task finish in a transfer and in a deletion", async () => {
-    const { first, second, token } = await startServices(classPath);
+  it.for(SCHEDULERS)("starts when ready, and lets a task finish in a transfer and a deletion (%s)", async (profile) => {
+    const { first, second, token } = await startServices(classPath, profile);
     expect(first.events[0]?.kind).toBe("ready");
     expect(await first.request("/actuator/info")).toEqual(infoOf(first, true));
     expect(await second.request("/actuator/health")).toMatchObject({ status: "UP" });
@@ -102,6 +95,13 @@ describeWithJava.each(VERSIONS)("the election in Spring Boot $boot (needs javac 
     await expect.poll(() => second.request("/actuator/info")).toEqual(infoOf(second, true));
   });
 
+  it("replaces an unready leader with the README's listener", async () => {
+    const { first, second, token } = await startServices(classPath);
+    await first.request("/unready", "POST");
+    await second.seen("polled", token + 1);
+    expect(first.log.join("\n")).toContain("the application is not ready");
+  });
+
   it("needs no optional dependency, keeps the JVM alive, and lets a listener exit", async () => {
     const sidecar = await (await startGroup({ size: 1, defaultTiming: true })).untilFormed();
     const worker = new Application(
@@ -118,19 +118,10 @@ describeWithJava.each(VERSIONS)("the election in Spring Boot $boot (needs javac 
     await expect.poll(() => worker.child.exitCode).toBe(3);
   });
 
-  it.for(["LeadershipTest", "NoSidecarTest"])("passes %s", async (testClass, { signal }) => {
-    // The address of a stopped sidecar keeps the test away from one that a developer runs on the default port.
-    const sidecar = await (await startGroup({ size: 1 })).untilFormed();
-    const env = { ...process.env, TENURE_URL: `http://127.0.0.1:${sidecar.ports.api}` };
-    await sidecar.crash();
-
-    const launcher = [...JVM_OPTIONS, "-cp", classPath, "org.junit.platform.console.ConsoleLauncher", "execute"];
-    const options = ["--select-class", testClass, "--fail-if-no-tests", "--disable-ansi-colors"];
-    const failure = await new Promise((resolve) => {
-      execFile("java", [...launcher, ...options], { env, signal }, (error, stdout, stderr) =>
-        resolve(error === null ? null : stdout + stderr),
-      );
-    });
-    expect(failure).toBeNull();
-  });
+  it.for(["LeadershipTest", "NoSidecarTest", "SchedulerTest", "SuiteTest"])(
+    "passes %s",
+    async (testClass, { signal }) => {
+      expect(await failureOfTests(testClass, classPath, signal)).toBeNull();
+    },
+  );
 });

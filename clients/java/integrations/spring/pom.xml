@@ -39,6 +39,13 @@
       <version>7.0.8</version>
       <scope>provided</scope>
     </dependency>
+    <!-- Only Spring's test framework loads the class that uses this. -->
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-test</artifactId>
+      <version>7.0.8</version>
+      <scope>provided</scope>
+    </dependency>
     <!-- Only the election needs Spring Boot, and it uses the other two if they are present. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -4,17 +4,20 @@ import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.springframework.context.support.AbstractApplicationContext;
 import tenure.Election;
 import tenure.Hold;
 import tenure.Leader;
 import tenure.LeaderWatch;
 import tenure.TenureLock;
+import tenure.internal.Transport;
 
 /** Runs the election from one start of the application to its stop, and keeps each lock until the work has stopped. */
 final class Campaign {
@@ -26,6 +29,7 @@ final class Campaign {
 
     private final AbstractApplicationContext context;
     private final Duration stopTimeout;
+    private final Transport fake = Transport.OVERRIDE.get();
     private final LeaderWatch watch = new TenureLock().watchLeader(leader -> {});
     private final Semaphore leaveRequests = new Semaphore(0);
     /** Completes when the last event has been delivered. */
@@ -34,9 +38,11 @@ final class Campaign {
 
     private volatile Hold latestHold;
     private volatile Thread listenerThread;
+    private volatile ListenerContainers containers;
     private volatile boolean hasExpired;
     private volatile boolean isShuttingDown;
     private volatile boolean haveBeansStopped;
+    private volatile boolean haveMessagesTimedOut;
 
     Campaign(AbstractApplicationContext context, Duration stopTimeout) {
         this.context = context;
@@ -45,7 +51,9 @@ final class Campaign {
 
     void start() {
         ScheduledRuns.warnIfUnsupported(context);
-        Thread thread = new Thread(this::run, "tenure-campaign");
+        // The first request is sent in this thread, so that it reaches the same fake as the watch.
+        Election first = elect();
+        Thread thread = new Thread(() -> run(first), "tenure-campaign");
         // A standby without a web server may have no other thread that keeps the JVM alive.
         thread.setDaemon(false);
         thread.start();
@@ -57,6 +65,10 @@ final class Campaign {
 
     Optional<Leader> leader() {
         return watch.leader();
+    }
+
+    boolean hasFakeChanged() {
+        return fake != Transport.OVERRIDE.get();
     }
 
     /** Ends the current term without a failure, and does not wait. */
@@ -72,18 +84,31 @@ final class Campaign {
         notified.completeOnTimeout(null, stopTimeout.toMillis(), TimeUnit.MILLISECONDS).join();
     }
 
+    /** Delays the shutdown even if the lock has expired, because a message handler needs the other beans. */
+    void awaitMessages() {
+        long startedAtNs = System.nanoTime();
+        while (containers != null && !containers.unfinished().isEmpty() && !haveMessagesTimedOut) {
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+            haveMessagesTimedOut = System.nanoTime() - startedAtNs > stopTimeout.toNanos();
+        }
+        if (haveMessagesTimedOut) warnOfTimeout("continuing the shutdown", containers.unfinished());
+    }
+
     /** Leaves the election and allows the release of the lock. Returns what the caller should wait for. */
     CompletableFuture<Void> end() {
         haveBeansStopped = true;
         isShuttingDown = true;
         leaveRequests.release();
-        return isStoppedByListener() ? CompletableFuture.completedFuture(null) : ended;
+        return isStoppedByListener() || haveMessagesTimedOut ? CompletableFuture.completedFuture(null) : ended;
     }
 
-    private void run() {
+    private Election elect() {
+        return new TenureLock().onOverrun(this::onOverrun).elect(this::onElected, this::onRevoked);
+    }
+
+    private void run(Election first) {
         try (watch) {
-            while (!isShuttingDown) {
-                Election election = new TenureLock().onOverrun(this::onOverrun).elect(this::onElected, this::onRevoked);
+            for (Election election = first; election != null; election = isShuttingDown ? null : elect()) {
                 leaveRequests.acquireUninterruptibly();
                 election.close();
 
@@ -109,6 +134,7 @@ final class Campaign {
 
     private void onRevoked() {
         LOG.log(Level.INFO, "tenure: leadership was revoked");
+        containers = new ListenerContainers(context.getBeanFactory());
         try {
             Events.publishDespiteFailures(context, new LeadershipRevokedEvent(latestHold));
         } finally {
@@ -130,18 +156,28 @@ final class Campaign {
     private void awaitWork() {
         long startedAtNs = System.nanoTime();
         ScheduledRuns runs = new ScheduledRuns(context);
-        if (!runs.haveEnded()) LOG.log(Level.INFO, "tenure: keeping the lock until these methods return: " + runs);
+        List<?> work = unfinished(runs);
+        if (!work.isEmpty()) LOG.log(Level.INFO, "tenure: keeping the lock until this work has ended: " + work);
 
-        while (!hasExpired && (!runs.haveEnded() || isShuttingDown && !haveBeansStopped)) {
+        while (!hasExpired && (!work.isEmpty() || isShuttingDown && !haveBeansStopped)) {
             if (isShuttingDown) {
                 notified.complete(null);
             } else if (System.nanoTime() - startedAtNs > stopTimeout.toNanos()) {
-                LOG.log(Level.WARNING, "tenure: releasing the lock although these methods are still running: " + runs
-                        + ". To wait longer, raise " + STOP_TIMEOUT);
+                warnOfTimeout("releasing the lock", work);
                 return;
             }
             LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+            work = unfinished(runs);
         }
+    }
+
+    private List<?> unfinished(ScheduledRuns runs) {
+        return Stream.concat(runs.unfinished().stream(), containers.unfinished().stream()).toList();
+    }
+
+    private static void warnOfTimeout(String action, List<?> work) {
+        LOG.log(Level.WARNING, "tenure: " + action + " although this work is still running: " + work
+                + ". To wait longer, raise " + STOP_TIMEOUT);
     }
 
     /** A listener that closes the context or calls System.exit cannot return while the shutdown waits for it. */

@@ -2,6 +2,7 @@ package tenure.spring.election;
 
 import java.time.Duration;
 import java.util.Map;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.actuate.info.InfoContributor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -34,6 +35,15 @@ public final class ElectionAutoConfiguration {
         boolean isEnabled = properties.bind(ENABLED, Boolean.class).orElse(false);
         Duration stopTimeout = properties.bind(Campaign.STOP_TIMEOUT, Duration.class).orElse(SPRING_BOOT_STOP_TIMEOUT);
         return new Leadership(context, isEnabled, stopTimeout);
+    }
+
+    /** Spring applies a configurer that has no bean definition after the application's, which may set a scheduler. */
+    @Bean
+    static BeanFactoryPostProcessor tenureOverlappingRuns(Environment environment) {
+        return beans -> {
+            if (!Binder.get(environment).bind(ENABLED, Boolean.class).orElse(false)) return;
+            beans.registerSingleton(OverlappingRuns.class.getName(), new OverlappingRuns(beans));
+        };
     }
 
     private static String role(Environment environment) {

@@ -3,6 +3,7 @@ package tenure.spring.election;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.context.SmartLifecycle;
@@ -22,8 +23,8 @@ public final class Leadership implements SmartLifecycle {
     /** Stops after web servers, message listeners and executors, and after plain Lifecycle beans in phase 0. */
     private static final int PHASE = -1;
 
+    final boolean isEnabled;
     private final AbstractApplicationContext context;
-    private final boolean isEnabled;
     private final Duration stopTimeout;
 
     private volatile Campaign campaign;
@@ -100,20 +101,35 @@ public final class Leadership implements SmartLifecycle {
         campaign().ifPresent(Campaign::beginShutdown);
     }
 
+    /** Follows the application's own listeners, because a message handler may run until one of them signals it. */
+    @EventListener
+    void afterClose(ContextClosedEvent event) {
+        if (event.getApplicationContext() == context) campaign().ifPresent(Campaign::awaitMessages);
+    }
+
     Optional<Campaign> campaign() {
         return Optional.ofNullable(campaign);
     }
 
-    private void campaignIfReady() {
+    synchronized void campaignIfReady() {
         if (!isEnabled || !isRunning || !isReady || isClosing || campaign != null) return;
         campaign = new Campaign(context, stopTimeout);
         campaign.start();
     }
 
+    /** Leaves the election until {@link #campaignIfReady}, without stopping this bean. */
+    void leave() {
+        detachCampaign().completeOnTimeout(null, stopTimeout.toMillis(), TimeUnit.MILLISECONDS).join();
+    }
+
     private synchronized CompletableFuture<Void> endCampaign() {
+        isRunning = false;
+        return detachCampaign();
+    }
+
+    private synchronized CompletableFuture<Void> detachCampaign() {
         Campaign ending = campaign;
         campaign = null;
-        isRunning = false;
         return ending == null ? CompletableFuture.completedFuture(null) : ending.end();
     }
 }

@@ -4,6 +4,7 @@ import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.scheduling.config.ScheduledTask;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
@@ -16,9 +17,11 @@ import org.springframework.util.ClassUtils;
  * stops no scheduler, and a scheduler with virtual threads or {@code await-termination} does not wait in its phase.
  */
 final class ScheduledRuns {
-    private static final boolean IS_SUPPORTED = ClassUtils.hasMethod(Task.class, "getLastExecutionOutcome");
+    static final boolean IS_SUPPORTED = ClassUtils.hasMethod(Task.class, "getLastExecutionOutcome");
 
     private final Map<Task, TaskExecutionOutcome> running = new HashMap<>();
+    private final Map<Object, Runnable> overlapping = new HashMap<>();
+    private OverlappingRuns recorder;
 
     ScheduledRuns(ConfigurableApplicationContext context) {
         if (!IS_SUPPORTED || !context.isActive()) return;
@@ -26,6 +29,8 @@ final class ScheduledRuns {
             TaskExecutionOutcome outcome = task.getLastExecutionOutcome();
             if (outcome.status() == TaskExecutionOutcome.Status.STARTED) running.put(task, outcome);
         }
+        recorder = (OverlappingRuns) context.getBeanFactory().getSingleton(OverlappingRuns.class.getName());
+        if (recorder != null) overlapping.putAll(recorder.running);
     }
 
     static void warnIfUnsupported(ConfigurableApplicationContext context) {
@@ -34,14 +39,13 @@ final class ScheduledRuns {
                 + "running, so leadership can move during one. Upgrade to Spring Boot 3.4 or later");
     }
 
-    boolean haveEnded() {
+    List<String> unfinished() {
         running.entrySet().removeIf(run -> !run.getKey().getLastExecutionOutcome().equals(run.getValue()));
-        return running.isEmpty();
-    }
-
-    @Override
-    public String toString() {
-        return running.keySet().toString();
+        overlapping.keySet().removeIf(run -> !recorder.running.containsKey(run));
+        return Stream.concat(running.keySet().stream(), overlapping.values().stream())
+                .map(Object::toString)
+                .distinct()
+                .toList();
     }
 
     private static List<Task> tasksOf(ConfigurableApplicationContext context) {

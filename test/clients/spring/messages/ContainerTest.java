@@ -1,0 +1,161 @@
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static tenure.testing.FakeSidecar.DEFAULT_LOCK;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.Lifecycle;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
+import org.springframework.jms.annotation.JmsListener;
+import org.springframework.jms.config.JmsListenerEndpointRegistry;
+import org.springframework.jms.core.JmsTemplate;
+import tenure.spring.election.LeadershipRevokedEvent;
+import tenure.testing.FakeSidecar;
+
+/** The limits of the wait for a message, with ActiveMQ inside this JVM and the fake sidecar. */
+@Timeout(value = 90, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class ContainerTest {
+    private static final List<String> EVENTS = new CopyOnWriteArrayList<>();
+
+    private final FakeSidecar sidecar = FakeSidecar.install();
+    private ConfigurableApplicationContext context;
+
+    /** Each message names the event until which its handler runs. */
+    @EnableAutoConfiguration
+    static class App implements Consumer<String>, SmartLifecycle {
+        @Override
+        @JmsListener(id = "unrelated", destination = "unrelated")
+        public void accept(String event) {
+            EVENTS.add("working");
+            try {
+                while (!EVENTS.contains(event) && !EVENTS.contains("finish")) Thread.sleep(20);
+            } catch (InterruptedException e) {
+                throw new IllegalStateException("the handler was interrupted", e);
+            }
+            EVENTS.add("handled");
+        }
+
+        @EventListener(LeadershipRevokedEvent.class)
+        void onRevoked() {
+            EVENTS.add("revoked");
+        }
+
+        @EventListener(ContextClosedEvent.class)
+        void onClose() {
+            EVENTS.add("closing");
+        }
+
+        @Override
+        public void start() {}
+
+        @Override
+        public void stop() {
+            EVENTS.add("beans stopping");
+        }
+
+        @Override
+        public boolean isRunning() {
+            return true;
+        }
+    }
+
+    @AfterEach
+    void cleanUp() {
+        EVENTS.add("finish");
+        if (context != null) context.close();
+        sidecar.close();
+        EVENTS.clear();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"revoked", "closing"})
+    void shutsDownAfterAHandlerThatRunsUntil(String event) {
+        startHandling("orders", event, "1h");
+        context.close();
+        assertThat(EVENTS).containsSubsequence(event, "handled", "beans stopping");
+    }
+
+    @Test
+    void delaysTheShutdownAfterTheLockHasExpired() {
+        startHandling("orders", "finish", "1h");
+        sidecar.revoke(DEFAULT_LOCK);
+        until(() -> EVENTS.contains("revoked"));
+
+        CompletableFuture<Void> closed = CompletableFuture.runAsync(context::close);
+        until(() -> EVENTS.contains("closing"));
+        await().during(Duration.ofSeconds(1)).until(() -> !EVENTS.contains("beans stopping"));
+        EVENTS.add("finish");
+        closed.join();
+        assertThat(EVENTS).containsSubsequence("handled", "beans stopping");
+    }
+
+    @Test
+    void endsAHandoverAlthoughAHandlerNeverReturns() {
+        startHandling("orders", "finish", "1s");
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> sidecar.held().isEmpty());
+    }
+
+    @Test
+    void endsAShutdownAlthoughAHandlerNeverReturns() {
+        startHandling("orders", "finish", "1s");
+        context.close();
+        assertThat(EVENTS).contains("beans stopping").doesNotContain("handled");
+        until(() -> sidecar.held().isEmpty());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void ignoresAnUnrelatedContainerInAHandover(boolean wasStoppedEarlier) {
+        startHandling("unrelated", "finish", "1h");
+        if (wasStoppedEarlier) container("unrelated").stop();
+
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> sidecar.held().isEmpty());
+        assertThat(container("unrelated").isRunning()).isEqualTo(!wasStoppedEarlier);
+    }
+
+    @Test
+    void ignoresAnUnrelatedContainerInAShutdown() {
+        startHandling("unrelated", "beans stopping", "1h");
+        context.close();
+        assertThat(EVENTS).containsSubsequence("revoked", "beans stopping", "handled");
+    }
+
+    private void startHandling(String queue, String untilEvent, String timeout) {
+        context = new SpringApplicationBuilder(App.class, OrderListener.class)
+                .registerShutdownHook(false)
+                .properties("tenure.election.enabled=true", "spring.jms.listener.auto-startup=false",
+                        "spring.activemq.broker-url=vm://localhost?broker.persistent=false&broker.useJmx=false",
+                        "spring.lifecycle.timeout-per-shutdown-phase=" + timeout)
+                .run();
+        container("unrelated").start();
+        until(container("orders")::isRunning);
+        sidecar.deny(DEFAULT_LOCK);
+
+        context.getBean(JmsTemplate.class).convertAndSend(queue, untilEvent);
+        until(() -> EVENTS.contains("working"));
+    }
+
+    private Lifecycle container(String id) {
+        return context.getBean(JmsListenerEndpointRegistry.class).getListenerContainer(id);
+    }
+
+    private static void until(Callable<Boolean> condition) {
+        await().atMost(Duration.ofSeconds(20)).until(condition);
+    }
+}
