@@ -148,12 +148,11 @@ class Departure {
     const { node, replicas, groupLease } = this.#options;
     const { clock, storage, observer } = node;
     const { core, groupId } = this.#replica;
-    const ticket = withTicket ? core.ticket.id : null;
     await replicas.retire();
 
-    // Until the replica had stopped, an append could extend the pledge or discard the ticket.
+    // Until the replica had stopped, an append could extend the pledge or replace the ticket with an unpublished one.
     const { id, pledgeEnd } = core.ticket;
-    if (withTicket && id !== ticket) return;
+    const ticket = withTicket ? id : null;
     if (withTicket) while (clock.monotonic() < pledgeEnd) await new Sleeper(clock).sleep(pledgeEnd - clock.monotonic());
 
     const release: Release = { kind: "release", ticket, ...finalTermsOf(this.#replica, this.#options) };
