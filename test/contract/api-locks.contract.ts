@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { WAITER_NOTIFY_DELAY_MS, MAX_CLIENTS_PER_CONNECTION, MAX_LOCK_NAME_BYTES } from "../../src/base/limits.ts";
-import { json, openRawConnection } from "../support/http.ts";
+import { eventually, json, openRawConnection } from "../support/http.ts";
 import { startApiFixture } from "../support/lock-api.ts";
 import { suspendTimers } from "../support/suspend-timers.ts";
 
@@ -305,5 +305,44 @@ describe("requesting a share", () => {
     const { request: send } = await startApiFixture();
     const response = await send(putJson(path, body));
     expect([response.status, json(response)]).toEqual([400, { error: expect.objectContaining({ code }) as unknown }]);
+  });
+});
+
+describe("listings", () => {
+  const LIST = "GET /locks HTTP/1.1\r\nHost: localhost\r\n\r\n";
+
+  it("are built in separate turns of the event loop", async () => {
+    const { api, locks } = await startApiFixture();
+    const list = locks.list.bind(locks);
+    let inTurn = 0;
+    const counts: number[] = [];
+    locks.list = () => {
+      counts.push((inTurn += 1));
+      setImmediate(() => (inTurn = 0));
+      return list();
+    };
+
+    const clients = await Promise.all([1, 2, 3].map(() => openRawConnection(api.port, LIST)));
+    await Promise.all(clients.map((client) => client.until(/held/)));
+    for (const { socket } of clients) socket.write(LIST);
+    await eventually(() => counts.length === 6);
+    expect(counts).toEqual([1, 1, 1, 1, 1, 1]);
+    for (const { socket } of clients) socket.destroy();
+  });
+
+  it("are served although another client does not read its own", async () => {
+    const { api, locks, request } = await startApiFixture();
+    const list = locks.list.bind(locks);
+    const stuck = await openRawConnection(api.port);
+    stuck.socket.pause().write(LIST);
+    locks.list = () => {
+      locks.list = list;
+      return { ...list(), group: "x".repeat(2 ** 25) };
+    };
+
+    const large = locks.list;
+    await eventually(() => locks.list !== large);
+    expect((await request("/locks")).status).toBe(200);
+    stuck.socket.destroy();
   });
 });

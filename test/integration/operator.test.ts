@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { PendingRequests } from "../../src/features/locks/pod/requests.ts";
 import { present } from "../../src/base/assert.ts";
 import { runCommand } from "../../src/features/operator/commands.ts";
+import { LockPages } from "../../src/features/operator/lock-pages.ts";
 import type { NodeOptions } from "../../src/node/options.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { type NodeOperator, END_MARGIN_MS, MAX_OPERATIONS } from "../../src/features/operator/service.ts";
@@ -55,6 +56,40 @@ describe("locks", () => {
     await pods.holdAll(first, names);
     const { locks } = await finish(at(second).locks(""));
     expect(locks.filter(({ client }) => client === "holder").map(({ name }) => name)).toEqual(names.toSorted());
+  });
+
+  it("reads the locks once for each listing, although listings with different prefixes overlap", async () => {
+    const { pods, at, finish, leader, first, second } = await start();
+    const namesOf = (prefix: string): readonly string[] =>
+      Array.from({ length: 3 * LOCKS_PER_PAGE + 1 }, (_, number) => `${prefix}${number}`).toSorted();
+    await pods.holdAll(first, ["a", ...namesOf("a/"), "a0", ...namesOf("b/"), "c"]);
+    const reads = [vi.spyOn(pods.locks(first).local, "holds", "get"), vi.spyOn(pods.locks(leader).local, "table")];
+
+    const lists = await finish(Promise.all([at(leader).locks("a/"), at(second).locks("b/")]));
+    expect(lists.map(({ locks }) => locks.map(({ name }) => name))).toEqual(["a/", "b/"].map(namesOf));
+    for (const { mock } of reads) expect(mock.calls.length).toBeLessThanOrEqual(2);
+  });
+
+  it("shows a change that directly follows another listing", async () => {
+    const { pods, at, finish, first } = await start();
+    await pods.holdAll(first, ["report"]);
+    await finish(at(first).locks(""));
+    pods.request(first, "report", "waiter");
+    expect((await finish(at(first).locks(""))).locks).toMatchObject([{ name: "report", waiters: 1 }]);
+  });
+
+  it("yields before each page of its own pod, and reads one long list at a time", async () => {
+    const { pods, world, at, finish } = await start(1);
+    const names = Array.from({ length: 2 * LOCKS_PER_PAGE }, (_, number) => `orders/${number}`);
+    await pods.holdAll(0, names);
+    const reads = vi.spyOn(LockPages.prototype, "read");
+    onTestFinished(() => reads.mockRestore());
+    const wakeAt = vi.spyOn(world.node(0).options.clock, "wakeAt");
+
+    await finish(Promise.all([at(0).locks(""), at(0).locks("o")]));
+    const prefixes = reads.mock.calls.map(([{ prefix }]) => prefix);
+    expect(prefixes).toEqual(["", "o", ...Array<string>(5).fill(""), ...Array<string>(5).fill("o")]);
+    expect(wakeAt.mock.calls.filter((call) => call[2] === true)).toHaveLength(prefixes.length);
   });
 
   it("reaches a learner from another learner", async () => {

@@ -1,9 +1,13 @@
 /** Writes the responses of the lock API. Every response has `Cache-Control: no-store`, and none has a CORS header. */
+import { once } from "node:events";
 import { readFile, realpath } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { AssertionError } from "../../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../../base/errors.ts";
+import { LISTING_SEND_MS } from "../../base/limits.ts";
+import { Turnstile } from "../../base/turnstile.ts";
 import type { LeaderResponse } from "../../ports/application.ts";
 import type { OnFault } from "../net/http-port.ts";
 
@@ -49,6 +53,26 @@ export function sendJson(res: ServerResponse, status: number, value: unknown, he
     ...headers,
   ]);
   res.end(body);
+}
+
+const listings = new Turnstile();
+
+/**
+ * Sends a list that may take megabytes. Such lists are built and sent one at a time, in separate turns of the event
+ * loop, so that concurrent requests add up to neither a long stall nor much memory.
+ */
+export async function sendListing(res: ServerResponse, list: () => unknown): Promise<void> {
+  const leave = await listings.enter();
+  try {
+    await nextTurn();
+    if (res.destroyed) return;
+    const listing = list();
+    await nextTurn();
+    sendJson(res, 200, listing);
+    await once(res, "close", { signal: AbortSignal.timeout(LISTING_SEND_MS) }).catch(() => undefined);
+  } finally {
+    leave();
+  }
 }
 
 /**

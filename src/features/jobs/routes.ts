@@ -1,6 +1,6 @@
 /** `GET /jobs`. A job itself runs through a session of the named locks. */
 import { readParameters } from "../../adapters/api/parameters.ts";
-import { sendJson } from "../../adapters/api/reply.ts";
+import { sendJson, sendListing } from "../../adapters/api/reply.ts";
 import { route, type Routes } from "../../adapters/api/routes.ts";
 import type { JobListResponse } from "./api.ts";
 
@@ -9,7 +9,9 @@ export function jobRoutes(jobs: { list(name: string | null): JobListResponse }):
     addTo: (router) =>
       void route(router, "/jobs", "GET, HEAD").get(async (req, res) => {
         const { query } = await readParameters(req, { query: ["name"] });
-        sendJson(res, 200, jobs.list(query.get("name")));
+        const name = query.get("name");
+        if (name === null) await sendListing(res, () => jobs.list(null));
+        else sendJson(res, 200, jobs.list(name));
       }),
   };
 }

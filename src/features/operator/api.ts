@@ -74,6 +74,8 @@ export type OperatorCommand =
   | { readonly kind: "revoke"; readonly name: string; readonly token: FencingToken }
   | { readonly kind: "transfer"; readonly token: FencingToken; readonly to: string | null };
 
+export type ListCommand = Extract<OperatorCommand, { readonly kind: "list" }>;
+
 export type OperatorResult =
   /** A page with fewer than LOCKS_PER_PAGE locks is the last one. */
   | { readonly kind: "page"; readonly locks: readonly LockDetails[] }

@@ -1,10 +1,9 @@
-/** Runs an operator command in this pod, at the request of any member. */
+/** Runs an operator command that changes the state of this pod, at the request of any member. */
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
 import type { LocalLocks } from "../locks/pod/local-locks.ts";
-import { LOCKS_PER_PAGE, type OperatorCommand, type OperatorResult } from "./api.ts";
-import { byName, locksOfPod, locksOfTable } from "./lock-details.ts";
+import type { ListCommand, OperatorCommand, OperatorResult } from "./api.ts";
 import { CALL_TIMEOUT_MS } from "./peer-calls.ts";
 
 const PENDING = { kind: "pending" } as const;
@@ -13,17 +12,11 @@ const ENDED = { kind: "ended" } as const;
 export async function runCommand(
   node: TenureNode,
   local: LocalLocks,
-  command: OperatorCommand,
+  command: Exclude<OperatorCommand, ListCommand>,
   from: Member,
 ): Promise<OperatorResult> {
   if (command.kind === "revoke") return revoke(node, local, command.name, command.token, from);
-  if (command.kind === "transfer") return transfer(node, command.token, command.to);
-  const { source, prefix, after } = command;
-  const now = node.options.clock.now();
-  const isSelected = (name: string): boolean => name > after && name.startsWith(prefix);
-  const locks =
-    source === "pod" ? locksOfPod(local, node.options.name, isSelected, now) : locksOfTable(local, isSelected, now);
-  return { kind: "page", locks: locks.toSorted(byName).slice(0, LOCKS_PER_PAGE) };
+  return transfer(node, command.token, command.to);
 }
 
 function revoke(node: TenureNode, locks: LocalLocks, name: string, token: FencingToken, from: Member): OperatorResult {

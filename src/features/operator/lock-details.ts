@@ -6,26 +6,22 @@ import type { Now } from "../../base/types.ts";
 import type { LocalLocks } from "../locks/pod/local-locks.ts";
 import type { LockDetails } from "./api.ts";
 
-const NO_HOLD = { pod: null, client: null, token: null, heldMs: null, draining: false } as const;
-const UNUSED = { ...NO_HOLD, keptMs: 0, waiters: 0, longestWaitMs: null } as const;
+/** Builds a row without a spread, which would take several times as long for a full table. */
+function detailsOf(name: string, known: Partial<LockDetails>): LockDetails {
+  const { pod = null, client = null, token = null, heldMs = null, draining = false } = known;
+  const { keptMs = 0, waiters = 0, longestWaitMs = null } = known;
+  return { name, pod, client, token, heldMs, draining, keptMs, waiters, longestWaitMs };
+}
 
-/** The locks that this pod's processes hold or wait for, among those whose names are selected. */
-export function locksOfPod(
-  local: LocalLocks,
-  pod: string,
-  isSelected: (name: string) => boolean,
-  { monotonicMs }: Now,
-): readonly LockDetails[] {
+/** The locks that this pod's processes hold or wait for. */
+export function locksOfPod(local: LocalLocks, pod: string, { monotonicMs }: Now): readonly LockDetails[] {
   const locks = new Map<string, LockDetails>();
   for (const { name, client, token, since, isDraining } of local.holds) {
-    if (!isSelected(name)) continue;
     const heldMs = Math.round(monotonicMs - since);
-    locks.set(name, { name, ...UNUSED, pod, client: client || null, token, heldMs, draining: isDraining });
+    locks.set(name, detailsOf(name, { pod, client: client || null, token, heldMs, draining: isDraining }));
   }
-  for (const { name, since } of local.waiters) {
-    if (isSelected(name))
-      addLock(locks, { name, ...UNUSED, waiters: 1, longestWaitMs: Math.round(monotonicMs - since) });
-  }
+  for (const { name, since } of local.waiters)
+    addLock(locks, detailsOf(name, { waiters: 1, longestWaitMs: Math.round(monotonicMs - since) }));
   return [...locks.values()];
 }
 
@@ -33,25 +29,17 @@ export function locksOfPod(
  * The Raft leader's table, in which each waiting pod counts as one waiter. Empty on any other pod. It omits the waiters
  * for a permit, which their own pods report under the name of the set.
  */
-export function locksOfTable(
-  local: LocalLocks,
-  isSelected: (name: string) => boolean,
-  now: Now,
-): readonly LockDetails[] {
-  const table = local.table(now) ?? [];
-  return table
-    .filter(({ name }) => isSelected(name))
-    .map((row) => ({ ...row, waiting: row.waiting.filter(({ isForPermit }) => isForPermit !== true) }))
-    .filter(({ holder, keptMs, waiting }) => holder !== null || keptMs > 0 || waiting.length > 0)
-    .map(({ name, holder, keptMs, waiting: [first, ...others] }) => ({
-      name,
-      ...NO_HOLD,
-      pod: holder?.name ?? null,
-      token: holder?.token ?? null,
-      keptMs: Math.round(keptMs),
-      waiters: first === undefined ? 0 : 1 + others.length,
-      longestWaitMs: first === undefined ? null : Math.max(0, Math.round(first.waitedMs)),
-    }));
+export function locksOfTable(local: LocalLocks, now: Now): readonly LockDetails[] {
+  const locks: LockDetails[] = [];
+  for (const { name, holder, keptMs, waiting } of local.table(now) ?? []) {
+    const forLock = waiting.filter(({ isForPermit }) => isForPermit !== true);
+    if (holder === null && keptMs === 0 && forLock.length === 0) continue;
+    const longestWaitMs = forLock[0] === undefined ? null : Math.max(0, Math.round(forLock[0].waitedMs));
+    const pod = holder?.name ?? null;
+    const token = holder?.token ?? null;
+    locks.push(detailsOf(name, { pod, token, keptMs: Math.round(keptMs), waiters: forLock.length, longestWaitMs }));
+  }
+  return locks;
 }
 
 /** Adds one pod's view of a lock. The waiters of different pods add up. */

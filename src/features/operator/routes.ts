@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { parse, Token, Transfer } from "../../adapters/api/body.ts";
 import { PARAMETERS, readParameters } from "../../adapters/api/parameters.ts";
-import { sendJson } from "../../adapters/api/reply.ts";
+import { sendJson, sendListing } from "../../adapters/api/reply.ts";
 import { route, type Routes } from "../../adapters/api/routes.ts";
 import { TenureError } from "../../base/errors.ts";
 import { MAX_LOCK_NAME_BYTES } from "../../base/limits.ts";
@@ -25,7 +25,8 @@ export function operatorRoutes(operator: Operator): Routes {
         if (Buffer.byteLength(prefix) > MAX_LOCK_NAME_BYTES) {
           throw new TenureError("query_invalid", `invalid prefix: expected at most ${MAX_LOCK_NAME_BYTES} bytes`);
         }
-        sendJson(res, 200, await operator.locks(prefix));
+        const listing = await operator.locks(prefix);
+        await sendListing(res, () => listing);
       });
 
       route(router, "/cluster/revoke", "POST").post(async (req, res) => {

@@ -240,22 +240,24 @@ export class LockLeader {
   list(now: LockTime): readonly LockListing[] {
     const listings: LockListing[] = [];
     const permitWaiters = this.#permits.waitersBySlot();
+    const waitOf = ({ member }: MemberSession<LockEntry>, since: number) => ({
+      name: member.name,
+      waitedMs: now.monotonicMs - since,
+    });
     const waitingForPermit = (name: string): LockListing["waiting"] =>
-      (permitWaiters.get(name) ?? []).map(({ session, since }) => ({
-        name: session.member.name,
-        waitedMs: now.monotonicMs - since,
-        isForPermit: true,
-      }));
+      (permitWaiters.get(name) ?? []).map(({ session, since }) => ({ ...waitOf(session, since), isForPermit: true }));
 
     for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, waiters } = lock;
+      let waiting: LockListing["waiting"] = waiters.ordered.map((waiter) => waitOf(waiter.session, waiter.since));
       // A client that requests a share counts as a waiter for every free partition of the set.
       const requesters =
-        set.isRequested(lock) && holder === null ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
-      const waitingByName = [...waiters.ordered, ...requesters].flatMap(({ session, since }) =>
-        since === null ? [] : [{ name: session.member.name, waitedMs: now.monotonicMs - since }],
-      );
-      const waiting = [...waitingByName, ...waitingForPermit(name)].toSorted((a, b) => b.waitedMs - a.waitedMs);
+        holder === null && set.isRequested(lock) ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
+      // Every scrape visits the whole table, so the usual row avoids the copies and the sort.
+      if (requesters.length > 0 || permitWaiters.has(name)) {
+        const shares = requesters.flatMap(({ session, since }) => (since === null ? [] : waitOf(session, since)));
+        waiting = [...waiting, ...shares, ...waitingForPermit(name)].toSorted((x, y) => y.waitedMs - x.waitedMs);
+      }
       const keptMs = kept === null ? 0 : Math.max(0, kept.until - now.monotonicMs);
       if (holder === null && keptMs === 0 && waiting.length === 0) continue;
       listings.push({
