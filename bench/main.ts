@@ -15,6 +15,7 @@ import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
 import { measureRollingRestart } from "./members.ts";
 import { measureKilledProcesses, measureIdleHandover } from "./processes.ts";
+import { measureReads, measureStatusPage } from "./reads.ts";
 import { compareRelay } from "./relay.ts";
 import { measureScale } from "./scale.ts";
 import { median, percentile, renderTable, type Row, rowOf, scalarRow } from "./statistics.ts";
@@ -33,6 +34,8 @@ const NAMES = [
   "interference",
   "clients",
   "table",
+  "reads",
+  "page",
   "relay",
 ] as const;
 
@@ -47,7 +50,8 @@ installed.
   --only NAME   run one benchmark, of which the last needs haproxy:
                 ${NAMES.join(", ")}
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
-  --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30)
+  --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30),
+                and of the large group in "reads" (default: 50; 0 omits it)
   --baseline FILE
                 the dist/main.js of another version, which is then also measured in "leader", "idle" and "locks".
                 It runs with the flags of its own Dockerfile, and in "idle" with its own Go client
@@ -197,6 +201,9 @@ async function main(): Promise<void> {
   if (wants("locks")) rows.push(...(await measureLibraries(quick, log, values.baseline)));
   if (wants("scale")) rows.push(...(await measureScale(quick, log)));
   if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
+  if (wants("reads"))
+    rows.push(...(await measureReads(Number(values.locks ?? MAX_LOCKS), Number(values.pods ?? 50), log)));
+  if (wants("page")) rows.push(...(await measureStatusPage(Number(values.locks ?? MAX_LOCKS), log)));
   if (wants("interference")) rows.push(...(await interference()));
   if (wants("clients")) rows.push(...(await measureClients()));
   if (wants("relay")) await compareRelay(quick ? 1 : 4);
