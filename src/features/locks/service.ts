@@ -184,11 +184,7 @@ export class NodeLocks implements NamedLocks, Sessions {
     const oldestMs = (items: readonly { readonly since: number }[]): number =>
       items.reduce((oldest, { since }) => Math.max(oldest, now.monotonicMs - since), 0);
     const own = { locksHeld: holds.length, oldestHoldMs: oldestMs(holds), longestWaitMs: oldestMs(waiters) };
-    const table = this.local.table(now);
-    if (table === null) return { ...own, locks: null };
-    const held = table.filter(({ holder }) => holder !== null).length;
-    const kept = table.filter(({ holder, keptMs }) => holder === null && keptMs > 0).length;
-    return { ...own, locks: { held, kept, wanted: table.length - held - kept } };
+    return { ...own, locks: this.local.counts(now) };
   }
 
   #lockResponse(interest: LockInterest, status: Held | Waiting | Denied, now: Now): LockResponse {

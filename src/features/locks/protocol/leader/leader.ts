@@ -26,7 +26,7 @@ import {
 import { namedLockTtlMs } from "../../../../core/lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../../../core/raft/leadership-view.ts";
 import { GracePeriod } from "../grace-period.ts";
-import type { LockListing, LockOutbox, LockTime } from "../effect.ts";
+import type { LockCounts, LockListing, LockOutbox, LockTime } from "../effect.ts";
 import type { LockLimits } from "../limits.ts";
 import {
   encodeRowRecipient,
@@ -237,7 +237,16 @@ export class LockLeader {
     return next === Infinity ? null : monotonicMs(next);
   }
 
-  list(now: LockTime): readonly LockListing[] {
+  /** Every scrape counts the table, so this builds no rows for the held locks. */
+  count(now: LockTime): LockCounts {
+    const all = [...this.#table.locks];
+    const free = all.filter(({ holder, token }) => holder === null || token === null);
+    const rows = this.list(now, free);
+    const kept = rows.filter(({ keptMs }) => keptMs > 0).length;
+    return { held: all.length - free.length, kept, wanted: rows.length - kept };
+  }
+
+  list(now: LockTime, locks = this.#table.locks): readonly LockListing[] {
     const listings: LockListing[] = [];
     const permitWaiters = this.#permits.waitersBySlot();
     const waitOf = ({ member }: MemberSession<LockEntry>, since: number) => ({
@@ -247,13 +256,13 @@ export class LockLeader {
     const waitingForPermit = (name: string): LockListing["waiting"] =>
       (permitWaiters.get(name) ?? []).map(({ session, since }) => ({ ...waitOf(session, since), isForPermit: true }));
 
-    for (const lock of this.#table.locks) {
+    for (const lock of locks) {
       const { name, set, holder, token, kept, waiters } = lock;
       let waiting: LockListing["waiting"] = waiters.ordered.map((waiter) => waitOf(waiter.session, waiter.since));
       // A client that requests a share counts as a waiter for every free partition of the set.
       const requesters =
         holder === null && set.isRequested(lock) ? set.requesters.slice(0, MAX_TRANSFERRED_WAITERS) : [];
-      // Every scrape visits the whole table, so the usual row avoids the copies and the sort.
+      // The usual row needs no copies and no sort, which would double the time for a full table.
       if (requesters.length > 0 || permitWaiters.has(name)) {
         const shares = requesters.flatMap(({ session, since }) => (since === null ? [] : waitOf(session, since)));
         waiting = [...waiting, ...shares, ...waitingForPermit(name)].toSorted((x, y) => y.waitedMs - x.waitedMs);
