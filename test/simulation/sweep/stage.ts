@@ -40,8 +40,9 @@ export class Stage {
   readonly pods: Pod[] = [];
   /** The pods that the history has cut off or frozen, each with the action that brings it back. */
   readonly #absent = new Map<Pod, () => void>();
-  /** The pods that have received SIGTERM, or are about to. */
+  /** The pods whose containers are no longer restarted. */
   readonly #deleted = new Set<Pod>();
+  readonly #signalled = new Set<Pod>();
   readonly #listed = new Map<Pod, PeerAddress>();
   readonly #applications = new Map<Pod, Application>();
   readonly #links: LinkFaults;
@@ -127,16 +128,15 @@ export class Stage {
     if (sidecar === null) return this.#remove(pod);
     this.#deleted.add(pod);
     sidecar.after(0, () => this.#applications.get(pod)?.exit());
-    sidecar.after(SIGNAL_DELAY_MS, () => pod.terminate(() => this.#remove(pod), 0));
+    sidecar.after(SIGNAL_DELAY_MS, () => this.#signal(pod));
   }
 
   /** The sidecar receives SIGTERM while its application hangs with valid deadlines, and SIGKILL follows. */
   evict(pod: Pod, graceMs = MAX_SURVIVAL_MS): void {
     this.world.scheduler.after(graceMs, () => this.#remove(pod));
     this.#applications.get(pod)?.hang();
-    if (this.#deleted.has(pod)) return;
     this.#deleted.add(pod);
-    pod.sidecar?.after(0, () => pod.terminate(() => this.#remove(pod), 0));
+    pod.sidecar?.after(0, () => this.#signal(pod));
   }
 
   /** The pod's node dies, so the peers notice only by a timeout. */
@@ -195,6 +195,13 @@ export class Stage {
       this.#applications.set(pod, application);
       if (this.#contended !== null) application.request(this.#contended, "contender");
     });
+  }
+
+  /** The eviction of a pod that is already stopping only brings its SIGKILL forward. */
+  #signal(pod: Pod): void {
+    if (this.#signalled.has(pod)) return;
+    this.#signalled.add(pod);
+    pod.terminate(() => this.#remove(pod), 0);
   }
 
   #remove(pod: Pod): void {
