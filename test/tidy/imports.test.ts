@@ -44,6 +44,8 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
     "client-liveness.ts",
     "failure-streak.ts",
     "holder-watch.ts",
+    "leaderless-time.ts",
+    "predecessor.ts",
   ],
   ["cluster-view.ts", "snapshot-transfer.ts"],
   ["group-lease"],
