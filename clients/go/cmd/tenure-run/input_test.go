@@ -161,7 +161,7 @@ func TestAStreamThatWasReadAllowsNoRetry(t *testing.T) {
 }
 
 func TestDataThatArrivesUnreadAllowsARetryOnlyIfReadsAreReported(t *testing.T) {
-	_, reportsReads := probeKernel()
+	_, reportsReads := probeKernel(true, false)
 	for _, kind := range []string{"pipe", "foreign pipe", "fifo", "unix", "tcp"} {
 		s := openStream(t, kind)
 		if got := s.mayRetryAfter(s.write); got != (reportsReads && s.isPipe()) {

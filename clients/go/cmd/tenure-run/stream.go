@@ -20,6 +20,7 @@ const (
 // watch observes a stream during one attempt.
 type watch struct {
 	stream    int
+	isPipe    bool
 	unread    int
 	wasClosed bool
 	// arrivals is an epoll instance, and reads an inotify instance. Either is -1 if it is unavailable.
@@ -28,7 +29,7 @@ type watch struct {
 }
 
 func watchStream(stream int, isPipe bool) *watch {
-	w := &watch{stream: stream, arrivals: -1, reads: -1}
+	w := &watch{stream: stream, isPipe: isPipe, arrivals: -1, reads: -1}
 	w.watchArrivals()
 	// inotify does not report recv(2) on a socket.
 	if isPipe {
@@ -89,19 +90,29 @@ func (w *watch) isIntact() bool {
 		return true
 	}
 
-	reportsArrivals, reportsReads := probeKernel()
+	reportsArrivals, reportsReads := probeKernel(w.isPipe, w.unread > 0)
 	return reportsReads && w.reads >= 0 || reportsArrivals && unread == w.unread && takeEvents(w.arrivals) == 0
 }
 
-// probeKernel tries a watch on a private pipe, because silence proves nothing on a kernel that omits events. Older ones
-// report neither splice(2) nor a write to a pipe that already has data.
-func probeKernel() (reportsArrivals, reportsReads bool) {
+// probeKernel tries a watch on a private stream like the input, because silence proves nothing on a kernel that omits
+// events. Older ones report neither splice(2) nor a write to a pipe that already has data. gVisor can omit such a write
+// for a socket, although it reports it for a pipe.
+func probeKernel(isPipe, hasData bool) (reportsArrivals, reportsReads bool) {
 	var source, sink [2]int
-	if syscall.Pipe2(source[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK) != nil {
+	var err error
+	if isPipe {
+		err = syscall.Pipe2(source[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK)
+	} else {
+		source, err = syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK, 0)
+	}
+	if err != nil {
 		return false, false
 	}
-	_, _ = syscall.Write(source[1], []byte{0})
-	w := watchStream(source[0], true)
+
+	if hasData {
+		_, _ = syscall.Write(source[1], []byte{0})
+	}
+	w := watchStream(source[0], isPipe)
 	w.opened = append(w.opened, source[:]...)
 	defer w.close()
 
