@@ -80,13 +80,14 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
   });
 
   it.each([
-    ["pipe", "echo item | job sh -c '! read -r item'"],
-    ["open-pipe", "{ sleep 1; echo item; sleep 2; } | job sh -c '! read -r item'"],
-    ["substitution", `job sh -c '! read -r item <"$0"' <(echo item)`],
-  ])("makes no further attempt with consumed input: %s", async (name, line) => {
+    ["pipe", "echo item | job sh -c '! read -r item'", "</dev/null"],
+    ["open-pipe", "{ sleep 1; echo item; sleep 2; } | job sh -c '! read -r item'", "</dev/null"],
+    ["substitution", `job sh -c '! read -r item <"$0"' <(echo item)`, "63</dev/null"],
+  ])("makes no further attempt with consumed input: %s", async (name, line, redirection) => {
     const caller = call(group, name, 2, line);
     expect(await caller.exited).toBe(1);
     expect(caller.output).toMatch(/makes no further attempt .* is a pipe/u);
+    expect(caller.output).toContain(`add ${redirection}`);
     expect(caller.output).not.toContain("starting attempt 2");
   });
 

@@ -63,16 +63,18 @@ func closeWatches(inputs []input) {
 // restoreInputs returns an error if the next attempt might not read what the previous one could.
 func restoreInputs(inputs []input) error {
 	for _, each := range inputs {
-		name := "the standard input"
+		name, redirection := "the standard input", "</dev/null"
 		if each.descriptor != 0 {
-			name = "descriptor " + strconv.Itoa(each.descriptor)
+			number := strconv.Itoa(each.descriptor)
+			name, redirection = "descriptor "+number, number+redirection
 		}
 		if each.offset >= 0 {
 			if _, err := syscall.Seek(each.descriptor, each.offset, io.SeekStart); err != nil {
 				return fmt.Errorf("%s cannot be rewound: %w", name, err)
 			}
 		} else if each.watch != nil && !each.watch.isIntact() {
-			return fmt.Errorf("%s is a pipe or a socket, which the last attempt may have consumed", name)
+			return fmt.Errorf("%s is a pipe or a socket, which the last attempt may have consumed. "+
+				"Move the pipe into the job's script, or add %s if the job does not read it", name, redirection)
 		}
 	}
 	return nil
