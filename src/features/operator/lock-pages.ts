@@ -1,6 +1,6 @@
 /**
- * Serves the pages of this pod's locks and of its table. All listings share one sorted snapshot of each source, whatever
- * their prefixes, so a page costs little and the memory does not depend on the number of listings.
+ * Serves the pages of this pod's locks and of its table. All listings share one sorted snapshot of each source,
+ * whatever their prefixes, so a page costs little and the memory does not depend on the number of listings.
  *
  * Invariants:
  * - A first page comes from a snapshot that was taken after its request arrived.
