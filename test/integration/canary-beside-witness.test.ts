@@ -34,6 +34,7 @@ describe("a canary beside a witness", () => {
 
     expect(world.holders()).toEqual([]);
     expect(statusOf(world, STABLE)).toContain("missing: app-1, simulated-witness-2");
+    expect(statusOf(world, STABLE)).toContain("no known end: this pod has no Raft leader, but other members keep");
     for (const pod of [CANARY, WITNESS]) {
       expect(statusOf(world, pod)).toContain("not connected to this pod: app-0");
       expect(statusOf(world, pod)).toContain("has found no eligible pod to hand over to");
