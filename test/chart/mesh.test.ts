@@ -61,7 +61,7 @@ function problemsOf(workload: KubeObject, injector: Injector): readonly string[]
 }
 
 function install(values: readonly string[], podAnnotations: Annotations, injector: Injector) {
-  const args = [...values, "witness.enabled=true"].map((value) => `--set=${value}`);
+  const args = [...values, "witness.enabled=true", "witness.service=true"].map((value) => `--set=${value}`);
   const input = { workload: { podAnnotations } };
   const rendering = render({ values: input, args });
   const { stdout } = runHelm(["install", "app", CHART, "--dry-run=client", "-f", "-", ...args], JSON.stringify(input));

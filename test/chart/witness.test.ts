@@ -72,7 +72,10 @@ describe("witness.enabled", () => {
   ])(
     "lists the witnesses of %s in a Service before they are ready, as Istio's mutual TLS requires",
     (release, name) => {
-      const rendering = render({ release, values: { witness, service: { name: "peers" } } });
+      const rendering = render({
+        release,
+        values: { witness: { ...witness, service: true }, service: { name: "peers" } },
+      });
       expect(at(rendering.get("Service", name), "spec")).toMatchObject({
         clusterIP: "None",
         publishNotReadyAddresses: true,
@@ -81,6 +84,11 @@ describe("witness.enabled", () => {
       });
     },
   );
+
+  it("adds no Service unless that is requested, because a quota may have no room for it", () => {
+    const { objects } = render({ values: { witness } });
+    expect(objects.filter(({ kind }) => kind === "Service")).toHaveLength(1);
+  });
 
   it("warns if both witnesses have to share a named node", () => {
     const values = JSON.stringify({ witness: onOneNode });

@@ -85,6 +85,7 @@ spec:
             matchLabels:
               {{- toYaml $selector | nindent 14 }}
       {{- end }}
+{{- if $witness.service }}
 ---
 # Istio uses mutual TLS only for the endpoints of a Service. Nothing resolves this name.
 apiVersion: v1
@@ -101,6 +102,7 @@ spec:
     {{- toYaml $selector | nindent 4 }}
   ports:
     - { name: peer, port: {{ .Values.sidecar.ports.peer }}, targetPort: {{ .Values.sidecar.ports.peer }}, protocol: TCP }
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 {{- /* The group's own policy admits only pods with its label. These two add the traffic to and from the witnesses. */}}
 {{- range $suffix, $labels := dict "" $selector "-peers" (first $members) }}
