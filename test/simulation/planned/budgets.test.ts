@@ -166,3 +166,12 @@ describe.each([1, 3])("a promotion of %i replicas stays within its budget", (pod
     await expectSeamlessPromotions(await Workload.start(pods, pods, { verifyRollouts: true }));
   });
 });
+
+it("a promotion stays within its budget beside a learner that has died", async () => {
+  const workload = await Workload.start(5, 5);
+  const { fleet } = workload;
+  const witness = fleet.addPod({ witness: true });
+  await fleet.until("the learner", () => witness.isMember);
+  fleet.lose([witness]);
+  await expectSeamlessPromotions(workload);
+});
