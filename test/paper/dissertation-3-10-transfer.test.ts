@@ -164,7 +164,8 @@ describe("3.10 the target", () => {
     const node = followerOf1();
     node.step({ kind: "setEligible", eligible: false });
     node.receive(1, handover(4));
-    expect(node.view).toMatchObject({ role: "leader", held: null, lastIndex: 0 });
+    expect(node.view).toMatchObject({ role: "leader", held: null, lastIndex: 1 });
+    node.persisted();
     expect(sentTo(node.ack(2), 2)).toMatchObject([{ kind: "handover", term: 4 }]);
   });
 

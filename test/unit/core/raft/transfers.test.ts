@@ -189,6 +189,14 @@ function handoverFor(node: CoreFixture, fields: Parameters<typeof handover>[1] =
 }
 
 describe("the successor (L7)", () => {
+  it("appends a no-op for the named locks if it is ineligible and has no tenure to end (N2)", () => {
+    const node = new CoreFixture({ hardState: hardStateOf(1, 1, D), entries: [noop(1, 1)] });
+    node.step({ kind: "setEligible", eligible: false });
+    node.receive(1, appendRequest(1, { round: 5, prevIndex: 1, prevTerm: 1, commitIndex: 1 }));
+    node.receive(1, handoverFor(node));
+    expect(node.lastAppendTo(2).entries).toEqual([noop(2, 1)]);
+  });
+
   it("holds the lock in the step that receives the handover, under its first entry", () => {
     const node = follower();
     const message = handoverFor(node);
