@@ -14,7 +14,7 @@
  *
  * Abstractions: the drift margin makes the clocks equal, as in bootstrap-wait.pml. Outside a pause, the pod reads after
  * every change. It notices a pause as a gap only if that exceeds T / 5. `isSeen` replaces the version number, and all
- * missing Leases are alike.
+ * missing Leases are alike. Reads take no time, whereas the code does not count a slow read, of up to 20 s, as a gap.
  *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
  */
