@@ -87,14 +87,26 @@ class SuiteTest {
     static class FakePerClassInOtherContext extends FakePerClass {}
 
     static class FakePerMethod extends Leads {
-        @BeforeEach
-        void install() {
+        FakePerMethod() {
             sidecar = FakeSidecar.install();
         }
 
         @AfterEach
         void close() {
             sidecar.close();
+        }
+    }
+
+    /** A test of named locks, which expects neither the default lock nor the leader's work. */
+    static class FakeInSetup extends Base {
+        @BeforeEach
+        void install() {
+            sidecar = FakeSidecar.install();
+        }
+
+        @Test
+        void isStandby() {
+            await().during(Duration.ofSeconds(1)).until(() -> sidecar.held().isEmpty());
         }
     }
 
@@ -181,6 +193,11 @@ class SuiteTest {
     void keepsTheTermWhileParallelClassesBeginAndEnd() {
         sidecar = FakeSidecar.install();
         run(BesideOthers.class);
+    }
+
+    @Test
+    void ignoresAFakeThatIsInstalledDuringATest() {
+        run(FakePerClass.class, FakeInSetup.class);
     }
 
     @Test

@@ -51,7 +51,7 @@ final class Campaign {
 
     void start() {
         ScheduledRuns.warnIfUnsupported(context);
-        // The first request is sent in this thread, so that it reaches the same fake as the watch.
+        // The first election is created in this thread, so that it uses the same fake as the watch.
         Election first = elect();
         Thread thread = new Thread(() -> run(first), "tenure-campaign");
         // A standby without a web server may have no other thread that keeps the JVM alive.

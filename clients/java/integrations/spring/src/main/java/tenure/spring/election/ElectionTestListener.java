@@ -31,14 +31,9 @@ final class ElectionTestListener implements TestExecutionListener {
         }
     }
 
+    /** Precedes the methods with {@code @BeforeEach}, so a fake that they install for named locks starts no term. */
     @Override
     public void beforeTestMethod(TestContext test) {
-        prepareTestInstance(test);
-    }
-
-    /** Follows the methods with {@code @BeforeEach}, which may have installed a fake. */
-    @Override
-    public void beforeTestExecution(TestContext test) {
         prepareTestInstance(test);
     }
 
