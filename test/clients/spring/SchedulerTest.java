@@ -32,6 +32,7 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+import org.springframework.scheduling.config.CronTask;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import tenure.Hold;
 import tenure.shedlock.TenureLockProvider;
@@ -141,6 +142,25 @@ class SchedulerTest {
         }
     }
 
+    static class OnlyFixedDelay {
+        @Bean
+        SimpleAsyncTaskScheduler taskScheduler() {
+            return new SimpleAsyncTaskScheduler() {};
+        }
+
+        @Scheduled(fixedDelay = 100)
+        void run() {}
+    }
+
+    static class AddsTasksLater implements SchedulingConfigurer {
+        ScheduledTaskRegistrar registrar;
+
+        @Override
+        public void configureTasks(ScheduledTaskRegistrar registrar) {
+            this.registrar = registrar;
+        }
+    }
+
     @AfterEach
     void cleanUp() {
         EVENTS.addAll(Set.of("finish", "closing"));
@@ -177,6 +197,25 @@ class SchedulerTest {
         until(() -> !EVENTS.isEmpty());
         assertThat(EVENTS).containsExactly("locked");
         assertThat(output.getAll().contains(WARNING)).isEqualTo(scheduler == ThreadPerRun.class);
+    }
+
+    @Test
+    void doesNotWarnOfTasksThatCannotOverlap(CapturedOutput output) {
+        start(OnlyFixedDelay.class);
+        assertThat(output).doesNotContain(WARNING);
+    }
+
+    /** In an executable jar, the threads of the common pool have such a class loader. */
+    @Test
+    void schedulesFromAThreadWhoseClassLoaderLacksSpring() {
+        start(ThreadPerRun.class, AddsTasksLater.class);
+        ScheduledTaskRegistrar registrar = context.getBean(AddsTasksLater.class).registrar;
+        var task = new CronTask(() -> EVENTS.add("working"), "* * * * * *");
+
+        Thread thread = new Thread(() -> registrar.scheduleCronTask(task));
+        thread.setContextClassLoader(new ClassLoader(ClassLoader.getPlatformClassLoader()) {});
+        thread.start();
+        until(() -> EVENTS.contains("working"));
     }
 
     private void start(Class<?>... sources) {

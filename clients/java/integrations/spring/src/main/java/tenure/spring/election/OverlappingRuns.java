@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.framework.ProxyFactory;
@@ -38,7 +39,9 @@ final class OverlappingRuns implements SchedulingConfigurer {
                 : List.of(selected);
         if (schedulers.stream().allMatch(OverlappingRuns::isPool)) return;
         if (!schedulers.stream().allMatch(OverlappingRuns::acceptsWrappedTasks)) {
-            if (!registrar.hasTasks()) return;
+            var tasks = Stream.of(
+                    registrar.getFixedRateTaskList(), registrar.getCronTaskList(), registrar.getTriggerTaskList());
+            if (tasks.allMatch(List::isEmpty)) return;
             Campaign.LOG.log(Level.WARNING, "tenure: leadership can move during a scheduled run that overlaps the next "
                     + "one, because a scheduler is proxied or has a custom class: " + schedulers + ". Use fixedDelay, "
                     + "a ThreadPoolTaskScheduler or a plain SimpleAsyncTaskScheduler");
@@ -81,6 +84,6 @@ final class OverlappingRuns implements SchedulingConfigurer {
     private static <T> T intercept(Class<T> type, Object target, MethodInterceptor interceptor) {
         ProxyFactory proxy = new ProxyFactory(type, interceptor);
         proxy.setTarget(target);
-        return type.cast(proxy.getProxy());
+        return type.cast(proxy.getProxy(OverlappingRuns.class.getClassLoader()));
     }
 }
