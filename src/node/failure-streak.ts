@@ -9,8 +9,11 @@ import type { FailureCause, FailureCounts } from "../ports/observer.ts";
 const MIN_FAILURES = 3;
 /** Twice the kubelet's longest restart delay, so that a streak outlasts the waits of a crash loop. */
 const MAX_GAP_MS = 600_000;
-/** A term that an application has used for this long has made headway, however it ends. */
-const LASTING_TERM_MS = 60_000;
+/**
+ * A term that an application has used for this long has made headway, however it ends. This exceeds the common timeout
+ * of 30 s, but ends the streak of a one-minute outage before TenureProgramDown fires.
+ */
+const LASTING_TERM_MS = 40_000;
 const MS_PER_SECOND = 1_000;
 const NONE: FailureCounts = { error: 0, disconnect: 0 };
 

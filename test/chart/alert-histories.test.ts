@@ -127,11 +127,13 @@ const HEALTHY: Readonly<Record<string, History>> = {
   "a short script that exits with 0 without close()": everyTerm(2, { afterS: 1, respawnS: 24 }),
   "the same script as the container's command": everyTerm(2, { afterS: 1, status: 0 }),
   "occasional errors between long terms": everyTerm(2, { ...CALLBACK_FAILS, afterS: 90 }),
-  "errors in every pod for 20 s": {
+  "a dependency that is down for a minute": {
     size: 3,
     async change(group) {
-      group.behavior.ending = CALLBACK_FAILS;
+      // The streak then begins just before an evaluation, which is the worst time.
       await group.run(20);
+      group.behavior.ending = CALLBACK_FAILS;
+      await group.run(60);
       group.behavior.ending = null;
     },
   },
@@ -166,6 +168,7 @@ const BROKEN: Readonly<Record<string, readonly [alert: string, history: History]
     },
   ],
   "a callback fails in every term": ["TenureProgramDown", everyTerm(3, CALLBACK_FAILS)],
+  "every term fails after a timeout of 30 s": ["TenureProgramDown", everyTerm(2, { ...CALLBACK_FAILS, afterS: 30 })],
   "run fails in the only replica for an hour": [
     "TenureProgramDown",
     everyTerm(1, { ...CALLBACK_FAILS, status: 1 }, CHANGE_S + HOUR_S),
