@@ -169,7 +169,7 @@ describe("the last samples of a dead leader, if they get no staleness marker", (
   });
 
   it.for<readonly [alert: string, forS: number, last: State, survivors: State]>([
-    ["TenureNoHolder critical", 60, {}, { leads: false }],
+    ["TenureNoHolder critical", 60, {}, { leads: false, leaderlessFromS: CHANGE_S }],
     ["TenureNoHolder critical", 60, { drains: true }, { leads: false }],
     ["TenureGroupLeaseEnding critical", 0, {}, { groupLeaseS: 4 }],
     ["TenureQuorumAtRisk critical", 300, {}, { connected: 2 }],
@@ -189,6 +189,20 @@ describe("the last samples of a dead leader, if they get no staleness marker", (
       ...(second < CHANGE_S ? { leads: false } : survivors),
     }));
     const { status, output } = checkAlerts([dead, ...others], CHANGE_S + 60 + forS, [expected]);
+    expect(status, output).toBe(0);
+  });
+});
+
+describe("a leader whose samples alone stop arriving for four minutes", () => {
+  it.for<readonly [what: string, others: State, expected: readonly string[]]>([
+    ["raises nothing while the other pods know of a leader", {}, []],
+    ["raises TenureNoHolder if they know of none", { leaderlessFromS: CHANGE_S }, ["TenureNoHolder critical"]],
+    ["is not vouched for by pods outside", { other: { tenure_waiting_outside: 1 } }, ["TenureNoHolder critical"]],
+  ])("%s", ([, state, expected], context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    const leader = { name: "late", fromS: 0, untilS: CHANGE_S, lingers: true, at: () => ({ leads: true }) };
+    const others = group("app", 2, 0, Infinity, () => ({ leads: false, voters: 3, ...state }));
+    const { status, output } = checkAlerts([leader, ...others], CHANGE_S + 240, expected);
     expect(status, output).toBe(0);
   });
 });
