@@ -114,6 +114,14 @@ it.each([
   expect(failures(0).streak.error).toBe(left);
 });
 
+it("a script that never resigns does not hide a stale Service", async () => {
+  const { world, application, lead, trouble } = await startGroup(1);
+  for (let count = 0; count < 3; count += 1) await lead(0, 1_000, "disconnect");
+
+  expect(trouble(0)).toContain("without resigning");
+  expect(new NodeOverview(world.node(0), application(0), () => "stale").cluster().trouble).toBe("stale");
+});
+
 it("a disconnect, which may be a success, ends a streak of errors", async () => {
   const { lead, failures } = await startGroup(1);
 
