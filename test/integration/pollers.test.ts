@@ -522,6 +522,17 @@ describe("a follower's client whose long poll has ended", () => {
     expect(isCandidate()).toBe(true);
   });
 
+  it("counts without interruption once it has returned from an abort, as in a curl loop with --max-time", async () => {
+    const { world, poll, isCandidate } = await start();
+    const samples: boolean[] = [];
+    for (let round = 0; round < 4; round += 1) {
+      await poll(LEASE_MS, false);
+      await world.run(LEASE_MS / 2);
+      samples.push(isCandidate());
+    }
+    expect(samples).toEqual([false, true, true, true]);
+  });
+
   it("counts for one lease after a response, as in a shell loop that sleeps, despite an earlier abort", async () => {
     const { world, poll, isCandidate } = await start();
     await poll(LEASE_MS, false);
