@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { COMMAND_TIMEOUT_MS } from "../../../src/base/limits.ts";
+import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../../../src/base/limits.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
 import { reserveDeadPort } from "../../support/dead-port.ts";
 import { holding, run, runAt, suspendCommandTimers, TOKEN } from "../../support/run-command.ts";
@@ -13,12 +13,13 @@ import { suspendTimers } from "../../support/suspend-timers.ts";
 const otherServer = (respond: (end: (text: string) => void) => void): Promise<number> =>
   serve((_req, res) => respond((text) => res.end(text)));
 
-/** Starts a fake sidecar that predates named locks and holds the default lock. */
-async function legacySidecar(): Promise<number> {
+/** Starts a fake sidecar that holds the default lock. Without `locks`, it predates named locks. */
+async function legacySidecar(locks?: object): Promise<number> {
   const { application } = await holding();
-  const responses = new Map<string, () => object>([
+  const responses = new Map<string, () => object | undefined>([
     ["/cluster", () => ({ ...application.cluster(), standing: application.leader() })],
     ["/history", () => application.history()],
+    ["/locks", () => locks],
   ]);
   return serve(({ url = "" }, res) => {
     const body = responses.get(url)?.();
@@ -58,6 +59,13 @@ describe("status", () => {
     expect(outcome).toMatchObject({ status: 3, err: "" });
     expect(outcome.out).toContain("holder    none known");
     expect((await runAt(api.port, "status", "--json")).status).toBe(3);
+  });
+
+  it("shows the group, with a warning, if the list of named locks is too long to read", async () => {
+    const outcome = await runAt(await legacySidecar({ held: "x".repeat(MAX_COMMAND_RESPONSE_BYTES) }), "status");
+    expect(outcome.status).toBe(0);
+    expect(outcome.out).toContain("\nholder    app-1 (this pod)");
+    expect(outcome.err).toContain("the status omits the named locks (the response exceeds 8388608 bytes)");
   });
 
   it("includes the complete responses of /leader, /cluster, /history and /locks with --json", async () => {
