@@ -168,13 +168,14 @@ export class NodeLocks implements NamedLocks, Sessions {
         waitedMs: Math.round(now.monotonicMs - since),
       })),
       locks:
-        table?.map(({ name, holder, keptMs, waiting }) => ({
+        table &&
+        Array.from(table, ({ name, holder, keptMs, waiting }) => ({
           name,
           holder: holder?.name ?? null,
           token: holder?.token ?? null,
           keptMs: Math.round(keptMs),
           waiting: waiting.map((each) => ({ name: each.name, waitedMs: Math.round(each.waitedMs) })),
-        })) ?? null,
+        })),
     };
   }
 
@@ -184,7 +185,11 @@ export class NodeLocks implements NamedLocks, Sessions {
     const oldestMs = (items: readonly { readonly since: number }[]): number =>
       items.reduce((oldest, { since }) => Math.max(oldest, now.monotonicMs - since), 0);
     const own = { locksHeld: holds.length, oldestHoldMs: oldestMs(holds), longestWaitMs: oldestMs(waiters) };
-    return { ...own, locks: this.local.counts(now) };
+    const table = this.local.table(now);
+    if (table === null) return { ...own, locks: null };
+    const locks = { held: 0, kept: 0, wanted: 0 };
+    for (const { holder, keptMs } of table) locks[holder === null ? (keptMs > 0 ? "kept" : "wanted") : "held"] += 1;
+    return { ...own, locks };
   }
 
   #lockResponse(interest: LockInterest, status: Held | Waiting | Denied, now: Now): LockResponse {

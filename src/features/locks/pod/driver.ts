@@ -10,7 +10,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { Group } from "../../../ports/hooks.ts";
 import type { NodeEvent } from "../../../ports/observer.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
-import type { LockCounts, LockInput, LockListing, LockTime } from "../protocol/effect.ts";
+import type { LockInput, LockListing, LockTime } from "../protocol/effect.ts";
 import type { Topic } from "../protocol/interest.ts";
 import type { LockLimits } from "../protocol/limits.ts";
 import type { LockMessage } from "../protocol/message.ts";
@@ -100,12 +100,8 @@ export class NamedLockDriver {
     if (this.#hasBatchedSteps) this.step({ kind: "endBatch" });
   }
 
-  table(now: Now): readonly LockListing[] | null {
+  table(now: Now): Iterable<LockListing> | null {
     return this.#stateMachine.table(this.#withWallTime(now));
-  }
-
-  counts(now: Now): LockCounts | null {
-    return this.#stateMachine.counts(this.#withWallTime(now));
   }
 
   stop(): void {

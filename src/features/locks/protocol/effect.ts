@@ -176,9 +176,6 @@ export interface LockListing {
   readonly waiting: readonly { readonly name: string; readonly waitedMs: number; readonly isForPermit?: true }[];
 }
 
-/** The rows of the table by state. A wanted lock has waiters, but neither a holder nor a keep time. */
-export type LockCounts = Readonly<Record<"held" | "kept" | "wanted", number>>;
-
 /** The number of entries that the member's side and the leader's side retain. */
 export interface LockFootprint {
   /** 0 when the pod is idle. */

@@ -18,7 +18,6 @@ import { type LeaseTiming, namedLockTtlMs } from "../../../core/lease/timing.ts"
 import type { Core } from "../../../core/raft/core.ts";
 import type { LeadershipView, LeadingView } from "../../../core/raft/leadership-view.ts";
 import {
-  type LockCounts,
   type LockEffects,
   type LockFootprint,
   type LockInput,
@@ -166,12 +165,8 @@ export class LockStateMachine {
   }
 
   /** Lists the locks of the whole group, or returns null if this node does not lead. */
-  table(now: LockTime): readonly LockListing[] | null {
+  table(now: LockTime): Iterable<LockListing> | null {
     return this.#leader?.list(now) ?? null;
-  }
-
-  counts(now: LockTime): LockCounts | null {
-    return this.#leader?.count(now) ?? null;
   }
 
   #passOn(startedAt: Now): LockMember {

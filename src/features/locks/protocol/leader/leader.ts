@@ -26,7 +26,7 @@ import {
 import { namedLockTtlMs } from "../../../../core/lease/timing.ts";
 import type { LeadershipView, LeadingView } from "../../../../core/raft/leadership-view.ts";
 import { GracePeriod } from "../grace-period.ts";
-import type { LockCounts, LockListing, LockOutbox, LockTime } from "../effect.ts";
+import type { LockListing, LockOutbox, LockTime } from "../effect.ts";
 import type { LockLimits } from "../limits.ts";
 import {
   encodeRowRecipient,
@@ -237,17 +237,13 @@ export class LockLeader {
     return next === Infinity ? null : monotonicMs(next);
   }
 
-  /** Every scrape counts the table, so this builds no rows for the held locks. */
-  count(now: LockTime): LockCounts {
-    const all = [...this.#table.locks];
-    const free = all.filter(({ holder, token }) => holder === null || token === null);
-    const rows = this.list(now, free);
-    const kept = rows.filter(({ keptMs }) => keptMs > 0).length;
-    return { held: all.length - free.length, kept, wanted: rows.length - kept };
-  }
-
-  list(now: LockTime, locks = this.#table.locks): readonly LockListing[] {
-    const listings: LockListing[] = [];
+  /**
+   * Read all rows before the next step. They are produced one by one, because an array of a full table would survive
+   * several garbage collections.
+   */
+  *list(now: LockTime): Generator<LockListing> {
+    const { recordedKeeps } = this.#options;
+    const unlisted = new Set(recordedKeeps.names);
     const permitWaiters = this.#permits.waitersBySlot();
     const waitOf = ({ member }: MemberSession<LockEntry>, since: number) => ({
       name: member.name,
@@ -256,7 +252,7 @@ export class LockLeader {
     const waitingForPermit = (name: string): LockListing["waiting"] =>
       (permitWaiters.get(name) ?? []).map(({ session, since }) => ({ ...waitOf(session, since), isForPermit: true }));
 
-    for (const lock of locks) {
+    for (const lock of this.#table.locks) {
       const { name, set, holder, token, kept, waiters } = lock;
       let waiting: LockListing["waiting"] = waiters.ordered.map((waiter) => waitOf(waiter.session, waiter.since));
       // A client that requests a share counts as a waiter for every free partition of the set.
@@ -269,28 +265,26 @@ export class LockLeader {
       }
       const keptMs = kept === null ? 0 : Math.max(0, kept.until - now.monotonicMs);
       if (holder === null && keptMs === 0 && waiting.length === 0) continue;
-      listings.push({
+      unlisted.delete(name);
+      yield {
         name,
         holder: holder === null || token === null ? null : { name: holder.session.member.name, token },
         keptMs,
         waiting,
-      });
+      };
     }
 
     // A slot enters the table only when this leader is able to grant it.
     for (const name of permitWaiters.keys()) {
       if (this.#table.get(name) !== undefined) continue;
-      listings.push({ name, holder: null, keptMs: 0, waiting: waitingForPermit(name) });
+      unlisted.delete(name);
+      yield { name, holder: null, keptMs: 0, waiting: waitingForPermit(name) };
     }
 
-    const { recordedKeeps } = this.#options;
-    const listed = new Set(listings.map(({ name }) => name));
-    for (const name of recordedKeeps.names) {
-      const keep = listed.has(name) ? null : recordedKeeps.keepOf(name, now);
-      if (keep !== null) listings.push({ name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] });
+    for (const name of unlisted) {
+      const keep = recordedKeeps.keepOf(name, now);
+      if (keep !== null) yield { name, holder: null, keptMs: keep.until - now.monotonicMs, waiting: [] };
     }
-
-    return listings;
   }
 
   /** Grants as many as this tick allows. Permits have an allowance of their own, so that locks cannot starve them. */

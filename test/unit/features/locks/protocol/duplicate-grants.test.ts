@@ -72,7 +72,7 @@ it.each([1, 0])("a lost release that is sent %d ms after the previous report is 
   pair.release();
   pair.dropsReports = false;
   pair.run(4 * TTL);
-  expect.soft(pair.leader.locks.table(pair.leader.now(pair.now))).toEqual([]);
+  expect.soft(pair.leader.table(pair.now)).toEqual([]);
   pair.run(1);
   pair.step({ kind: "request", interest: lockOf("b") });
   pair.run(2 * H);

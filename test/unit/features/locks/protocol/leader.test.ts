@@ -157,7 +157,7 @@ describe("LockLeader", () => {
   ])("sends no update while %s, and catches up afterwards (N2)", (_, leads) => {
     const fixture = leading(leads);
     expect(sendReport(fixture, 10, ONE, WAITING)).toBeNull();
-    expect(fixture.locks.table(fixture.now(10))).toMatchObject([{ name: "x", holder: null }]);
+    expect(fixture.table(10)).toMatchObject([{ name: "x", holder: null }]);
     const valid = { leaseEnd: holderMs(1_000), groupLeaseEnd: holderMs(1_000), commitIndex: logIndex(12) };
     fixture.setView({ leads: { ...valid, leaseStart: holderMs(0), waitUntil: monotonicMs(11) } });
     expect(updatesTo(fixture.step(11).send, ONE)[0]?.rows).toMatchObject([{ token: 1_011 }]);
@@ -267,7 +267,7 @@ describe("LockLeader", () => {
     sendReport(fixture, 10, ONE, WAITING);
     sendReport(fixture, 20, ONE, { token: fencingToken(1_011), keepMs: 300 });
     expect(sendReport(fixture, 30, TWO, WAITING)).toMatchObject({ token: null, holder: "m1" });
-    expect(fixture.locks.table(fixture.now(30))).toMatchObject([{ name: "x", holder: null, keptMs: 290 }]);
+    expect(fixture.table(30)).toMatchObject([{ name: "x", holder: null, keptMs: 290 }]);
     expect(updatesTo(fixture.step(320).send, TWO)[0]?.rows).toMatchObject([{ token: 1_012 }]);
   });
 
@@ -401,7 +401,7 @@ describe("a waiter whose grant expires", () => {
     const fixture = new LockFixture({ earlierPromiseEnd: monotonicMs(-3_600_000), leads: {} });
     fixture.step(0);
     fixture.receive(10, ONE, reportOf(10, { waitedMs: 0, isSubscribed: true }));
-    expect(fixture.locks.table(fixture.now(10))).toMatchObject([{ holder: { token: 1_011 }, waiting: [] }]);
+    expect(fixture.table(10)).toMatchObject([{ holder: { token: 1_011 }, waiting: [] }]);
     afterGrant(fixture);
     fixture.step(20 + TTL);
     // The stalled member resumes, and has no change to report.
@@ -413,12 +413,12 @@ describe("a waiter whose grant expires", () => {
 
   it("is granted the lock again if its pod has not confirmed the first grant", () => {
     const fixture = grantAndExpire(() => undefined);
-    expect(fixture.locks.table(fixture.now(30 + TTL))).toMatchObject([{ holder: { name: "m1", token: 1_012 } }]);
+    expect(fixture.table(30 + TTL)).toMatchObject([{ holder: { name: "m1", token: 1_012 } }]);
   });
 
   it("does not return to the queue if its pod has", () => {
     const held = reportOf(20, { token: fencingToken(1_011), held: true });
     const fixture = grantAndExpire((granted) => void granted.receive(20, ONE, held));
-    expect(fixture.locks.table(fixture.now(30 + TTL))).toEqual([]);
+    expect(fixture.table(30 + TTL)).toEqual([]);
   });
 });

@@ -94,7 +94,7 @@ class ShareFixture {
   }
 
   get listings(): readonly LockListing[] {
-    return this.#fixture.locks.table(this.#fixture.now(this.nowMs)) ?? [];
+    return this.#fixture.table(this.nowMs) ?? [];
   }
 
   get footprint(): number {

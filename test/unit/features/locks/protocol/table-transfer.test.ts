@@ -124,11 +124,9 @@ describe("a successor", () => {
   ])("waits for the predecessor's grants %s (N4)", (_, table, endMs) => {
     const fixture = successor(table);
     fixture.receive(endMs - 1, TWO, reportOf(endMs - 1, { waitedMs: 0, isSubscribed: true }, { round: 9 }));
-    expect(fixture.locks.table(fixture.now(endMs - 1))).toMatchObject([{ name: "x", holder: { name: "m1" } }]);
+    expect(fixture.table(endMs - 1)).toMatchObject([{ name: "x", holder: { name: "m1" } }]);
     fixture.step(endMs);
-    expect(fixture.locks.table(fixture.now(endMs))).toMatchObject([
-      { name: "x", holder: { name: "m2", token: 1_021 } },
-    ]);
+    expect(fixture.table(endMs)).toMatchObject([{ name: "x", holder: { name: "m2", token: 1_021 } }]);
   });
 
   it("passes its grace period on if it hands over before the table has arrived (N5)", () => {
@@ -177,15 +175,14 @@ describe("a successor", () => {
     expect(fixture.locks.wakeAt(fixture.now(10))).toBe(D / 2);
     fixture.step(D / 2);
     fixture.receive(TTL - 1, TWO, reportOf(TTL - 1, { waitedMs: 0, isSubscribed: true }, { round: 9 }));
-    expect(fixture.locks.table(fixture.now(TTL - 1))).toMatchObject([{ name: "x", holder: null }]);
+    expect(fixture.table(TTL - 1)).toMatchObject([{ name: "x", holder: null }]);
     fixture.step(TTL);
-    expect(fixture.locks.table(fixture.now(TTL))).toMatchObject([{ name: "x", holder: { name: "m2" } }]);
+    expect(fixture.table(TTL)).toMatchObject([{ name: "x", holder: { name: "m2" } }]);
   });
 
   it("grants no lock before a quorum has reported", () => {
     const fixture = successor(tableOf(), 5);
-    const holders = (): unknown =>
-      fixture.locks.table(fixture.now(60))?.map(({ name, holder }) => [name, holder?.name]);
+    const holders = (): unknown => fixture.table(60)?.map(({ name, holder }) => [name, holder?.name]);
     const request = (atMs: number, from: Member): void => {
       fixture.receive(atMs, from, reportOf(atMs, { name: "z", waitedMs: 0, isSubscribed: true }, { round: 9 }));
     };
@@ -221,7 +218,7 @@ describe("a successor", () => {
     const [table] = tableOf();
     for (const changes of [{ round: 7 }, { term: term(2) }, { parts: 2 }]) {
       const fixture = successor(table === undefined ? [] : [{ ...table, ...changes }]);
-      expect(fixture.locks.table(fixture.now(1))).toEqual([]);
+      expect(fixture.table(1)).toEqual([]);
     }
   });
 });

@@ -4,6 +4,7 @@ import { JobTable } from "../../../../../../src/core/job-records/table.ts";
 import type {
   LockEffects,
   LockInput,
+  LockListing,
   LockTime,
   LockOutgoing,
 } from "../../../../../../src/features/locks/protocol/effect.ts";
@@ -91,6 +92,11 @@ export class LockFixture {
 
   now(atMs: number): LockTime {
     return { ...nowOf(atMs), wallMs: atMs };
+  }
+
+  table(atMs: number): readonly LockListing[] | null {
+    const table = this.locks.table(this.now(atMs));
+    return table && [...table];
   }
 
   step(atMs: number, input: LockInput = { kind: "tick" }): LockEffects {
