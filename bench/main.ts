@@ -51,7 +51,7 @@ installed.
                 ${NAMES.join(", ")}
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30),
-                and of the large group in "reads" (default: 50; 0 omits it)
+                and of the large group in "reads" (default: 16; 0 omits it)
   --baseline FILE
                 the dist/main.js of another version, which is then also measured in "leader", "idle" and "locks".
                 It runs with the flags of its own Dockerfile, and in "idle" with its own Go client
@@ -202,7 +202,7 @@ async function main(): Promise<void> {
   if (wants("scale")) rows.push(...(await measureScale(quick, log)));
   if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
   if (wants("reads"))
-    rows.push(...(await measureReads(Number(values.locks ?? MAX_LOCKS), Number(values.pods ?? 50), log)));
+    rows.push(...(await measureReads(Number(values.locks ?? MAX_LOCKS), Number(values.pods ?? 16), log)));
   if (wants("page")) rows.push(...(await measureStatusPage(Number(values.locks ?? MAX_LOCKS), log)));
   if (wants("interference")) rows.push(...(await interference()));
   if (wants("clients")) rows.push(...(await measureClients()));

@@ -25,7 +25,7 @@ type Log = (text: string) => void;
 const ENV = { NODE_OPTIONS: `--import=${import.meta.resolve("./stall-probe.ts")}` };
 const PREFIX = "tenants/0123456789/";
 const BATCH = 256;
-const REQUEST_TIMEOUT_MS = 180_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 const IDLE_MS = 5_000;
 /** Long enough for one refresh of the longest list. */
 const PAGE_MS = 90_000;
@@ -99,6 +99,7 @@ const READS: Readonly<Record<string, Read>> = {
 
 class Meter {
   peakMib = 0;
+  hasFailed = false;
   readonly #group: LocalGroup;
   readonly #log: Log;
   #serial = 0;
@@ -128,6 +129,7 @@ class Meter {
     let failure = "";
     const fail = (error: unknown): void => void (failure = `; FAILED: ${String(error).slice(-160).trim()}`);
     const { stallMs, stallCpuMs, tookMs } = await this.measure(() => action().catch(fail));
+    this.hasFailed ||= failure !== "";
     const stall = `${stallMs.toFixed(0)} ms (CPU ${stallCpuMs.toFixed(0)} ms)`;
     const result = `stall of ${stall}, in ${tookMs.toFixed(0)} ms${failure}`;
     this.#log(`${label}: ${result}`);
@@ -169,11 +171,14 @@ async function fillJobs(group: LocalGroup, pod: Sidecar): Promise<void> {
   await inBatches(group, MAX_JOB_RECORDS, call, () => session.count("granted")).finally(() => session.close());
 }
 
+/** Ends with the first failure, because later rows would measure the group's recovery. */
 async function measureEach(title: string, meter: Meter, pods: Readonly<Record<string, Sidecar>>): Promise<Row[]> {
   const rows = [await meter.row(`${title}: no request`, () => delay(IDLE_MS))];
   for (const [name, read] of Object.entries(READS)) {
-    for (const [role, pod] of Object.entries(pods))
+    for (const [role, pod] of Object.entries(pods)) {
       rows.push(await meter.row(`${title}: ${name}, ${role}`, () => read(pod)));
+      if (meter.hasFailed) return rows;
+    }
   }
   return rows;
 }
@@ -211,9 +216,11 @@ async function measureFull(group: LocalGroup, locks: number, log: Log): Promise<
   const lost = sessions.reduce((sum, session) => sum + session.count("lost"), 0);
   const isLeading = token !== null && (await leader.leader()).token === token;
   const memory = `${beforeMib.toFixed(0)} MiB, at most ${meter.peakMib.toFixed(0)} MiB while reading`;
+  const verdict = `${lost}, ${isLeading ? "kept" : "lost"}`;
+  log(`full: locks lost, and leadership: ${verdict}; resident memory of a sidecar: ${memory}`);
   return [
     ...rows,
-    scalarRow("full: locks lost, and leadership", `${lost}, ${isLeading ? "kept" : "lost"}`, "0, kept"),
+    scalarRow("full: locks lost, and leadership", verdict, "0, kept"),
     scalarRow("full: resident memory of a sidecar", memory, "256 MiB"),
     scalarRow("full: peak resident memory of a command", `${commandPeakMib.toFixed(0)} MiB`, ""),
   ];
