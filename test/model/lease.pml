@@ -348,6 +348,15 @@ proctype Node(byte i) {
       printf("%d takes over term %d without a claim; the lease is good for %d\n", i, term[i], handed[i] - 1);
       obey(i); DONE }
   :: d_step {
+      handed[i] != 0 && length[i] < ENTRIES ->
+      printf("%d takes over term %d with a no-op or a release; the lease is good for %d\n", i, term[i], handed[i] - 1);
+      obey(i);
+      append(i);
+#ifdef MUTANT_HOLDS_BEHIND_NOOP
+      if :: length[i] < ENTRIES && lease[i] > 0 -> appendClaim(i); hold(i) :: else fi;
+#endif
+      DONE }
+  :: d_step {
       leads[i] && claiming[i] == NO_CLAIM && length[i] < ENTRIES ->
       printf("%d, leader of term %d, appends another claim\n", i, term[i]);
       appendClaim(i);
