@@ -32,6 +32,7 @@ type EventOf<Kind> = Extract<NodeEvent, { readonly kind: Kind }>;
 interface TrueTenure {
   readonly pod: Pod;
   readonly token: FencingToken;
+  readonly term: number;
   readonly groupId: string;
   /** The previous tenure of any group, and whether it belongs to this one. */
   readonly previous: { readonly token: FencingToken; readonly isInGroup: boolean } | null;
@@ -182,11 +183,13 @@ export class MonitoringChecks {
     holder.passed = null;
 
     const isCrash = latest?.end === "crashed";
-    const isPassed = latest?.end === "released" && previous?.isInGroup === true && passedCause !== null;
+    // A handover in a later term follows an election, which is a failover if the earlier handover was lost.
+    const isSameTerm = latest?.term === term && previous?.isInGroup === true;
+    const isPassed = latest?.end === "released" && isSameTerm && passedCause !== null;
     const causeInGroup = isCrash ? "failover" : isPassed ? passedCause : null;
     const cause = previous?.isInGroup === true ? causeInGroup : (passedCause ?? "bootstrap");
     const isHandover = isCrash ? false : isPassed ? true : null;
-    this.#latest = { pod: holder, token, groupId, previous, cause, isHandover, leaseEnd, end: null };
+    this.#latest = { pod: holder, token, term, groupId, previous, cause, isHandover, leaseEnd, end: null };
 
     for (const pod of this.#pods.values()) {
       if (pod !== holder && pod.own !== null) pod.own.supersededAt ??= pod.sidecar.clock.holder();
