@@ -113,7 +113,8 @@ class Meter {
   async measure(action: () => Promise<unknown>): Promise<Omit<ProbeReport, "event" | "serial"> & { tookMs: number }> {
     await this.#collect();
     const startMs = performance.now();
-    const sampler = setInterval(() => void this.#sampleMemory(), 200);
+    // A sample can still be in progress when the group stops.
+    const sampler = setInterval(() => void this.#sampleMemory().catch(() => undefined), 200);
     await action().finally(() => clearInterval(sampler));
     const tookMs = performance.now() - startMs;
     const reports = await this.#collect();
