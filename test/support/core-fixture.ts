@@ -24,6 +24,7 @@ export interface CoreFixtureOptions {
   readonly base?: LogBase;
   readonly timing?: Partial<LeaseTiming>;
   readonly priority?: number;
+  readonly locksOnly?: boolean;
   readonly seed?: number;
   readonly tokenBase?: number;
   readonly lock?: TenureHistory;
@@ -63,6 +64,7 @@ export class CoreFixture {
       self: memberAt(this.self),
       timing: { ...TIMING, ...options.timing },
       priority: options.priority ?? 0,
+      locksOnly: options.locksOnly,
       seed: options.seed ?? 1,
       base,
       tokenBase: options.tokenBase ?? TOKEN_BASE,

@@ -148,3 +148,24 @@ it("an ineligible leader resigns although its successor trails a busy log, which
   expect(node.view.revoked).toBe(true);
   expect(only(node.ack(1), "handover").cause).toBe("ineligible");
 });
+
+it("a locks-only leader hands over to no other locks-only voter, which would have to hand over again", () => {
+  const node = new CoreFixture({ locksOnly: true });
+  const replyOf = (position: number, eligible: boolean) => {
+    const fields = { round: node.lastAppendTo(position).round, matchIndex: node.view.lastIndex, eligible };
+    return node.receive(position, { ...appendReply(1, fields), ...(position === 1 && { locksOnly: true }) });
+  };
+  // An ineligible voter skips its first attempts.
+  for (let attempt = 0; attempt < 5; attempt += 1) node.wake();
+  node.elect(100);
+  node.persisted();
+
+  // The leader resigns during its wait, and its successor then loses its promotion.
+  replyOf(1, false);
+  replyOf(2, true);
+  expect(node.view.revoked).toBe(true);
+  replyOf(2, false);
+
+  const { send } = node.after(100).tick();
+  expect(send.filter(({ message }) => message.kind === "handover").map(({ to }) => to.id)).toEqual([memberAt(2).id]);
+});
