@@ -3,12 +3,12 @@
  * by replaying the log from the start, and then continue differently.
  */
 import { unreachable } from "../src/base/assert.ts";
-import { faultless } from "../test/simulation/faultless.ts";
-import type { Machine } from "../test/simulation/machine.ts";
-import { LinkFaults } from "../test/simulation/link-faults.ts";
-import type { Swarm } from "../test/simulation/swarm.ts";
-import { checkOnly, Violation } from "../test/simulation/violation.ts";
-import { World } from "../test/simulation/world.ts";
+import { faultless } from "../test/simulation/configuration/faultless.ts";
+import type { Machine } from "../test/simulation/engine/machine.ts";
+import { LinkFaults } from "../test/simulation/faults/link-faults.ts";
+import type { Swarm } from "../test/simulation/configuration/swarm.ts";
+import { checkOnly, Violation } from "../test/simulation/invariants/violation.ts";
+import { World } from "../test/simulation/engine/world.ts";
 import { emptyRecording } from "./recorded.ts";
 import { Recording } from "./recording.ts";
 import { captionOfClock } from "./captions.ts";

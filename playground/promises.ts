@@ -1,7 +1,7 @@
 /**
  * A Promise implementation whose callbacks run only when `drainMicrotasks` is called. The build substitutes this module
- * for the global `Promise` and for test/simulation/microtasks.ts, so that a browser runs the simulation one event at a
- * time, as Node.js does. Callbacks run in the order that ECMAScript specifies.
+ * for the global `Promise` and for test/simulation/engine/microtasks.ts, so that a browser runs the simulation one
+ * event at a time, as Node.js does. Callbacks run in the order that ECMAScript specifies.
  */
 type Job = () => void;
 type Settle = (value: unknown) => void;

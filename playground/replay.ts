@@ -1,11 +1,11 @@
 /** Runs a simulation to its end, and packs the recording for embedding in a page. */
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
-import { outsideMicrotasks } from "../test/simulation/microtasks.ts";
-import { play } from "../test/simulation/play.ts";
-import type { Swarm } from "../test/simulation/swarm.ts";
-import { Violation } from "../test/simulation/violation.ts";
-import { World } from "../test/simulation/world.ts";
+import { outsideMicrotasks } from "../test/simulation/engine/microtasks.ts";
+import { play } from "../test/simulation/engine/play.ts";
+import type { Swarm } from "../test/simulation/configuration/swarm.ts";
+import { Violation } from "../test/simulation/invariants/violation.ts";
+import { World } from "../test/simulation/engine/world.ts";
 import { emptyRecording } from "./recorded.ts";
 import { Recording } from "./recording.ts";
 import type { FinishedRun } from "./run.ts";

@@ -6,7 +6,7 @@
  * so the lease would otherwise expire at the real rate.
  */
 import { writeFileSync } from "node:fs";
-import { Prng } from "../simulation/prng.ts";
+import { Prng } from "../simulation/engine/prng.ts";
 import type { FaultKind } from "./kinds.ts";
 import { faketimeLibrary, type MissingCapabilities, skipReason } from "./capabilities.ts";
 

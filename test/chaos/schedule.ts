@@ -5,7 +5,7 @@
  *
  * A plan produces the same rounds on every machine, but which pod is the holder varies and is only logged.
  */
-import { Prng } from "../simulation/prng.ts";
+import { Prng } from "../simulation/engine/prng.ts";
 import { type FaultKind, rowOf, SLOW_KINDS } from "./kinds.ts";
 
 /** The current holder, or the index of one of the other pods. */

@@ -1,7 +1,7 @@
 /** Evaluates the critical alerts on what simulated groups have really reported, as several kinds of ruler see it. */
 import { describe, expect, it } from "vitest";
 import { UNPROMOTED } from "../../src/ports/rights.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import type { Ending } from "./support/container.ts";
 import { missingPromtool } from "./support/monitoring.ts";
 import { RecordedGroup } from "./support/recorded-group.ts";

@@ -7,7 +7,7 @@ import { openKubernetesGroupLease } from "../../src/adapters/group-lease-store/k
 import { KUBERNETES_HEDGE_DELAY_MS } from "../../src/base/limits.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
 import { suspendTimers } from "../support/suspend-timers.ts";
-import { UNREACHABLE, MemoryGroupLease, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, MemoryGroupLease, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { groupLeaseContract } from "./group-lease.contract.ts";
 

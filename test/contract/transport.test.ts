@@ -1,10 +1,10 @@
 /** Runs the transport contract against the simulated network. */
 import { present } from "../../src/base/assert.ts";
-import { faultless } from "../simulation/faultless.ts";
-import { NodeProcess } from "../simulation/node-process.ts";
-import { outsideMicrotasks } from "../simulation/microtasks.ts";
-import { checkOnly } from "../simulation/violation.ts";
-import { World } from "../simulation/world.ts";
+import { faultless } from "../simulation/configuration/faultless.ts";
+import { NodeProcess } from "../simulation/engine/node-process.ts";
+import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
+import { checkOnly } from "../simulation/invariants/violation.ts";
+import { World } from "../simulation/engine/world.ts";
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 import { TIMING } from "../support/timing.ts";
 import { transportContract, type TransportWorld } from "./transport.contract.ts";

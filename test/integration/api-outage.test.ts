@@ -1,8 +1,8 @@
 /** Named locks across an API server outage that outlasts the group lease. */
 import { expect, it } from "vitest";
-import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient, shareClient } from "./support/lock-clients.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 
 const PARTITIONS = 8;
 

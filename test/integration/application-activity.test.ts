@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { monotonicMs } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { ApplicationActivity } from "../../src/node/client-liveness.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, TIMING } from "../support/timing.ts";
 
 const TIMEOUT_MS = 100;

@@ -5,7 +5,7 @@ import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import type { LeaderResponse } from "../../src/ports/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, U } from "../support/timing.ts";
 
 const STEP_MS = 50;

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { exclusionOf } from "../../src/config/environment.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import type { JobCall } from "../simulation/job-client.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import type { JobCall } from "../simulation/workloads/job-client.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { FeatureWorld, type NodeWorld } from "../simulation/node-world.ts";
+import { FeatureWorld, type NodeWorld } from "../simulation/engine/node-world.ts";
 import { withDefaults } from "./support/kubelet.ts";
 import { setPromoted } from "./support/promotion.ts";
 

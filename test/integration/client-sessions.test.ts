@@ -7,7 +7,7 @@ import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import type { LeaderResponse } from "../../src/ports/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D } from "../support/timing.ts";
 
 const APPLICATION_TIMEOUT_MS = 4 * D;

@@ -1,6 +1,6 @@
 /** Pods that die just before the Raft leader needs them, or while another pod is joining. */
 import { expect, it } from "vitest";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, TIMING } from "../support/timing.ts";
 
 it.each([0.02, 0.2])(

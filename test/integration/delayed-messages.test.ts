@@ -4,7 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import { logIndex, type Member, memberId, term } from "../../src/base/types.ts";
 import type { PeerMessage, TransportHandlers } from "../../src/ports/transport.ts";
 import type { Message } from "../../src/core/raft/message.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 /** Far higher than the term of any node. */
 const TERM = term(50);

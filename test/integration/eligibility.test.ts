@@ -4,8 +4,8 @@ import { NodeApplication } from "../../src/node/services/application.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { LockPods, shareRequestFor } from "./support/lock-pods.ts";
-import { featuresOf } from "../simulation/features.ts";
-import { FeatureWorld, type NodeWorld } from "../simulation/node-world.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
+import { FeatureWorld, type NodeWorld } from "../simulation/engine/node-world.ts";
 
 describe("a pod that is shutting down", () => {
   it("keeps draining and exits although its application reports that it is eligible", async () => {

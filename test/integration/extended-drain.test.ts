@@ -8,11 +8,11 @@ import { TenureError } from "../../src/base/errors.ts";
 import { type FencingToken, fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { ExtensionResponse } from "../../src/ports/application.ts";
-import type { NodeWorld } from "../simulation/node-world.ts";
+import type { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, U } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
-import { operatorOf } from "../simulation/features.ts";
+import { operatorOf } from "../simulation/engine/features.ts";
 
 const TIMEOUT_MS = 8 * D;
 /** Shorter than the drain, so a client that only extends would time out if that ended its hold. */

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 const PAUSE_MS = 15_000;
 const POLL_MS = 100;

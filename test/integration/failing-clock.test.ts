@@ -1,7 +1,7 @@
 /** A node must be able to report a clock failure without reading the clock. */
 import { expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 it("reports a clock that went backwards as the fatal error", async () => {
   const world = await NodeWorld.formed(1);

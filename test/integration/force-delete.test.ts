@@ -5,9 +5,9 @@
 import { describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { MAX_SURVIVAL_MS } from "../simulation/machine.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
-import { Prng } from "../simulation/prng.ts";
+import { MAX_SURVIVAL_MS } from "../simulation/engine/machine.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
+import { Prng } from "../simulation/engine/prng.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 const POLL_MS = 100;

@@ -3,8 +3,8 @@
  */
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_TIMEOUT_MS } from "../../src/base/limits.ts";
-import { UNREACHABLE, type RequestTiming, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE, type RequestTiming, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 const T = 60_000;
 

@@ -3,8 +3,8 @@ import { expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { nameOf, type NodeWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { nameOf, type NodeWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { published, setApi, settled } from "./support/tickets.ts";
 
 function overviewOf(world: NodeWorld, pod: number): NodeOverview {

@@ -1,7 +1,7 @@
 /** Shutdown and eligibility changes while a node is entering or leaving a group. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 /** Makes each write take 500 ms. The returned function reports whether a write has started. */
 function slowDisk(world: NodeWorld, ordinal: number): () => boolean {

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { type NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { type NodeWorld, type PodOptions, FeatureWorld } from "../simulation/engine/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { Candidate } from "./support/candidates.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";

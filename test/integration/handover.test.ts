@@ -7,7 +7,7 @@ import { present } from "../../src/base/assert.ts";
 import { fencingToken } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { Entry } from "../../src/core/raft/entry.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
 
 interface Fixture {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { parseHostPort } from "../../src/base/host-port.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld } from "../simulation/engine/node-world.ts";
 import { D } from "../support/timing.ts";
 
 function leaderOf(world: NodeWorld): object {

@@ -1,7 +1,7 @@
 /** A pod that cannot lead and that no other pod reaches must not keep them from forming a group (G6). */
 import { describe, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 const T = 15_000;

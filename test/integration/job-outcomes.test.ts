@@ -7,7 +7,7 @@ import type { SessionEvent } from "../../src/features/locks/session/api.ts";
 import { D } from "../support/timing.ts";
 import { type CallOptions, JobPods } from "./support/job-pods.ts";
 import { downgradeMessage } from "../support/codec.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -1,6 +1,6 @@
 /** A closed group decides no claim (G9), which must not hold back the pod's other operations (J4). */
 import { expect, it } from "vitest";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { evict, replaceAll, startWorkers, withDefaults } from "./support/kubelet.ts";
 

@@ -1,7 +1,7 @@
 /** What `tenure_job_last_start_timestamp_seconds` shows, in simulated groups. */
 import { expect, it } from "vitest";
 import { MAX_METRIC_JOBS } from "../../src/base/limits.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { D } from "../support/timing.ts";

@@ -5,7 +5,7 @@ import { COMPACT_AFTER_ENTRIES } from "../../src/base/limits.ts";
 import type { LockResponse } from "../../src/features/locks/api.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

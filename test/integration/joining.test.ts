@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { nameOf, NodeWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 
 describe("a joining pod", () => {
   it("starts as a learner, and is promoted together with a second one once both have caught up", async () => {

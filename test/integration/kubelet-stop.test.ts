@@ -4,8 +4,8 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { MAX_WAIT_MS } from "../simulation/kubelet-stop.ts";
-import { MAX_SURVIVAL_MS } from "../simulation/machine.ts";
+import { MAX_WAIT_MS } from "../simulation/episodes/kubelet-stop.ts";
+import { MAX_SURVIVAL_MS } from "../simulation/engine/machine.ts";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { evict, replaceAll, startWorkers, stretchLease, withDefaults } from "./support/kubelet.ts";

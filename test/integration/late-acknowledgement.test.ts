@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
-import { featuresOf } from "../simulation/features.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 
 it("a delayed grant does not revive a hold whose release was acknowledged late (N7)", async () => {
   const world = await FeatureWorld.formed(3, DEFAULTS);

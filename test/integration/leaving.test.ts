@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld } from "../simulation/engine/node-world.ts";
 
 async function withLearner(): Promise<NodeWorld> {
   const world = await NodeWorld.formed(5);

@@ -1,7 +1,7 @@
 /** A pod starts on the data directory of an incompatible version, whose group cannot be continued. */
 import { expect, it } from "vitest";
 import type { LegacyGroup } from "../../src/ports/storage.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 /** The token base is far above the one derived from the wall clock, as if that clock had been set back. */
 const LEGACY_GROUP: LegacyGroup = { tokenBase: 2 ** 50, promiseMs: 7_000 };

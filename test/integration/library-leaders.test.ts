@@ -7,8 +7,8 @@ import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { logLineFor } from "../../src/adapters/ops/log-lines.ts";
-import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { nameOf, NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
 

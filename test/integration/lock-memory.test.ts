@@ -1,11 +1,11 @@
 /** The named-lock state of each pod is proportional to the locks in use, and returns to its idle size. */
 import { expect, it } from "vitest";
 import { MAX_LOCK_ROWS } from "../../src/base/limits.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const BATCH = 50;
 const [ACQUIRE, SHARE] = [{ op: "acquire" }, { op: "share", of: 2 }] as const;

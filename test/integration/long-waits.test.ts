@@ -5,8 +5,8 @@ import { formatElapsed } from "../../src/cli/format.ts";
 import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { nameOf, NodeWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { nameOf, NodeWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 interface Wait {

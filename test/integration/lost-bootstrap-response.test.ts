@@ -1,7 +1,7 @@
 /** One of two voters bootstraps a group, but never receives the response, so the old group continues. */
 import { expect, it } from "vitest";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 it("keeps a new pod waiting for the old group's longer lease", async () => {

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { parseDuration } from "../../src/base/duration.ts";
-import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { startLibraryLeaders } from "./support/library-leader.ts";
 import { lockClient } from "./support/lock-clients.ts";
 import { starve } from "./support/starvation.ts";

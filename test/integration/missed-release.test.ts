@@ -5,8 +5,8 @@
 import { expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
-import { featuresOf } from "../simulation/features.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 
 const PARTITION_MS = 15_000;
 

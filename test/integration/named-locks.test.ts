@@ -7,10 +7,10 @@ import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { NodeLocks } from "../../src/features/locks/service.ts";
 import type { LockResponse } from "../../src/features/locks/api.ts";
-import { Prng } from "../simulation/prng.ts";
+import { Prng } from "../simulation/engine/prng.ts";
 import { D } from "../support/timing.ts";
-import { featuresOf } from "../simulation/features.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 
 const STEP_MS = 10;
 /** How long a lock stays unavailable after its holder's pod is lost. */

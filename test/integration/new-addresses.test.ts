@@ -1,7 +1,7 @@
 /** Pods that return from a power cut with their disks, most of them at new addresses. */
 import { expect, it } from "vitest";
-import { NodeWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 
 it("elects a leader if the address in the Lease leads to a member with a stale log", async () => {
   const world = await NodeWorld.formed(5);

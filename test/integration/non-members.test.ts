@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MAX_MEMBERS } from "../../src/base/limits.ts";
 import { type Member, memberId, monotonicMs } from "../../src/base/types.ts";
 import { Peers } from "../../src/node/peers.ts";
-import { NodeWorld, nameOf } from "../simulation/node-world.ts";
+import { NodeWorld, nameOf } from "../simulation/engine/node-world.ts";
 
 describe("a flood of peer names", () => {
   it("creates no more connections and contact records than a group can have members", () => {

@@ -1,8 +1,8 @@
 /** The lifecycle of a group under one group lease: bootstrap, growth, recovery from quorum loss, and release. */
 import { afterEach, describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 
 let world = new NodeWorld();
 

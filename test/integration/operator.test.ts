@@ -10,10 +10,10 @@ import { type NodeOperator, END_MARGIN_MS, MAX_OPERATIONS } from "../../src/feat
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { LOCKS_PER_PAGE } from "../../src/features/operator/api.ts";
 import { capabilitiesOf } from "../../src/ports/capabilities.ts";
-import { type NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
+import { type NodeWorld, type PodOptions, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
-import { operatorOf, featuresOf } from "../simulation/features.ts";
+import { operatorOf, featuresOf } from "../simulation/engine/features.ts";
 
 async function start(size = 3) {
   const pods = await LockPods.start(size, { applicationTimeoutMs: 100 * D });

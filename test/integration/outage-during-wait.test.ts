@@ -1,8 +1,8 @@
 /** API server outages while a pod waits for the group lease (G6) or releases it (G7), with the default settings. */
 import { describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
-import type { NodeWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import type { NodeWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { setApi, settled, TIMING } from "./support/tickets.ts";
 
 function scheduleOutage(world: NodeWorld, fromSeconds: number, seconds: number): void {

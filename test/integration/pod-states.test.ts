@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { UNPROMOTED } from "../../src/ports/rights.ts";
-import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";

@@ -9,7 +9,7 @@ import { ABORTED_POLL_GRACE_MS, HTTP_KEEP_ALIVE_TIMEOUT_MS } from "../../src/bas
 import { readSettings } from "../../src/config/read-settings.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
 import { holdersSince } from "./support/candidates.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
 

@@ -7,10 +7,10 @@ import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import type { ProgramExit, ProgramState } from "../../src/features/programs/api.ts";
-import { nameOf, FeatureWorld } from "../simulation/node-world.ts";
+import { nameOf, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { Candidate } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const CRASH: ProgramExit = { status: 1, cause: "self" };
 const SETTLE_MS = 5_000;

@@ -1,6 +1,6 @@
 /** An uninstall removes the group's NetworkPolicy, which cuts the peers off in a default-deny namespace. */
 import { expect, it } from "vitest";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 it("pods that stop together release the group without reaching each other", async () => {

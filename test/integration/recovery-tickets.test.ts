@@ -2,8 +2,8 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
-import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 import { leaderlessMs, loseAllBut, published, setApi, settled } from "./support/tickets.ts";
 

@@ -9,7 +9,7 @@ import { present } from "../../src/base/assert.ts";
 import { MAX_WAIT_MS } from "../../src/base/limits.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import type { LeaderResponse } from "../../src/ports/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { LIBRARY_TERMS } from "./support/library-leader.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 

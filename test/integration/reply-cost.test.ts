@@ -1,7 +1,7 @@
 /** The Raft leader's work for a reply to its heartbeat does not grow with the group. */
 import { expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, H } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";

@@ -5,7 +5,7 @@ import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import type { NodeEvent } from "../../src/ports/observer.ts";
-import { nameOf, type NodeWorld } from "../simulation/node-world.ts";
+import { nameOf, type NodeWorld } from "../simulation/engine/node-world.ts";
 import { leaderlessMs, loseAllBut, settled } from "./support/tickets.ts";
 
 const FREEZE_MS = 15_000;

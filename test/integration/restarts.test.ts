@@ -1,6 +1,6 @@
 /** Containers and machines that restart with their disks intact. State lost in the restart must not delay recovery. */
 import { expect, it } from "vitest";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D } from "../support/timing.ts";
 
 /** Crashes the leader's sidecar and restarts it before the election. Returns the time until there is a holder. */

@@ -5,9 +5,9 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import { capabilitiesOf } from "../../src/ports/capabilities.ts";
 import { TenureNode } from "../../src/node/node.ts";
-import { addOutcome, newTotals } from "../simulation/campaign.ts";
-import { outsideMicrotasks } from "../simulation/microtasks.ts";
-import { UPGRADE_COUNTERS } from "../simulation/swarm.ts";
+import { addOutcome, newTotals } from "../simulation/engine/campaign.ts";
+import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
+import { UPGRADE_COUNTERS } from "../simulation/configuration/swarm.ts";
 import { UPGRADE_FAULTS } from "../simulation/upgrade/faults.ts";
 import { CURRENT, type Release, releaseOfSeed, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil, simulateUpgrade } from "../simulation/upgrade/simulate.ts";

@@ -6,9 +6,9 @@ import { START_TIMEOUT_MS, TRIAL_MS } from "../simulation/rollouts/application.t
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { CurrentHosts } from "../simulation/rollouts/hosts.ts";
 import type { RolloutPod, Template } from "../simulation/rollouts/pod.ts";
-import { DEFAULT_TIMING } from "../simulation/scenario.ts";
+import { DEFAULT_TIMING } from "../simulation/configuration/scenario.ts";
 import { withLease } from "./support/lock-clients.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const V1: Template = { revision: "v1", behavior: "works" };
 const V2: Template = { revision: "v2", behavior: "works" };

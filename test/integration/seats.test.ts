@@ -5,13 +5,13 @@ import { SEAT_RETENTION_MS } from "../../src/base/limits.ts";
 import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { ticketOwners } from "../simulation/liveness.ts";
-import { nameOf, NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { ticketOwners } from "../simulation/invariants/liveness.ts";
+import { nameOf, NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D, H } from "../support/timing.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
 import { LockPods } from "./support/lock-pods.ts";
-import { operatorOf } from "../simulation/features.ts";
+import { operatorOf } from "../simulation/engine/features.ts";
 
 const JOB = { locksOnly: true };
 

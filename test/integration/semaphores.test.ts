@@ -6,7 +6,7 @@ import { lockRows } from "../../src/cli/locks.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
-import { featuresOf, operatorOf } from "../simulation/features.ts";
+import { featuresOf, operatorOf } from "../simulation/engine/features.ts";
 
 const permit = (id: number, permits = 2) => ({ op: "acquire", id, name: "exports", permits }) as const;
 

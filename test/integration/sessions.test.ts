@@ -7,7 +7,7 @@ import { jobRecord } from "../../src/adapters/schemas/state.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const NAME = "orders/7";
 /** A few round trips. */

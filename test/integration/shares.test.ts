@@ -7,8 +7,8 @@ import type { NodeLocks } from "../../src/features/locks/service.ts";
 import type { ShareResponse } from "../../src/features/locks/api.ts";
 import { D } from "../support/timing.ts";
 import { shareRequestFor } from "./support/lock-pods.ts";
-import { featuresOf } from "../simulation/features.ts";
-import { FeatureWorld } from "../simulation/node-world.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
+import { FeatureWorld } from "../simulation/engine/node-world.ts";
 
 const TTL = 2.5 * D;
 

@@ -3,8 +3,8 @@
  * one. Whatever happens to the group next, the lock must not be granted again before that grant has expired (N10).
  */
 import { describe, expect, it } from "vitest";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
-import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS, lockClient, withLease } from "./support/lock-clients.ts";
 
 const LONG_LEASE_MS = 60_000;

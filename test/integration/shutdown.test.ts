@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
-import { IMMEDIATE, RESPONSE_LOST, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, RESPONSE_LOST, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
 import { evict, withDefaults } from "./support/kubelet.ts";
 

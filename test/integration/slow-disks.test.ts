@@ -6,8 +6,8 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { memberId } from "../../src/base/types.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 
 it.each([3, 5])(

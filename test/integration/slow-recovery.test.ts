@@ -2,8 +2,8 @@
 import { describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
 import { MAX_APPEND_ENTRIES } from "../../src/base/limits.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
-import { Prng } from "../simulation/prng.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
+import { Prng } from "../simulation/engine/prng.ts";
 import { DEFAULTS, withLease } from "./support/lock-clients.ts";
 import { leaderlessMs, loseAllBut, published, setApi, settled } from "./support/tickets.ts";
 

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { parseDuration } from "../../src/base/duration.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { leaderlessMs, loseAllBut, setApi, settled, TIMING } from "./support/tickets.ts";
 
 const { lease } = v.parse(

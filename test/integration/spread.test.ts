@@ -5,7 +5,7 @@ import { diagnose } from "../../src/cli/diagnose.ts";
 import { renderStatus } from "../../src/cli/status.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { nameOf, NodeWorld, type PodOptions, witnessNameOf } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, type PodOptions, witnessNameOf } from "../simulation/engine/node-world.ts";
 import { D } from "../support/timing.ts";
 
 const SPREAD_MS = 10_000;

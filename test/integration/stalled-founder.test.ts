@@ -4,8 +4,8 @@
  * less than the duration that it has inherited, and must still wait for the old grant (N10).
  */
 import { describe, expect, it } from "vitest";
-import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/node-world.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { FeatureWorld, type NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { lockClient } from "./support/lock-clients.ts";
 
 const LONG_LEASE_MS = 8_000;

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { FeatureWorld, type NodeWorld } from "../simulation/node-world.ts";
+import { FeatureWorld, type NodeWorld } from "../simulation/engine/node-world.ts";
 import { stallLeader, withDefaults } from "./support/kubelet.ts";
 import { lockClient } from "./support/lock-clients.ts";
 

@@ -4,12 +4,12 @@ import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";
 import { GUARD_GROUP_ID } from "../../src/ports/group-lease.ts";
 import type { TenureNode } from "../../src/node/node.ts";
-import { outsideMicrotasks } from "../simulation/microtasks.ts";
+import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
 import type { Pod } from "../simulation/upgrade/pod.ts";
 import { CURRENT, type Release, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
 import type { UpgradeWorld } from "../simulation/upgrade/world.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const releaseOf = (version: string): Release =>
   present(

@@ -5,7 +5,7 @@ import type { LeaseTiming } from "../../src/core/lease/timing.ts";
 import { listJobs } from "../../src/features/jobs/listing.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { stallLeader } from "./support/kubelet.ts";
 import { LIBRARY_TERMS, startLibraryLeaders } from "./support/library-leader.ts";

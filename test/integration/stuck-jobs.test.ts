@@ -1,6 +1,6 @@
 /** Which runs count for `tenure_jobs_stuck`, in simulated groups. */
 import { describe, expect, it } from "vitest";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 import { JobPods } from "./support/job-pods.ts";
 
 const PERIOD_MS = 25_000;

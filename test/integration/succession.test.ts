@@ -1,7 +1,7 @@
 /** The newest member succeeds the leader, so that a rollout rarely moves leadership. */
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { nameOf, NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { nameOf, NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
 

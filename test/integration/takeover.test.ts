@@ -3,8 +3,8 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { nameOf, NodeWorld, type PodOptions } from "../simulation/node-world.ts";
-import { IMMEDIATE, UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { nameOf, NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 

@@ -3,10 +3,10 @@ import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { LEGACY_TOKEN_RANGE } from "../../src/base/limits.ts";
 import type { GroupRecord } from "../../src/ports/group-lease.ts";
-import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { type NodeWorld, FeatureWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { type NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 
 const HEADROOM = 400;
 const SMALL = { ...DEFAULTS, limits: { tokenHeadroom: HEADROOM } };

@@ -3,8 +3,8 @@ import { describe, expect, it } from "vitest";
 import { recover, type RecoverResult } from "../../src/cli/recover.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 const GROUP_LEASE_MS = 300_000;

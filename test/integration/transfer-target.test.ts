@@ -2,10 +2,10 @@
 import { describe, expect, it, vi } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { messageOf } from "../../src/base/errors.ts";
-import { nameOf, FeatureWorld } from "../simulation/node-world.ts";
+import { nameOf, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
-import { operatorOf } from "../simulation/features.ts";
+import { operatorOf } from "../simulation/engine/features.ts";
 
 const SLOW_SYNC_MS = 1_500;
 

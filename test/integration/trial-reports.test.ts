@@ -1,7 +1,7 @@
 /** Trials under `tenure-run`, whose reports can be lost while its renewals arrive (docs/internals/rollouts.md). */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { featuresOf } from "../simulation/features.ts";
+import { featuresOf } from "../simulation/engine/features.ts";
 import { START_TIMEOUT_MS, TRIAL_MS } from "../simulation/rollouts/application.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import type { Template } from "../simulation/rollouts/pod.ts";

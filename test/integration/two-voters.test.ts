@@ -1,7 +1,7 @@
 /** Either of two voters can continue alone with its ticket (docs/internals/group-lease.md#two-voters). */
 import { describe, expect, it, vi } from "vitest";
-import { UNREACHABLE, IMMEDIATE } from "../simulation/ports/memory-group-lease.ts";
-import { NodeWorld, type PodOptions, FeatureWorld } from "../simulation/node-world.ts";
+import { UNREACHABLE, IMMEDIATE } from "../simulation/engine/ports/memory-group-lease.ts";
+import { NodeWorld, type PodOptions, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { D, H, U } from "../support/timing.ts";
 import { DEFAULTS, lockClient, shareClient } from "./support/lock-clients.ts";
 

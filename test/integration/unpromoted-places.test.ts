@@ -1,6 +1,6 @@
 /** Unpromoted pods yield their votes and places, even if no application requests leadership. */
 import { expect, it } from "vitest";
-import { FeatureWorld, nameOf, type NodeWorld } from "../simulation/node-world.ts";
+import { FeatureWorld, nameOf, type NodeWorld } from "../simulation/engine/node-world.ts";
 import { setPromoted } from "./support/promotion.ts";
 
 const BLUE = [0, 1, 2, 3, 4];

@@ -1,7 +1,7 @@
 /** A voter fails just before a change of voters, which must not make the quorum depend on it. Default settings. */
 import { describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { DEFAULTS } from "./support/lock-clients.ts";
 
 const STEP_MS = 10;

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { MEMBER_EVICTION_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
-import { NodeWorld } from "../simulation/node-world.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { D, H } from "../support/timing.ts";
 
 /** Enough time for one heartbeat, from which the leader learns which peers respond, and a few more steps. */

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
-import { FeatureWorld, witnessNameOf } from "../simulation/node-world.ts";
-import { UNREACHABLE } from "../simulation/ports/memory-group-lease.ts";
+import { FeatureWorld, witnessNameOf } from "../simulation/engine/node-world.ts";
+import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { RolloutCluster } from "../simulation/rollouts/cluster.ts";
 import { Candidate, holdersSince } from "./support/candidates.ts";
 import { leaderlessMs, setApi, TIMING } from "./support/tickets.ts";

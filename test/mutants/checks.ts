@@ -2,7 +2,7 @@
  * For each rule of the simulation, a mutant that the rule's check detects on its own. `npm run verify -- mutants
  * --checks` runs each with all other checks disabled.
  */
-import type { Rule } from "../simulation/violation.ts";
+import type { Rule } from "../simulation/invariants/violation.ts";
 
 export const KILLED_BY: Readonly<Record<Rule, string>> = {
   exclusion: "the lock is held during the election wait",

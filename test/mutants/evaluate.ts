@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Rule } from "../simulation/violation.ts";
+import type { Rule } from "../simulation/invariants/violation.ts";
 import { describeKiller, type Killer, type TestKiller } from "./killers.ts";
 import type { Kill } from "./search.ts";
 import { apply, type Mutant, type Patch } from "./mutant.ts";
@@ -28,7 +28,7 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
     "test/integration/takeover",
     "test/integration/handover-triggers",
     "test/integration/rollouts",
-    "test/simulation/slow-episodes",
+    "test/simulation/episodes/slow-episodes",
   ],
   "src/core/succession/": [
     "handover",
@@ -46,8 +46,8 @@ const DIRECTED_TESTS: Readonly<Record<string, readonly string[]>> = {
     "test/integration/stretching-lease",
   ],
   "src/features/rollouts/": ["test/unit/features/rollouts", "test/integration/rollouts", "test/simulation/rollouts"],
-  "src/features/": ["test/unit/features", "test/contract/api-locks", "test/simulation/slow-episodes"],
-  "src/node/": ["test/unit/node", "test/simulation/slow-episodes", "test/simulation/rollouts"],
+  "src/features/": ["test/unit/features", "test/contract/api-locks", "test/simulation/episodes/slow-episodes"],
+  "src/node/": ["test/unit/node", "test/simulation/episodes/slow-episodes", "test/simulation/rollouts"],
   "src/cli/": ["test/unit/cli/recover", "test/unit/cli/status", "test/integration/total-loss"],
   "src/adapters/api/": ["test/contract/api-locks"],
   "src/adapters/group-lease-store/": [

@@ -2,7 +2,7 @@
  * `npm run verify -- mutants` checks that a test or a simulation seed kills each mutant, and records which one does.
  * With `--checks` it verifies each simulation check on its own. `--help` lists the options.
  */
-import { RULES } from "../simulation/violation.ts";
+import { RULES } from "../simulation/invariants/violation.ts";
 import { readOptions } from "../support/options.ts";
 import { failsWith, findKiller, findViolation, HarnessError, ROOT } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";

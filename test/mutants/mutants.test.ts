@@ -1,6 +1,6 @@
 /** Checks that every mutant still applies and compiles. */
 import { describe, expect, it } from "vitest";
-import { RULES } from "../simulation/violation.ts";
+import { RULES } from "../simulation/invariants/violation.ts";
 import { failsWith, HarnessError, ROOT, testsOf } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";
 import { compileErrors } from "./compile.ts";

@@ -5,10 +5,10 @@
  * It cycles through the profiles until a seed has failed or the CPU time is used up, and prints one line of
  * JSON. An exception during a simulation counts as a kill, unless it shows that the mutant is not a valid program.
  */
-import { outsideMicrotasks } from "../simulation/microtasks.ts";
-import { PROFILES } from "../simulation/profiles.ts";
-import { simulate } from "../simulation/simulate.ts";
-import { isChecked, checkOnly, RULES } from "../simulation/violation.ts";
+import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
+import { PROFILES } from "../simulation/configuration/profiles.ts";
+import { simulate } from "../simulation/engine/simulate.ts";
+import { isChecked, checkOnly, RULES } from "../simulation/invariants/violation.ts";
 
 export interface Kill {
   readonly seed: number;

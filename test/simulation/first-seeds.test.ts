@@ -1,8 +1,8 @@
 /** The gate's share of the default simulation. sample.test.ts runs enough seeds to reach every fault. */
 import { expect, it } from "vitest";
-import { outsideMicrotasks } from "./microtasks.ts";
-import { PROFILES } from "./profiles.ts";
-import { simulate } from "./simulate.ts";
+import { outsideMicrotasks } from "./engine/microtasks.ts";
+import { PROFILES } from "./configuration/profiles.ts";
+import { simulate } from "./engine/simulate.ts";
 
 /** An eviction during a longer lease (L11), a full group with unequal priorities, and a delayed notice (G9). */
 const RARE_SEEDS = [94_000_008, 96_000_114, 96_000_273];

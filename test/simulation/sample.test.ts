@@ -4,12 +4,12 @@
  */
 import { beforeAll, describe, expect, it } from "vitest";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
-import { addOutcome, newTotals, type Totals } from "./campaign.ts";
-import { LIMIT_COUNTERS } from "./limits.ts";
-import { outsideMicrotasks } from "./microtasks.ts";
-import { type Alter, profileOfSize, PROFILES, type ProfileName } from "./profiles.ts";
-import { type Outcome, simulate } from "./simulate.ts";
-import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./swarm.ts";
+import { addOutcome, newTotals, type Totals } from "./engine/campaign.ts";
+import { LIMIT_COUNTERS } from "./configuration/limits.ts";
+import { outsideMicrotasks } from "./engine/microtasks.ts";
+import { type Alter, profileOfSize, PROFILES, type ProfileName } from "./configuration/profiles.ts";
+import { type Outcome, simulate } from "./engine/simulate.ts";
+import { FAULT_COUNTERS, COVERAGE_COUNTERS } from "./configuration/swarm.ts";
 
 /** Every profile runs this seed, except "years", which takes minutes when pods are unreachable for days. */
 const COMMON_SEED = 7;

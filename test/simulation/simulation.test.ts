@@ -1,10 +1,10 @@
 /** Tests the simulator itself. `sample.test.ts` runs seeds of all profiles. */
 import { describe, expect, it } from "vitest";
-import { outsideMicrotasks } from "./microtasks.ts";
-import { type Alter, withNodes } from "./profiles.ts";
-import { shrink } from "./shrink.ts";
-import { type Outcome, simulate } from "./simulate.ts";
-import { NO_SCENARIO } from "./swarm.ts";
+import { outsideMicrotasks } from "./engine/microtasks.ts";
+import { type Alter, withNodes } from "./configuration/profiles.ts";
+import { shrink } from "./engine/shrink.ts";
+import { type Outcome, simulate } from "./engine/simulate.ts";
+import { NO_SCENARIO } from "./configuration/swarm.ts";
 
 function run(seed: number, alter?: Alter): Promise<Outcome> {
   return outsideMicrotasks(() => simulate(seed, alter));

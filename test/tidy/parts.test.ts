@@ -66,7 +66,7 @@ describe("the run for a change", () => {
     ["clients/go/cmd/tenure-run/main.go", "test/process/tenure-run-stopping.test.ts"],
     ["clients/java/client/src/main/java/tenure/Fence.java", "test/bank/bank.test.ts"],
     ["sql/fence.sql", "test/clients/fence-timing/java.test.ts"],
-    ["test/simulation/ports/memory-group-lease.ts", "test/simulation/sample.test.ts"],
+    ["test/simulation/engine/ports/memory-group-lease.ts", "test/simulation/sample.test.ts"],
     ["test/process/drain.test.ts", "test/process/drain.test.ts"],
     ["test/cluster/support/group.ts", "test/cluster/install.test.ts"],
   ])("of %s includes %s", (path, test) => {

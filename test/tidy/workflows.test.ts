@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
 import { needs, ROOT } from "../chart/support/helm.ts";
-import { PROFILES } from "../simulation/profiles.ts";
+import { PROFILES } from "../simulation/configuration/profiles.ts";
 import { CONDITIONS } from "../simulation/sweep/conditions.ts";
 
 const WORKFLOWS = ".github/workflows";

@@ -2,9 +2,9 @@
 import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import { LIBRARY_TERMS } from "../../integration/support/library-leader.ts";
-import { featuresOf } from "../../simulation/features.ts";
-import type { NodeProcess } from "../../simulation/node-process.ts";
-import type { NodeWorld } from "../../simulation/node-world.ts";
+import { featuresOf } from "../../simulation/engine/features.ts";
+import type { NodeProcess } from "../../simulation/engine/node-process.ts";
+import type { NodeWorld } from "../../simulation/engine/node-world.ts";
 
 const POLL_MS = 400;
 /** The pauses of the libraries after consecutive failures, and those of the kubelet. The last one repeats. */

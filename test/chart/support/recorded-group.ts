@@ -4,9 +4,9 @@ import { present } from "../../../src/base/assert.ts";
 import { programMetrics } from "../../../src/features/programs/metrics.ts";
 import { NodeOverview } from "../../../src/node/services/overview.ts";
 import { withDefaults } from "../../integration/support/kubelet.ts";
-import { featuresOf } from "../../simulation/features.ts";
-import type { NodeProcess } from "../../simulation/node-process.ts";
-import { FeatureWorld, type PodOptions } from "../../simulation/node-world.ts";
+import { featuresOf } from "../../simulation/engine/features.ts";
+import type { NodeProcess } from "../../simulation/engine/node-process.ts";
+import { FeatureWorld, type PodOptions } from "../../simulation/engine/node-world.ts";
 import { watchOptions } from "../../support/watch-options.ts";
 import { type Behavior, Container } from "./container.ts";
 

@@ -2,8 +2,8 @@
 import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
-import type { NodeWorld } from "../../simulation/node-world.ts";
-import { featuresOf } from "../../simulation/features.ts";
+import type { NodeWorld } from "../../simulation/engine/node-world.ts";
+import { featuresOf } from "../../simulation/engine/features.ts";
 import type { NodePrograms } from "../../../src/features/programs/service.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 

@@ -5,8 +5,8 @@ import { unixMs } from "../../../src/ports/wall-clock.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { JobRecord } from "../../../src/core/job-records/table.ts";
 import { capabilitiesOf } from "../../../src/ports/capabilities.ts";
-import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/job-client.ts";
-import { type NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/node-world.ts";
+import { type JobCall, type JobCallOptions, JobClient } from "../../simulation/workloads/job-client.ts";
+import { type NodeWorld, type PodOptions, FeatureWorld } from "../../simulation/engine/node-world.ts";
 import { D } from "../../support/timing.ts";
 
 /** The time for which the client libraries wait for a result. */

@@ -2,9 +2,9 @@
 import { present } from "../../../src/base/assert.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
-import { MAX_SURVIVAL_MS } from "../../simulation/machine.ts";
-import type { NodeWorld, PodOptions } from "../../simulation/node-world.ts";
-import type { NodeProcess } from "../../simulation/node-process.ts";
+import { MAX_SURVIVAL_MS } from "../../simulation/engine/machine.ts";
+import type { NodeWorld, PodOptions } from "../../simulation/engine/node-world.ts";
+import type { NodeProcess } from "../../simulation/engine/node-process.ts";
 
 const POLL_MS = 250;
 /** Longer than the group lease. */

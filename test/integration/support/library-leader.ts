@@ -3,7 +3,7 @@ import { isRenewedAfter } from "../../../src/adapters/api/long-poll.ts";
 import { TenureError } from "../../../src/base/errors.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
 import type { LeaderResponse, PollTerms } from "../../../src/ports/application.ts";
-import type { NodeWorld } from "../../simulation/node-world.ts";
+import type { NodeWorld } from "../../simulation/engine/node-world.ts";
 
 export const LIBRARY_TERMS: PollTerms = { acceptsStretch: true, isContinuous: true };
 

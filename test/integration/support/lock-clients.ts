@@ -1,9 +1,9 @@
 /** Applications that poll a simulated pod for a named lock or a share. */
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { LockResponse } from "../../../src/features/locks/api.ts";
-import type { NodeWorld, PodOptions } from "../../simulation/node-world.ts";
+import type { NodeWorld, PodOptions } from "../../simulation/engine/node-world.ts";
 import { shareRequestFor } from "./lock-pods.ts";
-import { featuresOf } from "../../simulation/features.ts";
+import { featuresOf } from "../../simulation/engine/features.ts";
 
 export function withLease(leaseDurationMs: number): PodOptions {
   return { timing: { leaseDurationMs, clockDrift: 0.1, heartbeatIntervalMs: leaseDurationMs / 5 } };

@@ -1,9 +1,9 @@
 /** A simulated group whose pods are driven through the application's side of named locks. */
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
-import { type SidecarOptions, featuresOf } from "../../simulation/features.ts";
+import { type SidecarOptions, featuresOf } from "../../simulation/engine/features.ts";
 import type { LockRequest, LockResponse, ShareRequest } from "../../../src/features/locks/api.ts";
-import { type NodeWorld, FeatureWorld } from "../../simulation/node-world.ts";
+import { type NodeWorld, FeatureWorld } from "../../simulation/engine/node-world.ts";
 import { D } from "../../support/timing.ts";
 
 type Options = Partial<Pick<SidecarOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "limits">>;

@@ -1,6 +1,6 @@
 /** CPU starvation in a simulated group. */
-import { Prng } from "../../simulation/prng.ts";
-import type { NodeWorld } from "../../simulation/node-world.ts";
+import { Prng } from "../../simulation/engine/prng.ts";
+import type { NodeWorld } from "../../simulation/engine/node-world.ts";
 
 export interface Starvation {
   readonly durationMs: number;

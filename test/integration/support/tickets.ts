@@ -1,6 +1,6 @@
 /** Helpers for tests of recovery tickets, with the sidecar's default settings. */
-import { NodeWorld, type PodOptions } from "../../simulation/node-world.ts";
-import type { RequestTiming } from "../../simulation/ports/memory-group-lease.ts";
+import { NodeWorld, type PodOptions } from "../../simulation/engine/node-world.ts";
+import type { RequestTiming } from "../../simulation/engine/ports/memory-group-lease.ts";
 
 export const TIMING = { leaseDurationMs: 2_000, clockDrift: 0.1, heartbeatIntervalMs: 400, maxLeaseStretch: 4 };
 

@@ -1,7 +1,7 @@
 /** Injects seeded rounds of faults into the application processes of several pods. */
 import { setTimeout as delay } from "node:timers/promises";
 import { present } from "../../../src/base/assert.ts";
-import { Prng } from "../../simulation/prng.ts";
+import { Prng } from "../../simulation/engine/prng.ts";
 import type { LocalGroup } from "../../support/local-group.ts";
 import { monotonicMs } from "../../support/process-test.ts";
 import type { Kind } from "./kinds.ts";

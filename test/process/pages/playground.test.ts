@@ -11,9 +11,9 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { writePlayground } from "../../../playground/build.ts";
 import { pack, replay } from "../../../playground/replay.ts";
 import { SCENARIOS } from "../../../playground/scenarios.ts";
-import { PROFILES } from "../../simulation/profiles.ts";
-import { outsideMicrotasks } from "../../simulation/microtasks.ts";
-import { simulate } from "../../simulation/simulate.ts";
+import { PROFILES } from "../../simulation/configuration/profiles.ts";
+import { outsideMicrotasks } from "../../simulation/engine/microtasks.ts";
+import { simulate } from "../../simulation/engine/simulate.ts";
 import { BROWSER, openBrowser, openPage, takePicture } from "../support/browser.ts";
 
 /** Reduces the frame rate, because a browser without a GPU renders slowly. */

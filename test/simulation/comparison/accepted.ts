@@ -1,6 +1,6 @@
 /** The ways in which the source may be worse than a release. An entry applies only if that release is the baseline. */
 import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
-import { LONGEST_DEFAULT_GROUP_LEASE_MS } from "../scenario.ts";
+import { LONGEST_DEFAULT_GROUP_LEASE_MS } from "../configuration/scenario.ts";
 import type { Step } from "./steps.ts";
 import type { Schedule } from "./versions.ts";
 import type { Cost } from "./workload.ts";

@@ -5,8 +5,8 @@
 import { describe, expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { EVENTS } from "../fleet/events.ts";
-import { outsideMicrotasks } from "../microtasks.ts";
-import { cellsOfPage, timeIn } from "../recovery-table.ts";
+import { outsideMicrotasks } from "../engine/microtasks.ts";
+import { cellsOfPage, timeIn } from "../episodes/recovery-table.ts";
 import { CURRENT, type Release } from "../upgrade/releases.ts";
 import { allowanceOf } from "./accepted.ts";
 import { type Play, Plays } from "./plays.ts";

@@ -1,6 +1,6 @@
 /** The gate's share of the comparison with and without witnesses. The default simulation draws further schedules. */
 import { describe, expect, it } from "vitest";
-import { outsideMicrotasks } from "../microtasks.ts";
+import { outsideMicrotasks } from "../engine/microtasks.ts";
 import type { Step } from "./steps.ts";
 import { compareWitnesses, drawWitnessSchedule } from "./witnesses.ts";
 

@@ -3,8 +3,8 @@
  * the last release plays them with a few. Each starts its own fleet, and returns measures in which less is better.
  */
 import { assert, present } from "../../../src/base/assert.ts";
-import { type ClusterNode, createNodes, type Labels } from "../locations.ts";
-import { LONGEST_DEFAULT_GROUP_LEASE_MS } from "../scenario.ts";
+import { type ClusterNode, createNodes, type Labels } from "../engine/locations.ts";
+import { LONGEST_DEFAULT_GROUP_LEASE_MS } from "../configuration/scenario.ts";
 import { Fleet } from "./fleet.ts";
 import type { FleetPod, Template } from "./pod.ts";
 

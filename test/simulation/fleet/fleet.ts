@@ -7,9 +7,9 @@ import { createDnsDiscovery } from "../../../src/adapters/discovery/dns-discover
 import { assert, present } from "../../../src/base/assert.ts";
 import { parseHostPort } from "../../../src/base/host-port.ts";
 import type { PeerAddress } from "../../../src/ports/discovery.ts";
-import { type ClusterNode, createNodes } from "../locations.ts";
-import { outsideMicrotasks } from "../microtasks.ts";
-import { Prng } from "../prng.ts";
+import { type ClusterNode, createNodes } from "../engine/locations.ts";
+import { outsideMicrotasks } from "../engine/microtasks.ts";
+import { Prng } from "../engine/prng.ts";
 import { DEFAULT_LOCK } from "../upgrade/holds.ts";
 import { CURRENT } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";

@@ -1,8 +1,8 @@
 /** Checks that voters, the log and timers stay within their limits. limit-monitor.ts checks the sizes of messages. */
 import { COMPACT_ENTRIES_PER_JOB, MAX_VOTERS } from "../../../src/base/limits.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check } from "./violation.ts";
 
 /**
  * One timer each for the core, the group lease, a drain, a handover, the lock's status, named-lock deadlines, idle

@@ -3,8 +3,8 @@
  * whose disk is gone, unless it has closed its group.
  */
 import type { PeerMessage } from "../../../src/ports/transport.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check } from "./violation.ts";
 
 export class DiskChecks {
   onSend({ machine, storage, transport, isOffDisk }: NodeProcess, { kind }: PeerMessage): void {

@@ -4,9 +4,9 @@
  */
 import { type GroupRecord, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CoreView } from "../../../src/core/raft/view.ts";
-import type { NodeProcess } from "../node-process.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
 import type { CheckContext, ObservedStep } from "./checks.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 
 /** A new group starts at its predecessor's token ceiling, which is about this far above the predecessor's tokens. */
 const HEADROOM_MS = 1_010;

@@ -10,11 +10,11 @@ import { majoritySize } from "../../../src/core/lease/majority.ts";
 import type { Effects, Input } from "../../../src/core/raft/effect.ts";
 import { isMemberOf } from "../../../src/core/raft/entry.ts";
 import type { CoreView, PeerView } from "../../../src/core/raft/view.ts";
-import { type Append, isAppend } from "../appends.ts";
-import type { Application } from "../application.ts";
+import { type Append, isAppend } from "./appends.ts";
+import type { Application } from "../workloads/application.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 
 /** The promises that one incarnation has made. */
 interface Promises {

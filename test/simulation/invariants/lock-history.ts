@@ -5,10 +5,10 @@
  * This check uses only the API responses and shares no state with lease-checks.ts.
  */
 import type { FencingToken } from "../../../src/base/types.ts";
-import type { Application } from "../application.ts";
+import type { Application } from "../workloads/application.ts";
 import type { CheckContext } from "./checks.ts";
-import type { Machine } from "../machine.ts";
-import { check } from "../violation.ts";
+import type { Machine } from "../engine/machine.ts";
+import { check } from "./violation.ts";
 
 interface Interval {
   readonly token: FencingToken;

@@ -8,12 +8,12 @@ import { MAX_REMOVED } from "../../../src/base/limits.ts";
 import { majoritySize } from "../../../src/core/lease/majority.ts";
 import type { Configuration, Entry, Member } from "../../../src/core/raft/entry.ts";
 import type { Message } from "../../../src/core/raft/message.ts";
-import { type Append, isAppend } from "../appends.ts";
+import { type Append, isAppend } from "./appends.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
-import type { LogMirror } from "../mirror.ts";
-import type { Disk } from "../ports/storage-port.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import type { LogMirror } from "./mirror.ts";
+import type { Disk } from "../engine/ports/storage-port.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 
 interface Known {
   readonly entry: Entry;

@@ -7,9 +7,9 @@ import type { MemberId } from "../../../src/base/types.ts";
 import type { Configuration, Entry } from "../../../src/core/raft/entry.ts";
 import type { CoreView } from "../../../src/core/raft/view.ts";
 import type { ObservedStep, CheckContext } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
 import type { LogChecks } from "./log-checks.ts";
-import { check } from "../violation.ts";
+import { check } from "./violation.ts";
 
 export class MemberChecks {
   readonly #context: CheckContext;

@@ -12,9 +12,9 @@ import { STARTING } from "../../../src/node/default-lock/status.ts";
 import { NodeOverview } from "../../../src/node/services/overview.ts";
 import type { ChangeCause } from "../../../src/ports/application.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
-import { isAppend } from "../appends.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check } from "../violation.ts";
+import { isAppend } from "./appends.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check } from "./violation.ts";
 import type { CheckContext, ObservedStep } from "./checks.ts";
 
 /** The lateness of a timer is exponentially distributed, and never reaches this many times its mean. */

@@ -9,10 +9,10 @@ import { ceilingOf } from "../../../src/core/lease/token.ts";
 import type { LockUpdate } from "../../../src/features/locks/protocol/message.ts";
 import { type GroupRecord, GUARD_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import type { CheckContext } from "./checks.ts";
-import type { Machine } from "../machine.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
-import { featuresOf } from "../features.ts";
+import type { Machine } from "../engine/machine.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
+import { featuresOf } from "../engine/features.ts";
 
 export interface Hold {
   readonly machine: Machine;

@@ -7,10 +7,10 @@ import { majoritySize } from "../../../src/core/lease/majority.ts";
 import type { Input } from "../../../src/core/raft/effect.ts";
 import type { Handover, VoteReply } from "../../../src/core/raft/message.ts";
 import { isMemberOf } from "../../../src/core/raft/entry.ts";
-import { type Append, isAppend } from "../appends.ts";
+import { type Append, isAppend } from "./appends.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 
 /** The election through which this node leads, or is trying to lead, a term. */
 interface Campaign {

@@ -5,8 +5,8 @@
  */
 import type { MemberId } from "../../../src/base/types.ts";
 import { majoritySize } from "../../../src/core/lease/majority.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check } from "./violation.ts";
 import type { ObservedStep } from "./checks.ts";
 
 interface Causes {

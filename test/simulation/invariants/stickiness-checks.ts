@@ -3,10 +3,10 @@
  * grants one (Raft dissertation, 4.2.3 and 9.6).
  */
 import { usableLeaseMs } from "../../../src/core/lease/timing.ts";
-import { isAppend } from "../appends.ts";
+import { isAppend } from "./appends.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 
 export class StickinessChecks {
   /** Until when each process considers a leader active, on its CLOCK_MONOTONIC; -Infinity if it knows none. */

@@ -1,8 +1,8 @@
 /** Checks the durations that a leader requests while its lease stretches and shrinks (L9). */
 import { maxStretchOf } from "../../../src/core/lease/stretch.ts";
 import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 import type { CheckContext, ObservedStep } from "./checks.ts";
 
 export class StretchChecks {

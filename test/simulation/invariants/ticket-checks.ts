@@ -4,8 +4,8 @@
  */
 import type { HolderMs } from "../../../src/base/types.ts";
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check, ROUNDING_MS } from "./violation.ts";
 import type { CheckContext } from "./checks.ts";
 
 export class TicketChecks {

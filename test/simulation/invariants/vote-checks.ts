@@ -6,8 +6,8 @@ import type { MemberId, Term } from "../../../src/base/types.ts";
 import type { Member } from "../../../src/core/raft/entry.ts";
 import type { Message } from "../../../src/core/raft/message.ts";
 import type { ObservedStep } from "./checks.ts";
-import type { NodeProcess } from "../node-process.ts";
-import { check } from "../violation.ts";
+import type { NodeProcess } from "../engine/node-process.ts";
+import { check } from "./violation.ts";
 
 export class VoteChecks {
   /** The most recent leader, by group and term. */

@@ -3,8 +3,8 @@
  * This check is a spectator, not one of `Checks`, because the schemas cannot be bundled for the playground.
  */
 import * as v from "valibot";
-import { NO_SPECTATOR, type Spectator } from "../spectator.ts";
-import { check } from "../violation.ts";
+import { NO_SPECTATOR, type Spectator } from "../engine/spectator.ts";
+import { check } from "./violation.ts";
 import { MESSAGE_SCHEMAS } from "../../support/codec.ts";
 
 export const WIRE_CHECKS: Spectator = {

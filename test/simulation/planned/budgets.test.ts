@@ -7,7 +7,7 @@ import { present } from "../../../src/base/assert.ts";
 import { namedLockTtlMs } from "../../../src/core/lease/timing.ts";
 import { DEFAULT_STRATEGY, Fleet, type Strategy } from "../fleet/fleet.ts";
 import type { FleetPod, Template } from "../fleet/pod.ts";
-import { DEFAULT_TIMING } from "../scenario.ts";
+import { DEFAULT_TIMING } from "../configuration/scenario.ts";
 import { LockTraffic } from "./lock-traffic.ts";
 
 interface Budget {

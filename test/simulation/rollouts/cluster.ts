@@ -6,7 +6,7 @@ import type { RevisionStatus } from "../../../src/features/rollouts/api.ts";
 import { advance, CurrentHosts, type Hosts } from "./hosts.ts";
 import { RolloutPod, type Template } from "./pod.ts";
 import { type Controller, controllerOf, type Workload } from "./workloads.ts";
-import { featuresOf } from "../features.ts";
+import { featuresOf } from "../engine/features.ts";
 
 const STEP_MS = 250;
 const SLOTS = 14;

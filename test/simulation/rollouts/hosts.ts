@@ -1,12 +1,12 @@
 /** Runs the sidecars of a rollout, either in the main simulator or beside the programs of released versions. */
 import { present } from "../../../src/base/assert.ts";
-import type { SidecarOptions } from "../features.ts";
+import type { SidecarOptions } from "../engine/features.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
-import type { MachineClock } from "../clocks.ts";
-import { outsideMicrotasks } from "../microtasks.ts";
-import { type PodOptions, FeatureWorld } from "../node-world.ts";
-import type { Scheduler } from "../scheduler.ts";
+import type { MachineClock } from "../engine/clocks.ts";
+import { outsideMicrotasks } from "../engine/microtasks.ts";
+import { type PodOptions, FeatureWorld } from "../engine/node-world.ts";
+import type { Scheduler } from "../engine/scheduler.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
 import type { UpgradeWorld } from "../upgrade/world.ts";

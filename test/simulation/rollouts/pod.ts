@@ -1,8 +1,8 @@
 /** A pod of a simulated workload, as the kubelet runs it: with the chart's probes, and restarts with backoff. */
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { VerdictList } from "../../../src/features/rollouts/rules/verdicts.ts";
-import type { PodOptions } from "../node-world.ts";
-import { DEFAULT_TIMING } from "../scenario.ts";
+import type { PodOptions } from "../engine/node-world.ts";
+import { DEFAULT_TIMING } from "../configuration/scenario.ts";
 import { Application, type Behavior, GRACE_PERIOD_MS, POLL_MS, TRIAL_MS } from "./application.ts";
 import type { Host, Hosts } from "./hosts.ts";
 

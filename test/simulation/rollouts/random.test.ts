@@ -4,8 +4,8 @@
  * default simulation, and another third mix the current version with 0.8.0. Some releases lose their reports.
  */
 import { expect, it } from "vitest";
-import { Prng } from "../prng.ts";
-import type { FaultKind, Swarm } from "../swarm.ts";
+import { Prng } from "../engine/prng.ts";
+import type { FaultKind, Swarm } from "../configuration/swarm.ts";
 import { type Behavior, TRIAL_MS } from "./application.ts";
 import { RolloutCluster } from "./cluster.ts";
 import { CurrentHosts, type Hosts, MixedHosts } from "./hosts.ts";

@@ -1,9 +1,9 @@
 /** Passes what the applications receive to the oracle, and measures how close each move of a lock was to an overlap. */
 import type { JobRun } from "../../../src/features/jobs/api.ts";
-import type { MachineClock } from "../clocks.ts";
+import type { MachineClock } from "../engine/clocks.ts";
 import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
 import type { UpgradeWorld } from "../upgrade/world.ts";
-import { Violation } from "../violation.ts";
+import { Violation } from "../invariants/violation.ts";
 
 /** The time from a holder's last deadline to the next grant. Infinity if every holder has released its lock. */
 export type Margins = Record<"leadership" | "named", number>;

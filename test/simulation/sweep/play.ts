@@ -2,11 +2,11 @@
 import { assert, present } from "../../../src/base/assert.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../../src/core/lease/timing.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
-import { assertOutsideMicrotasks } from "../microtasks.ts";
+import { assertOutsideMicrotasks } from "../engine/microtasks.ts";
 import { DEFAULT_LOCK } from "../upgrade/holds.ts";
 import type { Pod } from "../upgrade/pod.ts";
 import type { Activity } from "../upgrade/world.ts";
-import { Violation } from "../violation.ts";
+import { Violation } from "../invariants/violation.ts";
 import type { Conditions } from "./conditions.ts";
 import { type Fault, type FaultName, FAULTS } from "./faults.ts";
 import { HISTORIES, type History } from "./histories.ts";

@@ -9,7 +9,7 @@ import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import { NodeOverview } from "../../../src/node/services/overview.ts";
 import { GUARD_GROUP_ID, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
-import { DEFAULT_TIMING, scaledTiming } from "../scenario.ts";
+import { DEFAULT_TIMING, scaledTiming } from "../configuration/scenario.ts";
 import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
 import type { Pod } from "../upgrade/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";

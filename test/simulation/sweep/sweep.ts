@@ -1,6 +1,6 @@
 /** Replays a history once for each of its steps and each fault that applies to that step. */
-import { outsideMicrotasks } from "../microtasks.ts";
-import { Prng } from "../prng.ts";
+import { outsideMicrotasks } from "../engine/microtasks.ts";
+import { Prng } from "../engine/prng.ts";
 import { CONDITIONS } from "./conditions.ts";
 import { type FaultName, FAULTS } from "./faults.ts";
 import { HISTORIES } from "./histories.ts";

@@ -7,7 +7,7 @@ import { PROTOCOL_REVISION } from "../../../src/ports/capabilities.ts";
 import { KubernetesGroupLease } from "../../../src/adapters/group-lease-store/kubernetes.ts";
 import type { KubernetesApi } from "../../../src/adapters/kubernetes/api.ts";
 import { TenureNode } from "../../../src/node/node.ts";
-import { type SidecarOptions, attachFeatures } from "../features.ts";
+import { type SidecarOptions, attachFeatures } from "../engine/features.ts";
 import { NodeApplication } from "../../../src/node/services/application.ts";
 import type { NodeLocks } from "../../../src/features/locks/service.ts";
 import type { GroupLeaseStore } from "../../../src/ports/group-lease.ts";

@@ -1,7 +1,7 @@
 /** The faults of the upgrade simulation. Each seed enables a subset, and every fault is undone after a random time. */
-import { LinkFaults } from "../link-faults.ts";
-import { sharing } from "../locations.ts";
-import type { FaultKind } from "../swarm.ts";
+import { LinkFaults } from "../faults/link-faults.ts";
+import { sharing } from "../engine/locations.ts";
+import type { FaultKind } from "../configuration/swarm.ts";
 import type { Pod } from "./pod.ts";
 import type { UpgradeWorld } from "./world.ts";
 

@@ -1,6 +1,6 @@
 /** Mutual exclusion and rising tokens, judged only by the responses that applications receive. */
 import type { FencingToken } from "../../../src/base/types.ts";
-import { check, ROUNDING_MS } from "../violation.ts";
+import { check, ROUNDING_MS } from "../invariants/violation.ts";
 
 /** The key of the default lock. No named lock is empty. */
 export const DEFAULT_LOCK = "";

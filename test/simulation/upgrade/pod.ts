@@ -2,14 +2,14 @@
  * A slot for one pod at a time. Its application polls for leadership and for every named lock, and works until the last
  * deadline that it received, even if the sidecar has exited or the pod has been deleted.
  */
-import type { SidecarOptions } from "../features.ts";
+import type { SidecarOptions } from "../engine/features.ts";
 import type { LeaderResponse } from "../../../src/ports/application.ts";
 import type { LockResponse } from "../../../src/features/locks/api.ts";
 import { CrashDisk, EVERYTHING_SURVIVES } from "../../support/crash-files.ts";
-import type { MachineClock } from "../clocks.ts";
-import { addressAt } from "../dns.ts";
-import { type ClusterNode, drawNode } from "../locations.ts";
-import { CONNECTION_TIMEOUT_MS, type TransportOwner } from "../ports/transport-port.ts";
+import type { MachineClock } from "../engine/clocks.ts";
+import { addressAt } from "../engine/dns.ts";
+import { type ClusterNode, drawNode } from "../engine/locations.ts";
+import { CONNECTION_TIMEOUT_MS, type TransportOwner } from "../engine/ports/transport-port.ts";
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
 import type { Release } from "./current.ts";
 import { type ApiFault, Sidecar } from "./sidecar.ts";

@@ -6,7 +6,7 @@ import { TenureError } from "../../../src/base/errors.ts";
 import type { Settings } from "../../../src/config/variables.ts";
 import { FLAGS } from "../../../src/compat/deprecations.ts";
 import { type LegacyOptions, parseInvocation } from "../../../src/compat/invocation.ts";
-import { MemoryGroupLease } from "../../simulation/ports/memory-group-lease.ts";
+import { MemoryGroupLease } from "../../simulation/engine/ports/memory-group-lease.ts";
 import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 
 let directory = "";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { isScenarioName, WARM_UP_MS, SCENARIOS } from "../../../playground/scenarios.ts";
 import { LiveSimulation } from "../../../playground/live-simulation.ts";
-import { outsideMicrotasks } from "../../simulation/microtasks.ts";
+import { outsideMicrotasks } from "../../simulation/engine/microtasks.ts";
 import { filesOf, readTree } from "../../tidy/support/tree.ts";
 
 /** Long enough for the slowest scenario, which waits for a new group. */

@@ -3,7 +3,7 @@
  * random groups, and the rules below judge the result by brute force, without any of its code.
  */
 import { beforeAll, describe, expect, it } from "vitest";
-import { Prng } from "../../../simulation/prng.ts";
+import { Prng } from "../../../simulation/engine/prng.ts";
 import { MINUTE, type Peer, type Scenario, stepsOf } from "../support/membership-steps.ts";
 
 const SEED = Number(process.env["FUZZ_SEED"] ?? 1);

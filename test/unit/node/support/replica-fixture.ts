@@ -7,7 +7,7 @@ import type { Clock } from "../../../../src/ports/clock.ts";
 import type { Snapshot, Storage, StoredState } from "../../../../src/ports/storage.ts";
 import type { PeerMessage, Transport } from "../../../../src/ports/transport.ts";
 import { baseOf, configurationOf, hardStateOf } from "../../../support/entries.ts";
-import { MemoryGroupLease } from "../../../simulation/ports/memory-group-lease.ts";
+import { MemoryGroupLease } from "../../../simulation/engine/ports/memory-group-lease.ts";
 import { NODE_DEFAULTS } from "../../../support/node-defaults.ts";
 import { FOREVER, TIMING } from "../../../support/timing.ts";
 
