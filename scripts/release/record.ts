@@ -45,7 +45,7 @@ export function checksumOf(folder: string, surface: readonly unknown[], frames: 
 /** Returns a script that defines `simulation` as the exports of the adapter for simulated rolling updates. */
 async function bundleSimulation(): Promise<string> {
   const { outputFiles } = await build({
-    entryPoints: ["test/simulation/upgrade/current.ts"],
+    entryPoints: ["test/simulation/black-box/current.ts"],
     absWorkingDir: ROOT,
     bundle: true,
     platform: "node",

@@ -4,7 +4,7 @@ import { present } from "../../src/base/assert.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
 import { FeatureWorld, nameOf, NodeWorld, type PodOptions } from "../simulation/engine/node-world.ts";
-import type { Pod } from "../simulation/upgrade/pod.ts";
+import type { Pod } from "../simulation/black-box/pod.ts";
 import { CURRENT, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
 import { evict, startWorkers, withDefaults } from "./support/kubelet.ts";

@@ -8,7 +8,7 @@ import { NOTICE_GROUP_ID } from "../../src/ports/group-lease.ts";
 import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
 import { FeatureWorld, NodeWorld } from "../simulation/engine/node-world.ts";
 import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
-import { DEFAULT_LOCK } from "../simulation/upgrade/holds.ts";
+import { DEFAULT_LOCK } from "../simulation/black-box/holds.ts";
 import { CURRENT, type Release, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
 import { JobPods } from "./support/job-pods.ts";

@@ -5,10 +5,10 @@ import { TenureError } from "../../src/base/errors.ts";
 import { GUARD_GROUP_ID } from "../../src/ports/group-lease.ts";
 import type { TenureNode } from "../../src/node/node.ts";
 import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
-import type { Pod } from "../simulation/upgrade/pod.ts";
+import type { Pod } from "../simulation/black-box/pod.ts";
 import { CURRENT, type Release, RELEASES } from "../simulation/upgrade/releases.ts";
 import { createWorld, runUntil } from "../simulation/upgrade/simulate.ts";
-import type { UpgradeWorld } from "../simulation/upgrade/world.ts";
+import type { BlackBoxWorld } from "../simulation/black-box/world.ts";
 import { featuresOf } from "../simulation/engine/features.ts";
 
 const releaseOf = (version: string): Release =>
@@ -23,7 +23,7 @@ const nodeOf = ({ sidecar }: Pod) => present(sidecar, "the pod must run").servic
 
 /** A group of the current version that has stalled. Its last pod holds the lock, and its first pod leads. */
 class StalledGroup {
-  readonly world: UpgradeWorld;
+  readonly world: BlackBoxWorld;
   readonly leader: Pod;
   readonly holder: Pod;
   readonly #callers: readonly Pod[];

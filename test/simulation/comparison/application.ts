@@ -6,10 +6,10 @@ import type { FencingToken } from "../../../src/base/types.ts";
 import type { JobRun } from "../../../src/features/jobs/api.ts";
 import type { EchoedDeadline, Session, SessionEvent } from "../../../src/features/locks/session/api.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
-import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
-import type { Pod } from "../upgrade/pod.ts";
-import type { Sidecar } from "../upgrade/sidecar.ts";
-import type { UpgradeWorld } from "../upgrade/world.ts";
+import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
+import type { Pod } from "../black-box/pod.ts";
+import type { Sidecar } from "../black-box/sidecar.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 
 /** Every application waits for this lock. Each also holds one with the name of its pod. */
 export const SHARED_LOCK = "shared";
@@ -41,7 +41,7 @@ interface Request {
 export class Application {
   /** False for an application that ignores SIGTERM, and works until it is killed. */
   isCooperative = true;
-  readonly #world: UpgradeWorld;
+  readonly #world: BlackBoxWorld;
   readonly #pod: Pod;
   readonly #usage: Usage;
   readonly #tally: Tally;
@@ -54,7 +54,7 @@ export class Application {
   #lastDueAt = 0;
   #isEnded = false;
 
-  constructor(world: UpgradeWorld, pod: Pod, usage: Usage, tally: Tally) {
+  constructor(world: BlackBoxWorld, pod: Pod, usage: Usage, tally: Tally) {
     this.#world = world;
     this.#pod = pod;
     this.#usage = usage;

@@ -1,5 +1,5 @@
 /** The events of which the schedules of both comparisons consist. A step does not depend on chance. */
-import { DEFAULT_LOCK } from "../upgrade/holds.ts";
+import { DEFAULT_LOCK } from "../black-box/holds.ts";
 import type { Instance, Kind, Workload } from "./workload.ts";
 
 /** What the kubelet allows after an eviction, and after an ordinary deletion. */

@@ -9,7 +9,7 @@ import { present } from "../../../src/base/assert.ts";
 import { TenureNode } from "../../../src/node/node.ts";
 import { Prng } from "../engine/prng.ts";
 import { DEFAULT_TIMING } from "../configuration/scenario.ts";
-import { CURRENT } from "../upgrade/current.ts";
+import { CURRENT } from "../black-box/current.ts";
 import { check } from "../invariants/violation.ts";
 import { begin, GRACE_MS, type Step } from "./steps.ts";
 import { type Instance, type Shape, Workload } from "./workload.ts";

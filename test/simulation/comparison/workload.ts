@@ -13,10 +13,10 @@ import { CONNECTION_TIMEOUT_MS } from "../engine/ports/transport-port.ts";
 import { Prng } from "../engine/prng.ts";
 import { DEFAULT_TIMING, LONGEST_DEFAULT_GROUP_LEASE_MS, scaledTiming } from "../configuration/scenario.ts";
 import { drawSwarm } from "../configuration/swarm.ts";
-import type { Release } from "../upgrade/current.ts";
-import { DEFAULT_LOCK } from "../upgrade/holds.ts";
-import type { Pod } from "../upgrade/pod.ts";
-import { UpgradeWorld } from "../upgrade/world.ts";
+import type { Release } from "../black-box/current.ts";
+import { DEFAULT_LOCK } from "../black-box/holds.ts";
+import type { Pod } from "../black-box/pod.ts";
+import { BlackBoxWorld } from "../black-box/world.ts";
 import { Application, SHARED_LOCK, Tally } from "./application.ts";
 
 export type Kind = "pods" | "witnesses" | "locksOnly";
@@ -84,7 +84,7 @@ const SETTLE_MS = 15_000;
 const LONGEST_WAIT_MS = LONGEST_DEFAULT_GROUP_LEASE_MS + 60_000;
 
 export class Workload {
-  readonly world: UpgradeWorld;
+  readonly world: BlackBoxWorld;
   /** The number of replicas of each kind. */
   readonly wanted: Record<Kind, number>;
   /** The pods that are neither deleted nor lost, the oldest first. */
@@ -112,7 +112,7 @@ export class Workload {
       // The transport's backoff is an eighth of this, which is then the shipped one.
       unitMs: 8_000,
     };
-    this.world = new UpgradeWorld(prng, swarm, timing, release);
+    this.world = new BlackBoxWorld(prng, swarm, timing, release);
     this.world.apiDelayMs = shape.apiLatencyMs / 2;
     this.#dnsOrder = new Prng(seed);
     this.wanted = { pods: shape.pods, witnesses: shape.witnesses, locksOnly: shape.locksOnly };

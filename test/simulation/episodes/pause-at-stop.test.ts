@@ -8,11 +8,11 @@ import { present } from "../../../src/base/assert.ts";
 import { withDefaults } from "../../integration/support/kubelet.ts";
 import { IS_FULL_SIZE } from "../../support/full-size.ts";
 import { outsideMicrotasks } from "../engine/microtasks.ts";
-import { DEFAULT_LOCK } from "../upgrade/holds.ts";
-import type { Pod } from "../upgrade/pod.ts";
+import { DEFAULT_LOCK } from "../black-box/holds.ts";
+import type { Pod } from "../black-box/pod.ts";
 import { CURRENT, type Release, RELEASES } from "../upgrade/releases.ts";
 import { createWorld, runUntil } from "../upgrade/simulate.ts";
-import type { UpgradeWorld } from "../upgrade/world.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 
 const SCHEDULES = IS_FULL_SIZE ? 200 : 12;
 /** The two runs differ in their election timeouts, and in the phase of their reads of the Lease. */
@@ -47,7 +47,7 @@ const EXAMPLES: [Schedule][] = [
 ];
 
 /** Starts a pod whose application polls for one lock, and never confirms that it has stopped. */
-function start(world: UpgradeWorld, pod: Pod, lock: string, leaseMs: number): void {
+function start(world: BlackBoxWorld, pod: Pod, lock: string, leaseMs: number): void {
   pod.hasApplication = false;
   pod.options = { ...withDefaults(leaseMs), hasGracePeriod: true, locksOnly: lock === JOB_LOCK };
   pod.start();

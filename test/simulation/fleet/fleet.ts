@@ -10,10 +10,10 @@ import type { PeerAddress } from "../../../src/ports/discovery.ts";
 import { type ClusterNode, createNodes } from "../engine/locations.ts";
 import { outsideMicrotasks } from "../engine/microtasks.ts";
 import { Prng } from "../engine/prng.ts";
-import { DEFAULT_LOCK } from "../upgrade/holds.ts";
+import { DEFAULT_LOCK } from "../black-box/holds.ts";
 import { CURRENT } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
-import type { UpgradeWorld } from "../upgrade/world.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 import { FleetPod, type Template } from "./pod.ts";
 
 const STEP_MS = 100;
@@ -31,7 +31,7 @@ export type Strategy = { readonly maxSurge: number; readonly maxUnavailable: num
 export const DEFAULT_STRATEGY: Strategy = { maxSurge: 0.25, maxUnavailable: 0.25 };
 
 export class Fleet {
-  readonly world: UpgradeWorld;
+  readonly world: BlackBoxWorld;
   readonly prng: Prng;
   /** The nodes that are alive. They take turns in receiving a new pod. */
   nodes: readonly ClusterNode[];

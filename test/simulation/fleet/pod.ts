@@ -12,11 +12,11 @@ import { UNPROMOTED } from "../../../src/ports/rights.ts";
 import type { SidecarOptions } from "../engine/features.ts";
 import type { ClusterNode } from "../engine/locations.ts";
 import { Prng } from "../engine/prng.ts";
-import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
-import type { Pod } from "../upgrade/pod.ts";
+import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
+import type { Pod } from "../black-box/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
-import type { Sidecar } from "../upgrade/sidecar.ts";
-import type { UpgradeWorld } from "../upgrade/world.ts";
+import type { Sidecar } from "../black-box/sidecar.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 
 const PROBE_MS = 250;
 const SYNC_MS = 2;
@@ -38,7 +38,7 @@ export interface Template extends Partial<SidecarOptions> {
 }
 
 interface Owner {
-  readonly world: UpgradeWorld;
+  readonly world: BlackBoxWorld;
   readonly prng: Prng;
   readonly startMs: readonly [number, number];
   readonly exitMs: number;

@@ -9,7 +9,7 @@ import { type PodOptions, FeatureWorld } from "../engine/node-world.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
-import type { UpgradeWorld } from "../upgrade/world.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 import type { ProgramReports } from "../../../src/features/programs/api.ts";
 
 /** The sidecar container of one pod. */
@@ -79,7 +79,7 @@ export class CurrentHosts extends FeatureWorld implements Hosts {
 export class MixedHosts implements Hosts {
   readonly slots = 8;
   readonly events: { readonly name: string; readonly event: NodeEvent }[] = [];
-  readonly world: UpgradeWorld;
+  readonly world: BlackBoxWorld;
 
   constructor(seed: number) {
     this.world = createWorld(seed, CURRENT, { replicas: this.slots - 1, groupLeaseMs: 60_000 });

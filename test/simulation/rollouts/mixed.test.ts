@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import { outsideMicrotasks } from "../engine/microtasks.ts";
-import type { Pod } from "../upgrade/pod.ts";
+import type { Pod } from "../black-box/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import { createWorld, runUntil } from "../upgrade/simulate.ts";
 import { RolloutCluster } from "./cluster.ts";

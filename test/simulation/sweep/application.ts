@@ -5,8 +5,8 @@
 import type { FencingToken } from "../../../src/base/types.ts";
 import type { AcquireMessage, Session, SessionEvent } from "../../../src/features/locks/session/api.ts";
 import { unixMs } from "../../../src/ports/wall-clock.ts";
-import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
-import type { Sidecar } from "../upgrade/sidecar.ts";
+import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
+import type { Sidecar } from "../black-box/sidecar.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** What the applications contend for, besides leadership. */

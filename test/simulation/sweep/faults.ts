@@ -1,5 +1,5 @@
 /** The faults that the sweep injects at a step. Each hits the pod that takes the step, except for `return`. */
-import type { Pod } from "../upgrade/pod.ts";
+import type { Pod } from "../black-box/pod.ts";
 import type { Stage } from "./stage.ts";
 import type { Step } from "./steps.ts";
 

@@ -1,8 +1,8 @@
 /** Passes what the applications receive to the oracle, and measures how close each move of a lock was to an overlap. */
 import type { JobRun } from "../../../src/features/jobs/api.ts";
 import type { MachineClock } from "../engine/clocks.ts";
-import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
-import type { UpgradeWorld } from "../upgrade/world.ts";
+import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 import { Violation } from "../invariants/violation.ts";
 
 /** The time from a holder's last deadline to the next grant. Infinity if every holder has released its lock. */
@@ -13,12 +13,12 @@ export class Ledger {
   readonly margins: Margins = { leadership: Infinity, named: Infinity };
   /** The holds that their applications have ended before the deadline. */
   readonly released = new Set<Hold>();
-  readonly #world: UpgradeWorld;
+  readonly #world: BlackBoxWorld;
   /** By due time: the client that has started the occurrence, for as long as the group must remember it. */
   readonly #runs = new Map<number | undefined, string>();
   #firstDueAt: number | null = null;
 
-  constructor(world: UpgradeWorld) {
+  constructor(world: BlackBoxWorld) {
     this.#world = world;
   }
 

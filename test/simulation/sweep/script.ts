@@ -10,11 +10,11 @@ import type { NodeApplication } from "../../../src/node/services/application.ts"
 import { NodeOverview } from "../../../src/node/services/overview.ts";
 import { GUARD_GROUP_ID, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.ts";
 import { DEFAULT_TIMING, scaledTiming } from "../configuration/scenario.ts";
-import { DEFAULT_LOCK, type Hold } from "../upgrade/holds.ts";
-import type { Pod } from "../upgrade/pod.ts";
+import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
+import type { Pod } from "../black-box/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
-import type { Sidecar } from "../upgrade/sidecar.ts";
-import type { Activity } from "../upgrade/world.ts";
+import type { Sidecar } from "../black-box/sidecar.ts";
+import type { Activity } from "../black-box/world.ts";
 import type { Conditions } from "./conditions.ts";
 import type { History } from "./histories.ts";
 import { Stage } from "./stage.ts";

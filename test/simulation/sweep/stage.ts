@@ -1,5 +1,5 @@
 /**
- * The pods of one play of a history, and what can be done to them. They run in the world of the upgrade simulation,
+ * The pods of one play of a history, and what can be done to them. They run in the black-box simulator,
  * which can mix versions. Call the methods outside of microtasks; see microtasks.ts.
  */
 import { present } from "../../../src/base/assert.ts";
@@ -12,9 +12,9 @@ import { MAX_SURVIVAL_MS } from "../engine/machine.ts";
 import { Prng } from "../engine/prng.ts";
 import { DEFAULT_TIMING } from "../configuration/scenario.ts";
 import { drawSwarm } from "../configuration/swarm.ts";
-import { CURRENT, type Release } from "../upgrade/current.ts";
-import type { Pod } from "../upgrade/pod.ts";
-import { UpgradeWorld } from "../upgrade/world.ts";
+import { CURRENT, type Release } from "../black-box/current.ts";
+import type { Pod } from "../black-box/pod.ts";
+import { BlackBoxWorld } from "../black-box/world.ts";
 import { Application, type LockKind } from "./application.ts";
 import { Ledger } from "./ledger.ts";
 
@@ -34,7 +34,7 @@ export interface PodSpec {
 }
 
 export class Stage {
-  readonly world: UpgradeWorld;
+  readonly world: BlackBoxWorld;
   readonly ledger: Ledger;
   /** In the order of their creation. A slot is never used twice. */
   readonly pods: Pod[] = [];
@@ -61,7 +61,7 @@ export class Stage {
       // The transport's backoff is an eighth of this, which is then the shipped one.
       unitMs: 8_000,
     };
-    this.world = new UpgradeWorld(prng, swarm, DEFAULT_TIMING, CURRENT);
+    this.world = new BlackBoxWorld(prng, swarm, DEFAULT_TIMING, CURRENT);
     this.world.apiDelayMs = 10;
     this.ledger = new Ledger(this.world);
     const { scheduler, network, listeners, machines, transcript } = this.world;

@@ -5,7 +5,7 @@
 import { unreachable } from "../../../src/base/assert.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
-import type { Activity } from "../upgrade/world.ts";
+import type { Activity } from "../black-box/world.ts";
 
 export interface Step {
   /** The time since the old holder was lost. */

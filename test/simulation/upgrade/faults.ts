@@ -2,8 +2,8 @@
 import { LinkFaults } from "../faults/link-faults.ts";
 import { sharing } from "../engine/locations.ts";
 import type { FaultKind } from "../configuration/swarm.ts";
-import type { Pod } from "./pod.ts";
-import type { UpgradeWorld } from "./world.ts";
+import type { Pod } from "../black-box/pod.ts";
+import type { BlackBoxWorld } from "../black-box/world.ts";
 
 export const UPGRADE_FAULTS = [
   "crash",
@@ -21,14 +21,14 @@ export const UPGRADE_FAULTS = [
 type Fault = (typeof UPGRADE_FAULTS)[number];
 
 export class UpgradeFaults {
-  readonly #world: UpgradeWorld;
+  readonly #world: BlackBoxWorld;
   readonly #enabled: readonly Fault[];
   readonly #links: LinkFaults;
   readonly #active = new Set<() => void>();
   /** The duration of the fault that is being injected. */
   #durationMs = 0;
 
-  constructor(world: UpgradeWorld) {
+  constructor(world: BlackBoxWorld) {
     const { scheduler, prng, network, listeners, machines, transcript } = world;
     const undoLater = (undo: () => void): true => this.#undoLater(undo);
     this.#world = world;

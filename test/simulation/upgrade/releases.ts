@@ -17,9 +17,9 @@ import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
 import type { LocalPeer, TransportHandlers } from "../../../src/ports/transport.ts";
 import { type Released, releasedPath, releasesSince } from "../../support/released.ts";
-import type { Release, Services } from "./current.ts";
+import type { Release, Services } from "../black-box/current.ts";
 
-export { CURRENT, type Release, type Services } from "./current.ts";
+export { CURRENT, type Release, type Services } from "../black-box/current.ts";
 
 /** The classes and functions that are taken from a version. */
 interface Program<L> extends Omit<Release, "version" | "createServices"> {

@@ -1,4 +1,7 @@
-/** The shared state of one seed of the upgrade simulation. The seed determines the whole run. */
+/**
+ * The world of the black-box simulator, which runs sidecars of any version and judges only their responses. The seed
+ * determines the whole run.
+ */
 import type { LeaseTiming } from "../../../src/core/lease/timing.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
@@ -26,7 +29,7 @@ export type Activity =
   | { readonly kind: "diskWrite" | "diskSync"; readonly operation: string }
   | { readonly kind: "leaseWrite" | "leaseResponse" };
 
-export class UpgradeWorld {
+export class BlackBoxWorld {
   readonly scheduler = new Scheduler(() => this.#afterEvent());
   readonly transcript = new Transcript();
   readonly counters: Counters = newCounters();

@@ -16,7 +16,7 @@ import { SimulatedTransport, type TransportOwner } from "../engine/ports/transpo
 import { Violation } from "../invariants/violation.ts";
 import type { Release, Services } from "./current.ts";
 import type { Pod } from "./pod.ts";
-import type { Activity, UpgradeWorld } from "./world.ts";
+import type { Activity, BlackBoxWorld } from "./world.ts";
 
 /** Prevents an endless loop in which rounding wakes a node slightly too early. */
 const TIMER_STEP_MS = 0.02;
@@ -31,7 +31,7 @@ export class Sidecar implements TransportOwner {
   readonly release: Release;
   readonly clock: Clock;
   readonly services: Services;
-  readonly #world: UpgradeWorld;
+  readonly #world: BlackBoxWorld;
   readonly #transport: SimulatedTransport;
   ended = false;
   /** The peer messages and the requests for the Lease that this process has sent. */
@@ -39,7 +39,7 @@ export class Sidecar implements TransportOwner {
   apiRequests = 0;
   backgroundReads = 0;
 
-  constructor(pod: Pod, release: Release, world: UpgradeWorld) {
+  constructor(pod: Pod, release: Release, world: BlackBoxWorld) {
     const { prng, swarm, directory, timing } = world;
     this.machine = pod;
     this.release = release;

@@ -13,7 +13,7 @@ import { CONNECTION_TIMEOUT_MS, type TransportOwner } from "../engine/ports/tran
 import { DEFAULT_LOCK, describe, type Hold } from "./holds.ts";
 import type { Release } from "./current.ts";
 import { type ApiFault, Sidecar } from "./sidecar.ts";
-import type { UpgradeWorld } from "./world.ts";
+import type { BlackBoxWorld } from "./world.ts";
 
 export const NAMED_LOCKS = ["lock-0", "lock-1"] as const;
 const POLL_MS = 600;
@@ -24,7 +24,7 @@ export class Pod {
   /** A test may rename the slot between two pods. */
   name: string;
   readonly clock: MachineClock;
-  readonly #world: UpgradeWorld;
+  readonly #world: BlackBoxWorld;
   /** The version of the next sidecar process. */
   image: Release;
   /** Additional options of the next sidecar process. */
@@ -50,7 +50,7 @@ export class Pod {
   /** By lock: the holds that the application has not released. */
   readonly #holds = new Map<string, Hold>();
 
-  constructor(position: number, clock: MachineClock, world: UpgradeWorld) {
+  constructor(position: number, clock: MachineClock, world: BlackBoxWorld) {
     this.position = position;
     this.name = `app-${position}`;
     this.clock = clock;
