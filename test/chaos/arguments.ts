@@ -32,8 +32,8 @@ const TABLE = FAULT_KINDS.map((kind) => `  ${kind.padEnd(WIDTH)}  ${rowOf(kind).
 
 export const HELP = `npm run verify -- chaos [options]
 
-Injects faults into real sidecars, each with a witness application, and checks that no lock ever has two holders.
-Each witness contends for the default lock, for several named locks, and for a share of a partitioned set.
+Injects faults into real sidecars, each with an application, and checks that no lock ever has two holders.
+Each application contends for the default lock, for several named locks, and for a share of a partitioned set.
 The sidecars always use mutual TLS.
 As root on Linux, each pod gets its own network namespace. Otherwise all pods use loopback, and faults that need root
 are reported as skipped.

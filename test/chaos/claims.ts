@@ -1,5 +1,5 @@
 /**
- * Collects the intervals during which witnesses considered themselves the holder: one claim per token and holder.
+ * Collects the intervals during which applications considered themselves the holder: one claim per token and holder.
  *
  * A claim ends before its deadline only if the application reports that it has stopped. The claim of a killed
  * application continues, because the sidecar still reserves the lock for it. The next application in the same pod can
@@ -7,7 +7,7 @@
  */
 import type { Keep } from "./record.ts";
 import type { Claim } from "../support/oracle.ts";
-import type { Report } from "./witness-protocol.ts";
+import type { Report } from "./application-protocol.ts";
 
 interface Held extends Claim {
   readonly stoppedMs: number;

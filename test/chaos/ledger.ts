@@ -1,8 +1,8 @@
 /**
- * The fenced store that witnesses write to. It rejects a write whose token is lower than the highest it has seen. For
- * each writer and token it records the first and last accepted write, and it records the rejected writes.
+ * The fenced store that applications write to. It rejects a write whose token is lower than the highest it has seen.
+ * For each writer and token it records the first and last accepted write, and it records the rejected writes.
  *
- * Witnesses write through pipes, which network partitions do not affect.
+ * Applications write through pipes, which network partitions do not affect.
  */
 import type { Write } from "./record.ts";
 

@@ -66,7 +66,7 @@ describe("livenessOf", () => {
     expect(lateAfter(back(11_100), [both])).toEqual([2_100]);
   });
 
-  it("requires no holder while a fault hides the holder from the witnesses", () => {
+  it("requires no holder while a fault hides the holder from the applications", () => {
     const blind = { ...fault("kill-application", [], 5_000, 15_000), blind: true };
     expect(
       lateAfter(

@@ -2,7 +2,7 @@
 import { Claims } from "./claims.ts";
 import { Ledger } from "./ledger.ts";
 import { holderName } from "./record.ts";
-import type { Report } from "./witness-protocol.ts";
+import type { Report } from "./application-protocol.ts";
 
 /** The reports that concern one lock. */
 export type LockReport = Extract<Report, { readonly report: "claim" | "stop" | "write" }>;

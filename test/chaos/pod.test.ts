@@ -1,4 +1,4 @@
-/** Tests that a witness can be restarted at any point in its sidecar's lifecycle. */
+/** Tests that an application can be restarted at any point in its sidecar's lifecycle. */
 import { expect, it, onTestFinished } from "vitest";
 import { HEARTBEAT_MS, LEASE_MS } from "../support/process-test.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
@@ -6,7 +6,7 @@ import { MAIN } from "../support/sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { Testbed } from "./testbed.ts";
 
-it("passes the API port to a witness that starts before its sidecar is listening", async () => {
+it("passes the API port to an application that starts before its sidecar is listening", async () => {
   const testbed = await Testbed.create({
     seed: 1,
     nodes: 1,
@@ -27,9 +27,9 @@ it("passes the API port to a witness that starts before its sidecar is listening
   // expire.
   await waitFor(() => expect(testbed.claims).not.toEqual([]));
   pod.expectsExit = true;
-  await Promise.all([pod.running.crash(), pod.witness?.crash()]);
+  await Promise.all([pod.running.crash(), pod.application?.crash()]);
   const started = testbed.startPod(pod);
-  pod.startWitness();
+  pod.startApplication();
   await started;
   const first = testbed.claims.length;
   await waitFor(() => expect(testbed.claims.length, JSON.stringify(pod.lastResponse)).toBeGreaterThan(first));

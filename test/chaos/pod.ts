@@ -1,6 +1,6 @@
 /**
- * One pod of the test bed: a sidecar, its application (the witness), its volume, its clock, and the agent in its
- * network namespace. Every exit of the sidecar is reported to the test bed.
+ * One pod of the test bed: a sidecar, its application, its volume, its clock, and the agent in its network namespace.
+ * Every exit of the sidecar is reported to the test bed.
  */
 import { appendFileSync } from "node:fs";
 import { SERVICE } from "../support/local-group.ts";
@@ -11,7 +11,7 @@ import { type ClockProfile, rateOf, underClock } from "./clock.ts";
 import { HelperProcess } from "./helper-process.ts";
 import type { Host } from "./network.ts";
 import type { Volume } from "./volume.ts";
-import type { WitnessCommand, Report } from "./witness-protocol.ts";
+import type { ApplicationCommand, Report } from "./application-protocol.ts";
 
 export interface PodOptions {
   readonly name: string;
@@ -56,7 +56,7 @@ export class Pod {
   #dnsAddress = "";
   /** Without a network namespace, the sidecar picks a free port. */
   #peerPort: number | null = null;
-  #witness: HelperProcess | null = null;
+  #application: HelperProcess | null = null;
   #sidecar: Sidecar | null = null;
   /** Null until the sidecar listens. */
   #apiPort: number | null = null;
@@ -99,8 +99,8 @@ export class Pod {
     return this.sidecar;
   }
 
-  get witness(): HelperProcess | null {
-    return this.#witness?.running === true ? this.#witness : null;
+  get application(): HelperProcess | null {
+    return this.#application?.running === true ? this.#application : null;
   }
 
   /** The last known peer address, even while the sidecar is down. Null until the port is known. */
@@ -112,7 +112,7 @@ export class Pod {
 
   async open(): Promise<void> {
     this.#dnsAddress = (await this.agent.counts()).dnsAddress;
-    this.startWitness();
+    this.startApplication();
   }
 
   /** Resolves once the sidecar is listening. */
@@ -133,10 +133,10 @@ export class Pod {
     this.#setApiPort(api);
   }
 
-  startWitness(): void {
+  startApplication(): void {
     const { clock, mark, host, reported, leaseMs, partitions } = this.options;
-    const witness: HelperProcess = new HelperProcess({
-      script: "witness.ts",
+    const application: HelperProcess = new HelperProcess({
+      script: "application.ts",
       enter: host.enter,
       env: {
         ...mark,
@@ -144,39 +144,39 @@ export class Pod {
         LEASE_MS: String(leaseMs),
         PARTITIONS: String(partitions),
       },
-      // witness.ts sends no other message type.
+      // application.ts sends no other message type.
       onMessage: (message) => {
         const report = message as Report;
         this.#onReport(report, reported);
-        if (report.report === "stop") witness.send({ command: "stop-recorded" } satisfies WitnessCommand);
+        if (report.report === "stop") application.send({ command: "stop-recorded" } satisfies ApplicationCommand);
       },
       ended: (signal, stderr) => {
         for (const resolve of this.#onResigned.splice(0)) resolve(0);
         this.#runningBursts.clear();
         if (signal !== "SIGKILL")
-          this.options.reported(this, { report: "violation", text: `the witness exited: ${stderr}` });
+          this.options.reported(this, { report: "violation", text: `the application exited: ${stderr}` });
       },
     });
-    this.#witness = witness;
+    this.#application = application;
     this.#setApiPort(this.#apiPort);
   }
 
   /** Makes the application stop and resign. Resolves with the HTTP status, or 0 if there was no response. */
   resign(): Promise<number> {
-    if (this.witness === null) return Promise.resolve(0);
+    if (this.application === null) return Promise.resolve(0);
     return new Promise((resolve) => {
       this.#onResigned.push(resolve);
-      this.#sendToWitness({ command: "resign" });
+      this.#sendToApplication({ command: "resign" });
     });
   }
 
   /** Starts a burst in the application. The returned function tells whether the burst or the application has ended. */
   burst(size: number, holdMs: number): () => boolean {
-    if (this.witness === null) throw new Error("the application is not running");
+    if (this.application === null) throw new Error("the application is not running");
     this.#lastBurstId += 1;
     const id = this.#lastBurstId;
     this.#runningBursts.add(id);
-    this.#sendToWitness({ command: "burst", id, size, holdMs });
+    this.#sendToApplication({ command: "burst", id, size, holdMs });
     return () => !this.#runningBursts.has(id);
   }
 
@@ -190,7 +190,7 @@ export class Pod {
   async close(): Promise<void> {
     this.expectsExit = true;
     await this.#sidecar?.stop();
-    await this.#witness?.crash();
+    await this.#application?.crash();
     await this.agent.crash();
   }
 
@@ -219,13 +219,13 @@ export class Pod {
     };
   }
 
-  #sendToWitness(command: WitnessCommand): void {
-    this.#witness?.send(command);
+  #sendToApplication(command: ApplicationCommand): void {
+    this.#application?.send(command);
   }
 
   #setApiPort(port: number | null): void {
     this.#apiPort = port;
-    this.#sendToWitness({ command: "set-port", port });
+    this.#sendToApplication({ command: "set-port", port });
   }
 
   #onReport(report: Report, reported: PodOptions["reported"]): void {

@@ -34,10 +34,10 @@ async function kill(context: FaultContext): Promise<Injection> {
 
 async function killPod(context: FaultContext): Promise<Injection> {
   const { pod } = context;
-  const [proof] = await Promise.all([killed([pod]), pod.witness?.crash()]);
+  const [proof] = await Promise.all([killed([pod]), pod.application?.crash()]);
   const heal = async (): Promise<string | null> => {
     await startAll(context, [pod]);
-    pod.startWitness();
+    pod.startApplication();
     return proof;
   };
   return { impaired: [pod], heal };
@@ -54,12 +54,12 @@ async function killAll(context: FaultContext): Promise<Injection> {
 }
 
 async function killApplication({ pod }: FaultContext): Promise<Injection> {
-  const { witness } = pod;
-  if (witness === null) throw new Error("the application is not running");
-  await witness.crash();
-  const signal = await witness.ended;
+  const { application } = pod;
+  if (application === null) throw new Error("the application is not running");
+  await application.crash();
+  const signal = await application.ended;
   const heal = (): Promise<string | null> => {
-    pod.startWitness();
+    pod.startApplication();
     return Promise.resolve(signal === null ? null : `killed by ${signal}`);
   };
   return { blind: true, heal };
@@ -76,11 +76,11 @@ async function pause({ pod }: FaultContext): Promise<Injection> {
 }
 
 async function pauseApplication({ pod }: FaultContext): Promise<Injection> {
-  const { witness } = pod;
-  if (witness === null) throw new Error("the application is not running");
-  witness.kill("SIGSTOP");
+  const { application } = pod;
+  if (application === null) throw new Error("the application is not running");
+  application.kill("SIGSTOP");
   const heal = (): Promise<string | null> => {
-    witness.kill("SIGCONT");
+    application.kill("SIGCONT");
     return Promise.resolve("SIGSTOP sent");
   };
   return Promise.resolve({ blind: true, heal });

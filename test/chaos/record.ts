@@ -44,7 +44,7 @@ export interface FaultRecord {
   readonly targets: readonly string[];
   /** The pods that cannot operate during the fault. */
   readonly impaired: readonly string[];
-  /** Whether a holder may exist during the fault without a witness reporting it. */
+  /** Whether a holder may exist during the fault without an application reporting it. */
   readonly blind: boolean;
   readonly injected: Interval;
   /** Null while the fault is active. */

@@ -19,7 +19,7 @@ import { Sandbox } from "./sandbox.ts";
 import { run, tryRun } from "./shell.ts";
 import { within } from "./wait.ts";
 import { Volume } from "./volume.ts";
-import type { Report } from "./witness-protocol.ts";
+import type { Report } from "./application-protocol.ts";
 import { WorkloadHistory } from "./workload-history.ts";
 import { partitionNames } from "./workload-plan.ts";
 

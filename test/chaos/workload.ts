@@ -1,14 +1,14 @@
 /**
- * The named-lock part of the witness: contenders for the locks of workload-plan.ts, one share of the partitioned set,
- * and bursts on request. Each holder reports its claim and writes to the fenced store. Durations scale with the lease
- * duration.
+ * The named-lock part of the application: contenders for the locks of workload-plan.ts, one share of the partitioned
+ * set, and bursts on request. Each holder reports its claim and writes to the fenced store. Durations scale with the
+ * lease duration.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
 import { ClientDriver } from "./client-driver.ts";
 import { type DeadlineOf, HttpDriver } from "./http-driver.ts";
 import type { GiveUp, Grant, LockDriver } from "./lock-driver.ts";
-import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./witness-channel.ts";
+import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./application-channel.ts";
 import { burstNames, CLOCK_DRIFT, NAMED_LOCKS, type Outcome, SHARED_SET } from "./workload-plan.ts";
 
 const WRITE_MS = 100;
@@ -33,7 +33,7 @@ export class Workload {
     this.#options = options;
   }
 
-  /** Never resolves. An unexpected error ends the witness, which fails the run. */
+  /** Never resolves. An unexpected error ends the application, which fails the run. */
   async run(): Promise<void> {
     const { queue, long, impatient } = NAMED_LOCKS;
     // The client allows one `run` per lock and process, so a second contender for the same lock uses HTTP.

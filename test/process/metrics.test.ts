@@ -102,9 +102,9 @@ describe("metrics", () => {
     const first = await group.untilAgreed();
     await first.crash();
     const second = await group.untilAgreed();
-    const [witness] = group.othersThan(second);
-    if (witness === undefined) throw new Error("expected two remaining members");
-    const afterCrash = await scrape(witness);
+    const [follower] = group.othersThan(second);
+    if (follower === undefined) throw new Error("expected two remaining members");
+    const afterCrash = await scrape(follower);
     expect(get(afterCrash, "tenure_failover_duration_seconds_count")).toBe(1);
     const leaderless = get(afterCrash, "tenure_failover_duration_seconds_sum");
     expect(leaderless).toBeGreaterThan(0);
@@ -112,9 +112,9 @@ describe("metrics", () => {
     expect(get(afterCrash, "tenure_handover_duration_seconds_count")).toBe(0);
     expect(get(afterCrash, `tenure_peer_connected{peer="${first.name}"}`)).toBe(0);
 
-    expect((await second.request("POST", "/resign", { body: { to: witness.name } })).status).toBe(200);
+    expect((await second.request("POST", "/resign", { body: { to: follower.name } })).status).toBe(200);
     await group.untilAgreed(second.name);
-    const afterHandover = await scrape(witness);
+    const afterHandover = await scrape(follower);
     expect(get(afterHandover, "tenure_handover_duration_seconds_count")).toBe(1);
     expect(get(afterHandover, "tenure_failover_duration_seconds_count")).toBe(1);
     expect(get(afterHandover, "tenure_is_leader")).toBe(1);

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { CHART } from "../../chart/support/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
 import { type Claim, violationsOf } from "../../support/oracle.ts";
-import type { Report } from "../../chaos/witness-protocol.ts";
+import type { Report } from "../../chaos/application-protocol.ts";
 import { CODE, IMAGE, MACHINE, machine, Namespace } from "./kubernetes.ts";
 import { checkSafety } from "../../support/safety.ts";
 import { expectWithin, WAIT_TIMEOUT_MS, waitFor } from "../../support/timeout.ts";

@@ -1,6 +1,6 @@
-/** The witness's end of the IPC channel to the test bed, and its writes to the fenced store. */
+/** The application's end of the IPC channel to the test bed, and its writes to the fenced store. */
 import { machineMs } from "../../demo/machine-clock.ts";
-import type { WitnessCommand, Report } from "./witness-protocol.ts";
+import type { ApplicationCommand, Report } from "./application-protocol.ts";
 
 /** A short delay tests the fence while the successor is starting, a long one when it is well under way. */
 const MAX_LATENESS_MS = 2_500;
@@ -11,7 +11,7 @@ type Write = Omit<Extract<Report, { readonly report: "write" }>, "report" | "dec
 /** The channel is ordered, so acknowledgements arrive in the order of the stop reports. */
 const pendingStops: (() => void)[] = [];
 
-process.on("message", ({ command }: WitnessCommand) => {
+process.on("message", ({ command }: ApplicationCommand) => {
   if (command === "stop-recorded") pendingStops.shift()?.();
 });
 
@@ -21,7 +21,7 @@ export function sendReport(report: Report): void {
 
 /**
  * Resolves when the test bed has recorded the stop, and with it every earlier write. Release the lock only after that:
- * each witness has its own pipe, so the successor's reports could otherwise arrive first and look like an overlap.
+ * each application has its own pipe, so the successor's reports could otherwise arrive first and look like an overlap.
  */
 export function recordStop(stop: Omit<Stop, "report">): Promise<void> {
   return new Promise((resolve) => {

@@ -1,5 +1,5 @@
 /**
- * The witness: the application that runs beside each sidecar and follows the documented client protocol.
+ * The application that runs beside each sidecar and follows the documented client protocol.
  *
  * It polls `/leader` and treats a grant as valid until `deadlineMonotonicNs`. On a pod with a faked clock, it instead
  * counts `remainingMs` from the start of the request, at that clock's rate (RATE). While its claim is valid, it writes
@@ -14,8 +14,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { machineMs } from "../../demo/machine-clock.ts";
 import { Link } from "../support/link.ts";
 import type { Leader } from "../support/sidecar.ts";
-import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./witness-channel.ts";
-import type { WitnessCommand } from "./witness-protocol.ts";
+import { recordStop, scheduleStaleWrite, sendReport, sendWrite } from "./application-channel.ts";
+import type { ApplicationCommand } from "./application-protocol.ts";
 import { Workload } from "./workload.ts";
 
 const POLL_MS = 12;
@@ -42,7 +42,7 @@ let claim: ActiveClaim | null = null;
 let last = "";
 /** Responses to requests that were sent before this time are stale. */
 let ignoreBeforeMs = 0;
-/** The highest token that the witness has held, has stopped using, and has released with status 200, respectively. */
+/** The highest token that this process has held, has stopped using, and has released with status 200, respectively. */
 let heldToken = 0;
 let stoppedToken = 0;
 let releasedToken = 0;
@@ -175,12 +175,12 @@ const workload = new Workload({
   deadlineOf,
 });
 
-async function burst({ id, size, holdMs }: WitnessCommand & { readonly command: "burst" }): Promise<void> {
+async function burst({ id, size, holdMs }: ApplicationCommand & { readonly command: "burst" }): Promise<void> {
   await workload.burst(size, holdMs);
   sendReport({ report: "burst-ended", id });
 }
 
-process.on("message", (command: WitnessCommand) => {
+process.on("message", (command: ApplicationCommand) => {
   if (command.command === "resign") void resign(claim?.token ?? 0);
   if (command.command === "burst") void burst(command);
   if (command.command !== "set-port") return;

@@ -1,7 +1,7 @@
-/** The IPC messages between a witness and the test bed. Times are in ms on the machine's real CLOCK_MONOTONIC. */
+/** The IPC messages between an application and the test bed. Times are in ms on the machine's real CLOCK_MONOTONIC. */
 import type { Outcome } from "./workload-plan.ts";
 
-export type WitnessCommand =
+export type ApplicationCommand =
   /** Sets the port of the sidecar's lock API. Null means that the sidecar is down. */
   | { readonly command: "set-port"; readonly port: number | null }
   /** Stop working, then resign. */
@@ -53,5 +53,5 @@ export type Report =
   | { readonly report: "resigned"; readonly status: number }
   /** Every lock of a burst has been acquired, and then released or lost. */
   | { readonly report: "burst-ended"; readonly id: number }
-  /** A single response violated the API contract, or the witness crashed. */
+  /** A single response violated the API contract, or the application crashed. */
   | { readonly report: "violation"; readonly text: string };
