@@ -12,9 +12,9 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { FEWER_COLLECTIONS } from "./support/go-runtime.ts";
-import { at, type KubeObject, needs, podSpecOf, ROOT, sidecarOf } from "./support/helm.ts";
-import { installCommand, recipe } from "./support/recipes.ts";
+import { FEWER_COLLECTIONS } from "../support/chart/go-runtime.ts";
+import { at, type KubeObject, needs, podSpecOf, ROOT, sidecarOf } from "../support/chart/helm.ts";
+import { installCommand, recipe } from "../support/chart/recipes.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const SERVER = ["etcd", "kube-apiserver"] as const;

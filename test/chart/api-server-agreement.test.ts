@@ -9,8 +9,8 @@ import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
 import { waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { at, CHART, podOf, render, Rendering, ROOT } from "./support/helm.ts";
-import { AWKWARD_TEXT, optionsOf } from "./support/run-options.ts";
+import { at, CHART, podOf, render, Rendering, ROOT } from "../support/chart/helm.ts";
+import { AWKWARD_TEXT, optionsOf } from "../support/chart/run-options.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const NAMESPACE = "shop";

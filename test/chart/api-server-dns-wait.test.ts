@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { RELEASED } from "../compat/released/support/versions.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { CHART, needs } from "./support/helm.ts";
+import { CHART, needs } from "../support/chart/helm.ts";
 
 const TOOLS_NEEDED = ["helm", "etcd", "kube-apiserver"] as const;
 

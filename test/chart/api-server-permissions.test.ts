@@ -7,10 +7,10 @@ import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
-import { GROUP, injected, workload } from "../unit/cli/inject/support.ts";
+import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
 import { ApiServer } from "./support/api-server.ts";
 import { createChart } from "./support/created-chart.ts";
-import { at, CHART, type KubeObject, podOf, render, Rendering, ROOT } from "./support/helm.ts";
+import { at, CHART, type KubeObject, podOf, render, Rendering, ROOT } from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";

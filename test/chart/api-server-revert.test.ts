@@ -6,7 +6,7 @@ import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { RELEASED } from "../compat/released/support/versions.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { at, CHART, type KubeObject, podSpecOf } from "./support/helm.ts";
+import { at, CHART, type KubeObject, podSpecOf } from "../support/chart/helm.ts";
 
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 const chartOf = (version: string): string => join(RELEASED, version, "chart.tar.gz");

@@ -19,7 +19,16 @@ import {
 } from "../../src/adapters/kubernetes/peer-secret.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { type RenderOptions, at, CHART, type KubeObject, needs, render, Rendering, ROOT } from "./support/helm.ts";
+import {
+  type RenderOptions,
+  at,
+  CHART,
+  type KubeObject,
+  needs,
+  render,
+  Rendering,
+  ROOT,
+} from "../support/chart/helm.ts";
 
 const TOOLS_NEEDED = ["helm", "kustomize", "schemas", "etcd", "kube-apiserver"] as const;
 const NAMESPACE = "restricted";

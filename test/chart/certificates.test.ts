@@ -1,6 +1,6 @@
 /** Tests how the chart provisions peer certificates in each TLS mode. */
 import { describe, expect, it } from "vitest";
-import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "./support/helm.ts";
+import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "../support/chart/helm.ts";
 
 const SERVICE = "app-peers.default.svc.cluster.local";
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS, NEWEST_KUBERNETES } from "../../scripts/schemas.ts";
 import { conform } from "./support/conform.ts";
-import { type RenderOptions, needs, render } from "./support/helm.ts";
+import { type RenderOptions, needs, render } from "../support/chart/helm.ts";
 
 const EVERYTHING_ON = {
   networkPolicy: { enabled: true, opsFrom: [{ podSelector: {} }], openOtherPorts: true },

@@ -1,8 +1,8 @@
 /** Tests the chart's defaults, and the fields that it derives from the user's values. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "./support/helm.ts";
-import { KEPT } from "./support/kept.ts";
+import { at, environmentOf, type KubeObject, needs, podSpecOf, render, sidecarOf } from "../support/chart/helm.ts";
+import { KEPT } from "../support/chart/kept.ts";
 
 const GROUP = { "tenure/group": "app" };
 

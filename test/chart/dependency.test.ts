@@ -15,7 +15,7 @@ import {
   ROOT,
   runHelm,
   sidecarOf,
-} from "./support/helm.ts";
+} from "../support/chart/helm.ts";
 
 const SHOP = join(ROOT, "test", "chart", "fixtures", "shop");
 

@@ -8,8 +8,8 @@ import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { filesOf, readTree } from "../tidy/support/tree.ts";
 import { conform } from "./support/conform.ts";
-import { needs, ROOT, runHelm } from "./support/helm.ts";
-import { recipe, singletonLease, withLocalCharts } from "./support/recipes.ts";
+import { needs, ROOT, runHelm } from "../support/chart/helm.ts";
+import { recipe, singletonLease, withLocalCharts } from "../support/chart/recipes.ts";
 
 const COMMAND =
   /\bhelm (?:install|upgrade(?: --install)?) (?<release>[\w-]+) charts\/(?<chart>tenure[\w-]*)(?<options>[^\n`]*)/gu;

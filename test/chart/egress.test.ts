@@ -1,6 +1,6 @@
 /** Evaluates the policies of networkPolicy.egress for each kind of pod, before, during and after a release. */
 import { describe, expect, it } from "vitest";
-import { at, type KubeObject, needs, podOf, render, renderError, type Rendering } from "./support/helm.ts";
+import { at, type KubeObject, needs, podOf, render, renderError, type Rendering } from "../support/chart/helm.ts";
 import { type Connection, denyAll, type Endpoint, isAllowed } from "./support/network-policy.ts";
 import { parentChart } from "./support/parent-chart.ts";
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { at, CHART, needs, podSpecOf, render } from "./support/helm.ts";
+import { at, CHART, needs, podSpecOf, render } from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
 const DEFAULTS = parse(readFileSync(join(CHART, "files", "defaults.yaml"), "utf8")) as Record<string, object>;

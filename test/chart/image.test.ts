@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { at, CHART, ROOT } from "./support/helm.ts";
+import { at, CHART, ROOT } from "../support/chart/helm.ts";
 
 const DOCKERFILE = readFileSync(join(ROOT, "Dockerfile"), "utf8");
 const VALUES: unknown = parse(readFileSync(join(CHART, "values.yaml"), "utf8"));

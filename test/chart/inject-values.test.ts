@@ -18,8 +18,8 @@ import {
   service,
   SINGLETON,
   workload,
-} from "../unit/cli/inject/support.ts";
-import { at, needs, podSpecOf, render, ROOT } from "./support/helm.ts";
+} from "../support/chart/inject-manifests.ts";
+import { at, needs, podSpecOf, render, ROOT } from "../support/chart/helm.ts";
 import { missingPromtool } from "./support/monitoring.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "tenure-inject-values-"));

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { conform } from "./support/conform.ts";
-import { at, needs, podSpecOf, renderError, render, ROOT, runHelm } from "./support/helm.ts";
+import { at, needs, podSpecOf, renderError, render, ROOT, runHelm } from "../support/chart/helm.ts";
 
 const INJECT = join(ROOT, "charts", "tenure-inject");
 const BETA = "--api-versions=admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy";

@@ -1,8 +1,8 @@
 /** The chart and `tenure inject` warn of the same misspelled pod labels, and pass on those that the sidecar follows. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { findingsOf, GROUP, injected, workload } from "../unit/cli/inject/support.ts";
-import { CHART, needs, runHelm } from "./support/helm.ts";
+import { findingsOf, GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
+import { CHART, needs, runHelm } from "../support/chart/helm.ts";
 
 describe("the pod labels", () => {
   needs("helm");

@@ -1,7 +1,7 @@
 /** Tests that each route gives the sidecar its node and zone. kustomize.test.ts covers the Kustomize components. */
 import { describe, expect, it } from "vitest";
-import { GROUP, injected, workload } from "../unit/cli/inject/support.ts";
-import { at, needs, render, sidecarOf } from "./support/helm.ts";
+import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
+import { at, needs, render, sidecarOf } from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
 const NODE = { name: "POD_NODE_NAME", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } };

@@ -1,6 +1,6 @@
 /** Tests the value that bounds the members of a large workload. */
 import { describe, expect, it } from "vitest";
-import { at, environmentOf, needs, render, renderError, sidecarOf } from "./support/helm.ts";
+import { at, environmentOf, needs, render, renderError, sidecarOf } from "../support/chart/helm.ts";
 import { renderNotes } from "./support/notes.ts";
 import { parentChart } from "./support/parent-chart.ts";
 import { settingsOf } from "./support/settings.ts";

@@ -4,8 +4,18 @@
  */
 import { describe, expect, it } from "vitest";
 import { meshRow } from "../support/mesh-table.ts";
-import { findingsOf, GROUP, injected, workload as manifest } from "../unit/cli/inject/support.ts";
-import { at, CHART, type KubeObject, needs, podOf, podSpecOf, render, runHelm, sidecarOf } from "./support/helm.ts";
+import { findingsOf, GROUP, injected, workload as manifest } from "../support/chart/inject-manifests.ts";
+import {
+  at,
+  CHART,
+  type KubeObject,
+  needs,
+  podOf,
+  podSpecOf,
+  render,
+  runHelm,
+  sidecarOf,
+} from "../support/chart/helm.ts";
 
 type Annotations = Readonly<Record<string, string>>;
 

@@ -15,7 +15,7 @@ import {
   type Rule,
   rulesOf,
 } from "./support/monitoring.ts";
-import { at, type KubeObject, needs, renderError, render, ROOT } from "./support/helm.ts";
+import { at, type KubeObject, needs, renderError, render, ROOT } from "../support/chart/helm.ts";
 
 const ENDPOINT = ["spec", "podMetricsEndpoints", 0] as const;
 const ALL_OFF = { podMonitor: {}, serviceMonitor: {}, prometheusRule: {}, dashboard: {} };

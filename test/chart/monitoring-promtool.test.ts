@@ -26,7 +26,7 @@ import {
   seriesIn,
   type ToolRun,
 } from "./support/monitoring.ts";
-import { recipe } from "./support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";

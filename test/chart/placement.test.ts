@@ -1,7 +1,7 @@
 /** Tests the placement rules of a workload with a bound on its members. defaults.test.ts has the others. */
 import { describe, expect, it } from "vitest";
-import { GROUP, injected, workload } from "../unit/cli/inject/support.ts";
-import { at, needs, podSpecOf, render } from "./support/helm.ts";
+import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
+import { at, needs, podSpecOf, render } from "../support/chart/helm.ts";
 
 const rulesOf = (spec: unknown): unknown => ({
   constraints: at(spec, "topologySpreadConstraints"),

@@ -8,9 +8,9 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "../../scripts/docs/default-group.ts";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
-import { GROUP, networkPolicy, service, SINGLETON, workload } from "../unit/cli/inject/support.ts";
-import { at, needs, Rendering, ROOT } from "./support/helm.ts";
-import { installCommand } from "./support/recipes.ts";
+import { GROUP, networkPolicy, service, SINGLETON, workload } from "../support/chart/inject-manifests.ts";
+import { at, needs, Rendering, ROOT } from "../support/chart/helm.ts";
+import { installCommand } from "../support/chart/recipes.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "tenure-post-renderer-"));
 const chart = join(directory, "chart");

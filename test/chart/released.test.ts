@@ -8,7 +8,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
-import { type RenderOptions, at, CHART, type KubeObject, needs, podSpecOf, render, runHelm } from "./support/helm.ts";
+import {
+  type RenderOptions,
+  at,
+  CHART,
+  type KubeObject,
+  needs,
+  podSpecOf,
+  render,
+  runHelm,
+} from "../support/chart/helm.ts";
 
 /** The first released version. */
 const FIRST = "0.1.0-cf04f66";

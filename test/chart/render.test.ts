@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
-import { type RenderOptions, CHART, needs, render, ROOT, runHelm } from "./support/helm.ts";
+import { type RenderOptions, CHART, needs, render, ROOT, runHelm } from "../support/chart/helm.ts";
 
 const SNAPSHOTS = join(ROOT, "test", "chart", "snapshots");
 

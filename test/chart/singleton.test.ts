@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { conform } from "./support/conform.ts";
-import { at, environmentOf, needs, podSpecOf, renderError, render } from "./support/helm.ts";
-import { AWKWARD_TEXT, optionsOf, probesOf } from "./support/run-options.ts";
+import { at, environmentOf, needs, podSpecOf, renderError, render } from "../support/chart/helm.ts";
+import { AWKWARD_TEXT, optionsOf, probesOf } from "../support/chart/run-options.ts";
 
 const PROGRAM = { image: "redis:8", command: ["redis-server", "--port", "6379"], args: ["--save"] };
 const SINGLETON = { ...PROGRAM, singleton: true };

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { parseDuration } from "../../src/base/duration.ts";
 import { VARIABLES } from "../../src/config/variables.ts";
-import { at, environmentOf, needs, podSpecOf, render, renderError } from "./support/helm.ts";
+import { at, environmentOf, needs, podSpecOf, render, renderError } from "../support/chart/helm.ts";
 
 describe("a duration in the chart", () => {
   needs("helm");

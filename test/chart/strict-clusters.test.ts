@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { at, type KubeObject, needs, renderError, render, type Rendering } from "./support/helm.ts";
+import { at, type KubeObject, needs, renderError, render, type Rendering } from "../support/chart/helm.ts";
 
 const HTTP = { name: "http", containerPort: 80 };
 const setJson = (key: string, value: object): string => `--set-json=${key}=${JSON.stringify(value)}`;

@@ -1,6 +1,6 @@
 /** Checks that invalid values fail the rendering, with a message that names the value and what was expected. */
 import { describe, expect, it } from "vitest";
-import { needs, renderError, render } from "./support/helm.ts";
+import { needs, renderError, render } from "../support/chart/helm.ts";
 
 describe("chart validation", () => {
   needs("helm");

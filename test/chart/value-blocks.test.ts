@@ -9,9 +9,9 @@ import { afterAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
 import { at as locate, filesOf, readTree } from "../tidy/support/tree.ts";
-import { findingsOf, GROUP, injected, workload } from "../unit/cli/inject/support.ts";
+import { findingsOf, GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
 import { createChart, printedValues, replaceValues, switchOn } from "./support/created-chart.ts";
-import { CHART, needs, render } from "./support/helm.ts";
+import { CHART, needs, render } from "../support/chart/helm.ts";
 
 const BLOCK = /(?<intro>(?:^.+\n)+)\n(?:<!--.*-->\n)*```ya?ml\n(?<code>[^]*?)^```/gmu;
 const TOP_KEYS = new Set(["tenure", ...Object.keys(parse(readFileSync(join(CHART, "values.yaml"), "utf8")) as object)]);

@@ -5,8 +5,26 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { pathOf } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
-import { findingsOf, GROUP, injected, networkPolicy, object, refused, workload } from "../unit/cli/inject/support.ts";
-import { at, CHART, environmentOf, needs, podOf, podSpecOf, render, renderError, runHelm } from "./support/helm.ts";
+import {
+  findingsOf,
+  GROUP,
+  injected,
+  networkPolicy,
+  object,
+  refused,
+  workload,
+} from "../support/chart/inject-manifests.ts";
+import {
+  at,
+  CHART,
+  environmentOf,
+  needs,
+  podOf,
+  podSpecOf,
+  render,
+  renderError,
+  runHelm,
+} from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
 const witness = { enabled: true };

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { pathOf } from "../../scripts/tools.ts";
 import { conform } from "./support/conform.ts";
-import { at, needs, podSpecOf, render, type Rendering, ROOT } from "./support/helm.ts";
+import { at, needs, podSpecOf, render, type Rendering, ROOT } from "../support/chart/helm.ts";
 
 const WORK = join(ROOT, "examples", "work");
 const read = (file: string): string => readFileSync(join(WORK, file), "utf8");

@@ -14,8 +14,8 @@ import {
   renderError,
   type Rendering,
   sidecarOf,
-} from "./support/helm.ts";
-import { KEPT } from "./support/kept.ts";
+} from "../support/chart/helm.ts";
+import { KEPT } from "../support/chart/kept.ts";
 import { parentChart } from "./support/parent-chart.ts";
 import { JOB_LABEL, settingsOf } from "./support/settings.ts";
 

@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { recipe } from "../chart/support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { runMain } from "../process/support/command.ts";
 import { startDevGroup } from "../process/support/dev-group.ts";
 import { missingProgram } from "../support/example-worker.ts";

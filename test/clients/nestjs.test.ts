@@ -6,7 +6,7 @@ import { transformSync } from "esbuild";
 import { beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { tryRun } from "../../clients/typescript/src/index.ts";
 import { FakeSidecar } from "../../clients/typescript/src/testing.ts";
-import { recipe } from "../chart/support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { installNest } from "../process/support/scheduler-examples.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { assertSafety } from "../support/violation.ts";

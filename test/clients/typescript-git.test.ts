@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { recipe } from "../chart/support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";

@@ -3,8 +3,8 @@
  * test/process/tenure-run-differential.test.ts covers more programs with a simulated container runtime.
  */
 import { beforeAll, describe, expect, it } from "vitest";
-import { CHART } from "../chart/support/helm.ts";
-import { singletonLease } from "../chart/support/recipes.ts";
+import { CHART } from "../support/chart/helm.ts";
+import { singletonLease } from "../support/chart/recipes.ts";
 import { waitFor } from "../support/timeout.ts";
 import {
   CLUSTER_TIMEOUT_MS,

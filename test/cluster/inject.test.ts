@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { CHART } from "../chart/support/helm.ts";
+import { CHART } from "../support/chart/helm.ts";
 import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { installInjection } from "./support/injection.ts";
 import { before, CODE, faultSkipReason, IMAGE, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";

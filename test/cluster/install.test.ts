@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
-import { recipe } from "../chart/support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { Group } from "./support/group.ts";
 import { clusterSkipReason, type Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";

@@ -3,9 +3,9 @@
  * enforce NetworkPolicies, so the tests evaluate them against the connections that the nodes have seen.
  */
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { at, Rendering } from "../chart/support/helm.ts";
+import { at, Rendering } from "../support/chart/helm.ts";
 import { type Connection, type Endpoint, isAllowed } from "../chart/support/network-policy.ts";
-import { recipe } from "../chart/support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";

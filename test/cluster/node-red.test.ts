@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { toolSkipReason } from "../../scripts/tools.ts";
-import { CHART, ROOT } from "../chart/support/helm.ts";
+import { CHART, ROOT } from "../support/chart/helm.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { checkSafety } from "../support/safety.ts";
 import { waitFor } from "../support/timeout.ts";

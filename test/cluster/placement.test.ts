@@ -1,7 +1,7 @@
 /** Where the votes of a group end up, and what the loss of a node costs then. Each node is a zone of its own. */
 import { beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse } from "../../src/ports/application.ts";
-import { Rendering } from "../chart/support/helm.ts";
+import { Rendering } from "../support/chart/helm.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { runInject } from "../support/inject.ts";
 import type { Claim } from "../support/oracle.ts";

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { CHART } from "../chart/support/helm.ts";
+import { CHART } from "../support/chart/helm.ts";
 import { Group } from "./support/group.ts";
 import { CLUSTER_TIMEOUT_MS, clusterSkipReason, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { expectNoViolation } from "../support/violation.ts";

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { ClusterResponse, HistoryResponse } from "../../src/ports/application.ts";
-import { CHART } from "../chart/support/helm.ts";
+import { CHART } from "../support/chart/helm.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { CLUSTER_TIMEOUT_MS, clusterSkipReason, CODE, IMAGE, Namespace } from "./support/kubernetes.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";

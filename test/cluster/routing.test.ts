@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { toolSkipReason, pathOf } from "../../scripts/tools.ts";
-import { CHART, ROOT } from "../chart/support/helm.ts";
+import { CHART, ROOT } from "../support/chart/helm.ts";
 import { CLUSTER_TIMEOUT_MS, clusterSkipReason, IMAGE, Namespace } from "./support/kubernetes.ts";
 import { expectWithin, waitFor } from "../support/timeout.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";

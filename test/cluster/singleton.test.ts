@@ -3,7 +3,7 @@
  * node is partitioned.
  */
 import { beforeAll, describe, it } from "vitest";
-import { CHART } from "../chart/support/helm.ts";
+import { CHART } from "../support/chart/helm.ts";
 import { HeartbeatJournal } from "./support/heartbeat-journal.ts";
 import { CODE, faultSkipReason, IMAGE, machine, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";

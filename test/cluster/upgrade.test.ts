@@ -6,7 +6,7 @@
  */
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { CHART } from "../chart/support/helm.ts";
+import { CHART } from "../support/chart/helm.ts";
 import type { Claim } from "../support/oracle.ts";
 import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
 import { Group } from "./support/group.ts";

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { makePeerCertificate } from "../../src/adapters/kubernetes/x509.ts";
-import { CHART, environmentOf, type KubeObject, needs, render, type Rendering } from "../chart/support/helm.ts";
+import { CHART, environmentOf, type KubeObject, needs, render, type Rendering } from "../support/chart/helm.ts";
 import { missingPromtool } from "../chart/support/monitoring.ts";
 import { checkAlerts, stateOf } from "../chart/support/scrapes.ts";
 import { startDnsServer } from "../support/dns-server.ts";

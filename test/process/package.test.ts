@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { readNames } from "../../scripts/release/names.ts";
 import { pathOf as pathOfTool, toolSkipReason } from "../../scripts/tools.ts";
-import { recipe } from "../chart/support/recipes.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";

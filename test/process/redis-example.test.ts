@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
-import { at, needs, podSpecOf, render, ROOT } from "../chart/support/helm.ts";
+import { at, needs, podSpecOf, render, ROOT } from "../support/chart/helm.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { startGroup } from "../support/process-test.ts";
 import type { Singleton } from "../support/singletons.ts";

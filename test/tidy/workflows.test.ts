@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
-import { needs, ROOT } from "../chart/support/helm.ts";
+import { needs, ROOT } from "../support/chart/helm.ts";
 import { PROFILES } from "../simulation/configuration/profiles.ts";
 import { CONDITIONS } from "../simulation/sweep/conditions.ts";
 

@@ -12,8 +12,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathOf } from "../../../scripts/tools.ts";
-import { FEWER_COLLECTIONS } from "./go-runtime.ts";
-import type { KubeObject } from "./helm.ts";
+import { FEWER_COLLECTIONS } from "../../support/chart/go-runtime.ts";
+import type { KubeObject } from "../../support/chart/helm.ts";
 
 export const TOKEN = "an-administrator-of-this-test";
 const START_TIMEOUT_MS = 120_000;

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { parseAllDocuments } from "yaml";
 import { pathOfKind, TOKEN } from "./api-server.ts";
-import type { KubeObject } from "./helm.ts";
+import type { KubeObject } from "../../support/chart/helm.ts";
 
 const { SERVER: server = "", HELM_NAMESPACE: namespace = "" } = process.env;
 const [verb, ...args] = process.argv.slice(2);

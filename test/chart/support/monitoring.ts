@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { FEWER_COLLECTIONS } from "./go-runtime.ts";
+import { FEWER_COLLECTIONS } from "../../support/chart/go-runtime.ts";
 
 export const ROOT = join(import.meta.dirname, "..", "..", "..");
 export const RULES_FILE = join(ROOT, "charts", "tenure", "files", "rules.yaml");

@@ -2,7 +2,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CHART, render, type RenderOptions } from "./helm.ts";
+import { CHART, render, type RenderOptions } from "../../support/chart/helm.ts";
 
 export function renderNotes(options: RenderOptions): string {
   const chart = mkdtempSync(join(tmpdir(), "tenure-notes-"));

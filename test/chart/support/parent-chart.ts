@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll } from "vitest";
-import { CHART, ROOT } from "./helm.ts";
+import { CHART, ROOT } from "../../support/chart/helm.ts";
 
 /** Provides a copy of the chart at this path of the repository to the enclosing suite. */
 export function parentChart(path: string): () => string {

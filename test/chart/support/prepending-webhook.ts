@@ -6,7 +6,7 @@ import { json } from "node:stream/consumers";
 import { expect } from "vitest";
 import { issue, makeCa } from "../../support/ca.ts";
 import type { ApiServer } from "./api-server.ts";
-import { at } from "./helm.ts";
+import { at } from "../../support/chart/helm.ts";
 
 /** The pod label that names the container to insert. */
 export const PREPEND_LABEL = "prepend";

@@ -1,7 +1,7 @@
 /** Reads a rendered sidecar's environment with the sidecar's own parser. */
 import { readSettings } from "../../../src/config/read-settings.ts";
 import type { Settings } from "../../../src/config/variables.ts";
-import { environmentOf, type KubeObject } from "./helm.ts";
+import { environmentOf, type KubeObject } from "../../support/chart/helm.ts";
 
 /** The label that Kubernetes adds to the pods of a Job. */
 export const JOB_LABEL = { "batch.kubernetes.io/job-name": "report-29000000" };

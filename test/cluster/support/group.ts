@@ -1,7 +1,7 @@
 /** A group installed by the chart, with an application in each pod that reports its claims to a journal. */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
-import { CHART } from "../../chart/support/helm.ts";
+import { CHART } from "../../support/chart/helm.ts";
 import { Claims } from "../../chaos/claims.ts";
 import { type Claim, violationsOf } from "../../support/oracle.ts";
 import type { Report } from "../../chaos/application-protocol.ts";

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { render, ROOT } from "../../chart/support/helm.ts";
+import { render, ROOT } from "../../support/chart/helm.ts";
 import { before, CLUSTER_TIMEOUT_MS } from "./kubernetes.ts";
 
 export function installInjection(): void {

@@ -1,7 +1,7 @@
 /** The snippets that a new user copies. They are read from the pages, so that a test cannot use better settings. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../chart/support/helm.ts";
+import { ROOT } from "../../support/chart/helm.ts";
 
 /** Returns the page's only code block that matches the pattern. */
 export function blockOf(page: string, pattern: RegExp): string {

@@ -5,7 +5,7 @@ import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { SERVERS } from "../../../scripts/tools.ts";
-import { CHART } from "../../chart/support/helm.ts";
+import { CHART } from "../../support/chart/helm.ts";
 import { freePort } from "../../process/support/free-port.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
 import { blockOf } from "./pages.ts";

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build } from "esbuild";
-import { CHART, ROOT } from "../../chart/support/helm.ts";
+import { CHART, ROOT } from "../../support/chart/helm.ts";
 import { Group } from "./group.ts";
 import { CODE, IMAGE, TIMEOUT_FLAG } from "./kubernetes.ts";
 import type { MutexCall } from "./mutex-load.ts";

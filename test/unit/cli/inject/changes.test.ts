@@ -3,9 +3,9 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { Environment } from "../../../../src/config/environment.ts";
-import { at, podSpecOf, Rendering, sidecarOf } from "../../../chart/support/helm.ts";
-import { KEPT } from "../../../chart/support/kept.ts";
-import { optionsOf } from "../../../chart/support/run-options.ts";
+import { at, podSpecOf, Rendering, sidecarOf } from "../../../support/chart/helm.ts";
+import { KEPT } from "../../../support/chart/kept.ts";
+import { optionsOf } from "../../../support/chart/run-options.ts";
 import { runInject } from "../../../support/inject.ts";
 import { createTemporaryDirectory } from "../../../support/temporary-directory.ts";
 import {
@@ -19,7 +19,7 @@ import {
   service,
   SINGLETON,
   workload,
-} from "./support.ts";
+} from "../../../support/chart/inject-manifests.ts";
 
 describe("the pods' service account", () => {
   const SYNC = "argocd.argoproj.io/sync-options";

@@ -3,9 +3,9 @@ import { describe, expect, it } from "vitest";
 import { Manifests, MAX_INPUT_BYTES } from "../../../../src/cli/inject/manifests.ts";
 import { resolvePlain } from "../../../../src/cli/inject/scalars.ts";
 import { AnyObject } from "../../../../src/cli/inject/schemas.ts";
-import { at, Rendering } from "../../../chart/support/helm.ts";
+import { at, Rendering } from "../../../support/chart/helm.ts";
 import { runInject } from "../../../support/inject.ts";
-import { refused, service, SINGLETON, workload } from "./support.ts";
+import { refused, service, SINGLETON, workload } from "../../../support/chart/inject-manifests.ts";
 
 const OTHER = `# A comment.
 apiVersion:   v1

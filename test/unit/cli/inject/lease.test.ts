@@ -1,9 +1,9 @@
 /** Tests `--lease-duration` and `short-lease`. test/chart/inject-values.test.ts compares the option with the chart. */
 import { describe, expect, it } from "vitest";
-import { at } from "../../../chart/support/helm.ts";
-import { singletonLease } from "../../../chart/support/recipes.ts";
+import { at } from "../../../support/chart/helm.ts";
+import { singletonLease } from "../../../support/chart/recipes.ts";
 import { runInject } from "../../../support/inject.ts";
-import { findingsOf, injected, SINGLETON, workload } from "./support.ts";
+import { findingsOf, injected, SINGLETON, workload } from "../../../support/chart/inject-manifests.ts";
 
 const ARGS = SINGLETON.filter((argument) => argument !== "--ignore=short-lease");
 

@@ -1,8 +1,17 @@
 /** Tests what `tenure inject` reports about large workloads and the label tenure/max-members. */
 import { describe, expect, it } from "vitest";
-import { environmentOf } from "../../../chart/support/helm.ts";
+import { environmentOf } from "../../../support/chart/helm.ts";
 import { runInject } from "../../../support/inject.ts";
-import { findingsOf, GROUP, injected, object, service, type Shape, SINGLETON, workload } from "./support.ts";
+import {
+  findingsOf,
+  GROUP,
+  injected,
+  object,
+  service,
+  type Shape,
+  SINGLETON,
+  workload,
+} from "../../../support/chart/inject-manifests.ts";
 
 const BOUND = { "tenure/max-members": "16" };
 const autoscaler = (maxReplicas: number, name = "wiki"): object =>

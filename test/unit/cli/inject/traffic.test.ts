@@ -12,7 +12,7 @@ import {
   service,
   SINGLETON,
   workload,
-} from "./support.ts";
+} from "../../../support/chart/inject-manifests.ts";
 
 const ARGS = SINGLETON.filter((argument) => argument !== NO_SERVICE);
 const POLICY = { "tenure/inject": "lock", "tenure/singleton": "true" };

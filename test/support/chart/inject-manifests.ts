@@ -1,8 +1,8 @@
 /** Small manifests for the tests of `tenure inject`. */
 import { expect } from "vitest";
-import type { Environment } from "../../../../src/config/environment.ts";
-import { at, podOf, Rendering } from "../../../chart/support/helm.ts";
-import { runInject } from "../../../support/inject.ts";
+import type { Environment } from "../../../src/config/environment.ts";
+import { at, podOf, Rendering } from "./helm.ts";
+import { runInject } from "../inject.ts";
 
 /** Most tests omit the service account, to keep their input small. */
 export const DEFAULT_ACCOUNT = "--ignore=default-account";
