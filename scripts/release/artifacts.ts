@@ -11,7 +11,7 @@ import { createHash } from "node:crypto";
 import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
-import { installPython, pythonWith } from "../../test/process/support/python-packages.ts";
+import { installPython, pythonWith } from "../python.ts";
 import { buildDist } from "../build.ts";
 import { pathOf, toolSkipReason } from "../tools.ts";
 import { baseImagesIn } from "./base-images.ts";

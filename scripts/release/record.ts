@@ -5,26 +5,24 @@
  *
  * A recorded release must never change, so each has a checksum in test/compat/released/checksums.json.
  */
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { brotliCompressSync } from "node:zlib";
 import { build } from "esbuild";
 import { PLAYGROUND, writePlayground } from "../../playground/build.ts";
 import { messageOf } from "../../src/base/errors.ts";
-import { LocalGroup } from "../../test/support/local-group.ts";
-import { clientArchivePath } from "../../test/support/released.ts";
-import { readTree } from "../../test/tidy/support/tree.ts";
 import { buildDist } from "../build.ts";
-import { archiveLibraries, archiveTests } from "./client-archives.ts";
+import { archiveLibraries, archiveTests, clientArchivePath } from "./client-archives.ts";
 import { checksums, record, RELEASED } from "./history.ts";
 import { readNames, ROOT } from "./names.ts";
 import { surfaceOf } from "./surface.ts";
+import { readTree } from "./tree.ts";
 
 const CHANGELOGS = ["CHANGELOG.md", "charts/tenure/CHANGELOG.md"].map((path) => join(ROOT, path));
 const CHECKSUMS = join(RELEASED, "checksums.json");
+const RECORD_DIRECTORY = join(ROOT, "test/compat/record-directory.ts");
 const MAIN = join(ROOT, "dist/main.js");
 
 /**
@@ -61,7 +59,7 @@ async function writeRelease(folder: string): Promise<void> {
   await buildDist();
   writeFileSync(join(folder, "main.js.br"), brotliCompressSync(readFileSync(MAIN)));
   writeFileSync(join(folder, "simulation.js.br"), brotliCompressSync(await bundleSimulation()));
-  await recordDataDirectory(join(folder, "directory"));
+  execFileSync(process.execPath, [RECORD_DIRECTORY, join(folder, "directory")]);
   const { status, stderr } = spawnSync("tar", [
     "-czf",
     join(folder, "chart.tar.gz"),
@@ -70,22 +68,6 @@ async function writeRelease(folder: string): Promise<void> {
     "tenure",
   ]);
   if (status !== 0) throw new Error(`tar: ${String(stderr)}`);
-}
-
-/** Runs a group through three tenures, and copies the data directory of one member. */
-async function recordDataDirectory(into: string): Promise<void> {
-  const group = await LocalGroup.start({ size: 3 });
-  try {
-    let holder = await group.untilFormed();
-    for (let round = 0; round < 2; round += 1) {
-      await holder.request("POST", "/resign");
-      holder = await group.untilAgreed(holder.name);
-    }
-    await Promise.all(group.members.map((member) => member.crash()));
-    await cp(group.dataDir("app-0"), into, { recursive: true });
-  } finally {
-    await group.stop();
-  }
 }
 
 async function recordFixtures(version: string): Promise<void> {

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
-import { readTree, type Tree } from "../../test/tidy/support/tree.ts";
+import { readTree, type Tree } from "./tree.ts";
 import { ROOT } from "./names.ts";
 
 /** Edits each file whose path matches. */

@@ -5,7 +5,7 @@
  * the blocks that docs/internals/release.md describes.
  */
 import { posix } from "node:path";
-import type { Tree } from "../../test/tidy/support/tree.ts";
+import type { Tree } from "./tree.ts";
 import { type Names, type Repository, namesIn, namesOf } from "./names.ts";
 import { EVERY_FILE, literal, type Rule, replacing, rewrite, runCommand } from "./rewrite.ts";
 

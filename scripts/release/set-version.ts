@@ -4,7 +4,7 @@
  * The rules match the version only where its context shows that it names an artifact of this project. Statements such
  * as "requires 0.10.0 or later", and dependencies that happen to have the same version, therefore remain.
  */
-import type { Tree } from "../../test/tidy/support/tree.ts";
+import type { Tree } from "./tree.ts";
 import { type Names, namesIn, namesOf } from "./names.ts";
 import { EVERY_FILE, literal, type Rule, replacing, rewrite, runCommand } from "./rewrite.ts";
 

@@ -12,8 +12,10 @@ import {
   SPRING_FENCE,
 } from "../clients/java.ts";
 import { driverPath } from "../clients/languages.ts";
-import { DATABASE_PACKAGES, installPython, pythonWith } from "../process/support/python-packages.ts";
-import { type Released, unpackClients } from "../support/released.ts";
+import { installPython, pythonWith } from "../../scripts/python.ts";
+import { DATABASE_PACKAGES } from "../process/support/python-packages.ts";
+import { unpackClients } from "../../scripts/release/client-archives.ts";
+import { type Released } from "../support/released.ts";
 
 export interface Program {
   readonly language: string;

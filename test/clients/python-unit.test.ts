@@ -2,7 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { installPython, pythonWith, WORKER_PACKAGES } from "../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../../scripts/python.ts";
+import { WORKER_PACKAGES } from "../process/support/python-packages.ts";
 import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
 
 const CLIENT = join(import.meta.dirname, "..", "..", "clients", "python");

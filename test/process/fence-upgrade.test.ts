@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Client } from "pg";
 import { expect, it, onTestFinished } from "vitest";
 import * as current from "../../clients/typescript/src/index.ts";
-import { unpackClients } from "../support/released.ts";
+import { unpackClients } from "../../scripts/release/client-archives.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 

@@ -11,7 +11,8 @@ import { startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import { InvoicePod, SCHEMA } from "./support/invoice-pod.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { DATABASE_PACKAGES, installPython, pythonWith } from "./support/python-packages.ts";
+import { installPython, pythonWith } from "../../scripts/python.ts";
+import { DATABASE_PACKAGES } from "./support/python-packages.ts";
 
 const CUSTOMERS = ["a", "b", "c"];
 

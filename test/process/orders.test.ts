@@ -12,7 +12,8 @@ import { checkSafetyAtEnd } from "../support/safety.ts";
 import { Singleton } from "../support/singletons.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { DATABASE_PACKAGES, installPython, pythonWith } from "./support/python-packages.ts";
+import { installPython, pythonWith } from "../../scripts/python.ts";
+import { DATABASE_PACKAGES } from "./support/python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const EXAMPLES = join(ROOT, "examples", "python");

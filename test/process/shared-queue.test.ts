@@ -10,7 +10,8 @@ import { startGroup } from "../support/process-test.ts";
 import { checkSafetyAtEnd } from "../support/safety.ts";
 import { assertSafety } from "../support/violation.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
-import { DATABASE_PACKAGES, installPython, pythonWith } from "./support/python-packages.ts";
+import { installPython, pythonWith } from "../../scripts/python.ts";
+import { DATABASE_PACKAGES } from "./support/python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const PROGRAM = join(ROOT, "examples", "python", "consumer.py");

@@ -13,7 +13,7 @@ import { baseImagesIn } from "../../scripts/release/base-images.ts";
 import { type Names, readNames, ROOT } from "../../scripts/release/names.ts";
 import { toolSkipReason } from "../../scripts/tools.ts";
 import { CONTROLLER_RUNTIME } from "../clients/controller-runtime.ts";
-import { pythonWith } from "../process/support/python-packages.ts";
+import { pythonWith } from "../../scripts/python.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../support/temporary-directory.ts";
 import { OWNER_CHECKS, releaseChecks } from "./support/checks.ts";

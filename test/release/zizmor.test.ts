@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { ROOT } from "../../scripts/release/names.ts";
-import { installPython, pythonWith } from "../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../../scripts/python.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
 const PACKAGES = ["zizmor==1.33.1"];

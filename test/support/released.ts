@@ -2,7 +2,6 @@
  * Access to the artifacts of released versions in test/compat/released: the program and a member's data directory.
  * The released client libraries are in test/clients/released.
  */
-import { execFileSync } from "node:child_process";
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
@@ -30,14 +29,4 @@ export async function unpackProgram(version: Released, directory: string): Promi
 /** Copies the release's data directory, which belongs to app-0. */
 export async function copyDirectory(version: Released, to: string): Promise<void> {
   await cp(releasedPath(version, "directory"), to, { recursive: true });
-}
-
-/** The path of an archive that scripts/release/client-archives.ts has written. */
-export function clientArchivePath(version: string, part: "libraries" | "tests"): string {
-  return join(import.meta.dirname, "../clients/released", `${version}${part === "tests" ? "-tests" : ""}.tar.gz`);
-}
-
-/** Unpacks the release's client libraries and their drivers into `directory`, in the layout of the repository. */
-export function unpackClients(version: Released, directory: string): void {
-  execFileSync("tar", ["-xzf", clientArchivePath(version, "libraries"), "-C", directory]);
 }

@@ -7,7 +7,8 @@ import { beforeAll, beforeEach, expect } from "vitest";
 import { type MariaDb, missingMariaDb } from "../../process/support/mariadb.ts";
 import { missingPgBouncer } from "../../process/support/pgbouncer.ts";
 import { missingPostgres, type Postgres } from "../../process/support/postgres.ts";
-import { DATABASE_PACKAGES, installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../../../scripts/python.ts";
+import { DATABASE_PACKAGES } from "../../process/support/python-packages.ts";
 import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { prepareEndings } from "./endings.ts";
 

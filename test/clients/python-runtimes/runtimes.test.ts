@@ -6,7 +6,7 @@ import { get } from "node:http";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
-import { installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../../../scripts/python.ts";
 import { missingProgram } from "../../support/example-worker.ts";
 import { LocalGroup } from "../../support/local-group.ts";
 import { type Claim, violationsOf } from "../../support/oracle.ts";

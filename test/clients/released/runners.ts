@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../../../scripts/python.ts";
 import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { compileTests, downloadJars, SPRING_AND_JUNIT } from "../java.ts";
 

@@ -1,7 +1,8 @@
 /** Multi-process programs in which every process requests the lock: servers, task queues and supervisors. */
 import { join } from "node:path";
 import { MAIN } from "../../support/sidecar.ts";
-import { pythonWith, WORKER_PACKAGES } from "../support/python-packages.ts";
+import { pythonWith } from "../../../scripts/python.ts";
+import { WORKER_PACKAGES } from "../support/python-packages.ts";
 
 export interface Kind {
   readonly name: string;

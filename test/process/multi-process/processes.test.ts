@@ -11,7 +11,8 @@ import { LEASE_MS, monotonicMs, startGroup } from "../../support/process-test.ts
 import { MAIN } from "../../support/sidecar.ts";
 import { workIntervalsOf } from "../../support/singletons.ts";
 import { Campaign } from "./campaign.ts";
-import { installPython, WORKER_PACKAGES } from "../support/python-packages.ts";
+import { installPython } from "../../../scripts/python.ts";
+import { WORKER_PACKAGES } from "../support/python-packages.ts";
 import { checkJournalAtEnd } from "../support/work-journal.ts";
 import { KINDS } from "./kinds.ts";
 import { Pod } from "./pod.ts";

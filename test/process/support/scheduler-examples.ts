@@ -7,7 +7,8 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "nod
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
-import { installPython, pythonWith, WORKER_PACKAGES } from "./python-packages.ts";
+import { installPython, pythonWith } from "../../../scripts/python.ts";
+import { WORKER_PACKAGES } from "./python-packages.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "examples");

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { type Names, namesOf, readNames, ROOT } from "../../../scripts/release/names.ts";
 import { pathOf } from "../../../scripts/tools.ts";
 import { recipe } from "../../support/chart/recipes.ts";
-import { installPython, pythonWith } from "../../process/support/python-packages.ts";
+import { installPython, pythonWith } from "../../../scripts/python.ts";
 import { EARLY_CHECKS } from "./checks.ts";
 import { Registries } from "./registries.ts";
 
