@@ -67,6 +67,15 @@ const PRIVATE_FILES = /^src\/features\/locks\/pod\/(?:driver|requests|notificati
 /** The pure part of a feature, which imports only itself and the layers below the ports. */
 const PURE = /^src\/features\/(?:locks\/protocol|rollouts\/rules)\//u;
 
+/** Each pair is a directory and another one that it must not import. Tests share their helpers in test/support. */
+const FORBIDDEN: readonly (readonly [importer: string, imported: string])[] = [
+  ["scripts/release/", "test/"],
+  ["test/chart/", "test/unit/"],
+  ["test/unit/", "test/chart/"],
+  ["test/support/", "test/chart/"],
+  ["test/support/", "test/unit/"],
+];
+
 const moduleOf = (path: string): string =>
   /^src\/(?:(?:core|adapters|features)\/[^/]+|cli\/(?:inject|page)(?=\/)|[^/]+)/u.exec(path)?.[0] ?? path;
 const layerOf = (path: string): number => LAYERS.findIndex((modules) => modules.includes(moduleOf(path)));
@@ -87,6 +96,8 @@ function problemWithinNode(path: string, target: string): string | null {
 
 function problemWithImport(tree: Tree, path: string, target: string): string | null {
   if (!tree.has(target)) return "does not exist";
+  const forbidden = FORBIDDEN.find(([importer, imported]) => path.startsWith(importer) && target.startsWith(imported));
+  if (forbidden !== undefined) return `is off limits to ${forbidden[0]}`;
   if (isInNode(path) && isInNode(target)) return problemWithinNode(path, target);
   if (PRIVATE_FILES.test(target) && /^src\/(?!features\/locks\/pod\/)/u.test(path)) return "is private to LocalLocks";
   if (PURE.test(path) && !PURE.test(target) && !/^src\/(?:base|core)\//u.test(target)) return "is not pure";
@@ -132,6 +143,9 @@ describe("imports", () => {
     ["between adapters", "src/adapters/storage/a.ts", 'import { b } from "../transport/b.ts";', "same layer"],
     ["of the node by an adapter", "src/adapters/api/a.ts", 'import { b } from "../../node/node.ts";', "same layer"],
     ["of test code", "src/config/a.ts", 'import { b } from "../../test/b.ts";', "outside the layers"],
+    ["of test code by a release script", "scripts/release/a.ts", 'import "../../test/b.ts";', "off limits"],
+    ["of a unit test's helper by a chart test", "test/chart/a.ts", 'import "../unit/b.ts";', "off limits"],
+    ["of a chart test's helper by a unit test", "test/unit/a.ts", 'import "../chart/b.ts";', "off limits"],
     ["of a missing file", "src/node/peers.ts", 'import { b } from "./b";', "does not exist"],
     ["in a module without a layer", "src/util/a.ts", "", "has no layer"],
     ["from a higher part of the node", "src/node/membership/a.ts", 'import "../node.ts";', "higher layer of src/node"],
@@ -152,6 +166,8 @@ describe("imports", () => {
         treeOf({
           ...others,
           "src/node/timers.ts": "",
+          "test/chart/b.ts": "",
+          "test/unit/b.ts": "",
           "src/features/locks/pod/requests.ts": "",
           "src/features/jobs/b.ts": "",
           [path]: text,
