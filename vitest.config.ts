@@ -52,8 +52,8 @@ const REAL_PROCESSES: Settings = {
 
 const SETTINGS: Readonly<Record<Part, Settings>> = {
   fast: { ...UNTIMED, ...SHARED_PROCESS },
-  building: { ...UNTIMED, ...SHARED_PROCESS },
-  computing: SIMULATED,
+  "charts-and-tooling": { ...UNTIMED, ...SHARED_PROCESS },
+  simulation: SIMULATED,
   fence: { ...UNTIMED, sequence: { groupOrder: 1 } },
   installation: UNTIMED,
   sockets: { ...TIMED, ...SHARED_PROCESS },
@@ -62,9 +62,9 @@ const SETTINGS: Readonly<Record<Part, Settings>> = {
   // Starting pods keeps two cores busy. A third file would add little throughput, and would starve the others.
   cluster: { ...TIMED, maxWorkers: 2, sequence: { groupOrder: 3 } },
   nodes: { ...TIMED, maxWorkers: 1, sequence: { groupOrder: 4 } },
-  extended: { ...TIMED, setupFiles: ["test/support/property-seed.ts"] },
+  "api-server-and-builds": { ...TIMED, setupFiles: ["test/support/property-seed.ts"] },
   capacity: { ...TIMED, maxWorkers: 1, maxConcurrency: 12, sequence: { groupOrder: 5 } },
-  lengthy: { ...SIMULATED, isolate: true },
+  "searches-packaging-databases": { ...SIMULATED, isolate: true },
 };
 
 export default defineConfig({

@@ -32,9 +32,9 @@ const AFTER_GATE: readonly (readonly Part[])[] = [
   ["sockets"],
   ["process", "clients"],
   ["cluster", "nodes"],
-  ["extended"],
+  ["api-server-and-builds"],
   ["capacity"],
-  ["lengthy"],
+  ["searches-packaging-databases"],
 ];
 
 function testsOf(parts: readonly Part[], files: readonly string[] = []): Tests {
@@ -46,7 +46,11 @@ function testsOf(parts: readonly Part[], files: readonly string[] = []): Tests {
 }
 
 /** The tests on real databases and on Kubernetes mostly wait, so they run beside the others. */
-const GATE_STAGE = [testsOf(["fast", "building", "computing"]), testsOf(["fence"]), testsOf(["installation"])];
+const GATE_STAGE = [
+  testsOf(["fast", "charts-and-tooling", "simulation"]),
+  testsOf(["fence"]),
+  testsOf(["installation"]),
+];
 
 function stagesFor(files: ReadonlySet<string>): Plan["stages"] {
   return AFTER_GATE.flatMap((parts) => {

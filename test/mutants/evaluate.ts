@@ -204,7 +204,7 @@ async function testIn(root: string, filters: readonly string[]): Promise<TestKil
   const args = [
     "node_modules/vitest/vitest.mjs",
     "run",
-    ...["fast", "computing", "fence", "sockets"].map((project) => `--project=${project}`),
+    ...["fast", "simulation", "fence", "sockets"].map((project) => `--project=${project}`),
     "--reporter=./test/mutants/first-failure.ts",
     "--bail=1",
     "--maxWorkers=1",

@@ -117,7 +117,7 @@ describe("invalid arguments", () => {
     },
   );
 
-  it.for([["unit"], ["fast building"], ["fast", "process"], ["changed"], [""]])("of .ci/run: %s", (args) => {
+  it.for([["unit"], ["fast simulation"], ["fast", "process"], ["changed"], [""]])("of .ci/run: %s", (args) => {
     // Without any programs on PATH, a script that accepts the arguments cannot start a second CI run.
     const env = { PATH: "/nonexistent" };
     const { status, stderr } = spawnSync("/bin/bash", [join(ROOT, ".ci", "run"), ...args], { env, encoding: "utf8" });
