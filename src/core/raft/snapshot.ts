@@ -68,6 +68,8 @@ export function onInstallSnapshot(
   out: Outbox,
 ): void {
   if (!acceptLeaderMessage(state, from, message, now, out)) return;
+  // Only appends carry the cause, and that of the last one may belong to an earlier change of leader.
+  state.leaderCause = null;
   const { snapshot } = message;
   if (snapshot.index > state.commitIndex) install(state, snapshot, out);
   // An older leader requests pledges only in its appends, and its snapshots must not withdraw that request.

@@ -60,6 +60,8 @@ class Pod {
   lastStep: { readonly view: CoreView; readonly event: number; readonly atMs: number } | null = null;
   /** The cause with which the lock has been passed to it in this term. */
   passed: { readonly term: number; readonly cause: ChangeCause } | null = null;
+  /** The last message from a leader was a snapshot, which does not carry the cause of a handover. */
+  lacksCause = false;
   /** Its own tenure whose start it has logged, and when another process acquired the lock after that. */
   own: { readonly token: FencingToken; supersededAt: HolderMs | null } | null = null;
   readonly #overview: NodeOverview;
@@ -120,6 +122,9 @@ export class MonitoringChecks {
     const { input, view, now } = step;
     this.#checkLogged(pod, step);
     this.#trackHolder(pod, step);
+
+    const kind = input.kind === "message" ? input.message.kind : null;
+    if (kind === "installSnapshot" || kind === "appendRequest") pod.lacksCause = kind === "installSnapshot";
 
     const isAnnouncement = input.kind === "message" && isAppend(input.message) && input.message.holding !== null;
     if (isAnnouncement || view.held !== null) {
@@ -250,7 +255,8 @@ export class MonitoringChecks {
     // The cause refers to the previous committed claim, whose pod may never have held the lock.
     const claimed = sidecar.lastView?.history.find((tenure) => tenure.token < token)?.token;
     if (claimed !== (truth.previous?.isInGroup === true ? truth.previous.token : undefined)) return;
-    pod.expect((truth.cause ?? cause) === cause, () => `${describe()}, but the cause was ${truth.cause}`);
+    const isTrue = (truth.cause ?? cause) === cause || (cause === null && pod.lacksCause);
+    pod.expect(isTrue, () => `${describe()}, but the cause was ${truth.cause}`);
   }
 
   /** Only the tiny limits of a simulation separate a claim from the release of its predecessor. */

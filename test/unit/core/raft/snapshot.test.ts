@@ -225,3 +225,12 @@ describe("a member whose snapshot has a later term than its hard state", () => {
     expect(only(effects, "voteReply").granted).toBe(true);
   });
 });
+
+it("a follower that catches up by a snapshot forgets the cause of an earlier handover", () => {
+  const node = new CoreFixture({ self: 1 });
+  node.receive(0, { ...appendRequest(1), cause: "priority" });
+  expect(node.core.handoverCause).toBe("priority");
+
+  node.receive(0, installSnapshot(1, snapshotAt(9, 1), 2));
+  expect(node.core.handoverCause).toBeNull();
+});
