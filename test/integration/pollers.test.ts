@@ -396,6 +396,30 @@ describe.each([2_000, 5_000, 9_500])("%i ms after a poll that the leader's appli
   });
 });
 
+describe("under a drain timeout of two minutes, a client with an ID takes over", () => {
+  it.each([
+    { caller: "a health check of /leader", ignoresDeadline: false, intervalMs: 10_000, waitMs: 10_000 },
+    { caller: "a fast poller of /leader", ignoresDeadline: false, intervalMs: 500, waitMs: 120_000 },
+    { caller: "a poller of /", ignoresDeadline: true, intervalMs: 10_000, waitMs: 120_000 },
+  ])("from $caller after $waitMs ms", async ({ ignoresDeadline, intervalMs, waitMs }) => {
+    const world = await NodeWorld.formed(2, { ...DEFAULTS, drainTimeoutMs: 120_000 });
+    const follower = world.follower();
+    const application = new NodeApplication(world.node(world.leader()));
+    const poll = (): void => {
+      application.leader(null, { acceptsStretch: false, isContinuous: false, ignoresDeadline });
+      world.after(intervalMs, poll);
+    };
+    poll();
+    await world.run(25_000, HEARTBEAT_MS);
+
+    void new LibraryLeader(world, follower);
+    await world.run(waitMs - LEASE_MS, HEARTBEAT_MS);
+    expect(world.holders()).not.toContain(follower);
+    await world.run(2 * LEASE_MS, HEARTBEAT_MS);
+    expect(world.holders()).toEqual([follower]);
+  });
+});
+
 describe("an occasional poller with a client ID", () => {
   const INTERVAL_MS = 6_000;
 

@@ -25,6 +25,9 @@ import type { DeadlineIssuer } from "./status.ts";
 /** A stopping pod passes on a deadline that is further beyond its drain timeout, because it may have only 2 s. */
 const LATEST_DEADLINE_MS = 1_700;
 
+/** The longest wait for an anonymous caller of `/leader` whose deadline has passed. It may be only a health check. */
+const EXPIRED_CALLER_TIMEOUT_MS = 10_000;
+
 /** The causes in the `draining` log line. A resignation has nothing to drain, and is not logged. */
 type LoggedCause = Extract<NodeEvent, { kind: "draining" }>["cause"] | "resign";
 
@@ -136,11 +139,15 @@ export class Drainer {
 
   /** Resolves once the application has stopped. The drain continues to hide the lock until `finish` is called. */
   start(intent: Intent, token: FencingToken, now: Now): Promise<void> {
-    const { issued, changed } = this.#options;
+    const { pod, issued, changed } = this.#options;
     assert(this.#drain === null, "one drain runs at a time");
-    const isOwnerAlive =
-      issued.owner?.token === token ? !issued.isOwnerGone(token, now) : this.#mayWorkBetweenPolls(intent, now);
-    this.#drain = new Drain(token, now, intent.drainTimeoutMs, issued.until, isOwnerAlive);
+
+    const isAnonymous = issued.owner?.token !== token;
+    const isOwnerAlive = isAnonymous ? this.#mayWorkBetweenPolls(intent, now) : !issued.isOwnerGone(token, now);
+    const knowsOfExpiry = !pod.activity.ignoresDeadlines && (issued.until ?? 0) <= now.monotonicMs;
+    const limitMs = isAnonymous && isOwnerAlive && knowsOfExpiry ? EXPIRED_CALLER_TIMEOUT_MS : Infinity;
+
+    this.#drain = new Drain(token, now, Math.min(intent.drainTimeoutMs, limitMs), issued.until, isOwnerAlive);
     if (intent.hasStopped === true) this.#drain.confirm();
     const drained = this.#run(this.#drain, loggedCause(intent));
     changed();
@@ -165,7 +172,7 @@ export class Drainer {
   }
 
   /**
-   * Whether an application without a client ID gets the drain timeout although its deadline has passed. A caller of
+   * Whether an application without a client ID gets time to stop although its deadline has passed. A caller of
    * `GET /` knows of no deadline. Other callers get it if the handover is automatic, and a timeout shows that they are
    * active. SIGTERM, however, stops the application too.
    */
