@@ -330,6 +330,13 @@ describe("listings", () => {
     for (const { socket } of clients) socket.destroy();
   });
 
+  it.each(["/locks", "/jobs"])("reach a client of %s that half-closes its connection, as nc does", async (path) => {
+    const { api } = await startApiFixture();
+    const client = await openRawConnection(api.port);
+    client.socket.end(`GET ${path} HTTP/1.0\r\nHost: localhost\r\n\r\n`);
+    expect(await client.ended()).toMatch(/^HTTP\/1\.1 200 .*\}$/su);
+  });
+
   it("are served although another client does not read its own", async () => {
     const { api, locks, request } = await startApiFixture();
     const list = locks.list.bind(locks);

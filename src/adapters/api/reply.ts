@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { readFile, realpath } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { dirname, join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { AssertionError } from "../../base/assert.ts";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../../base/errors.ts";
 import { LISTING_SEND_MS } from "../../base/limits.ts";
@@ -60,18 +59,18 @@ const listings = new Turnstile();
 /**
  * Sends a list that may take megabytes. Such lists are built and sent one at a time, in separate turns of the event
  * loop, so that concurrent requests add up to neither a long stall nor much memory.
+ *
+ * A lone request is answered in the turn in which it arrives. A client such as nc half-closes its connection, which
+ * Node.js then ends without waiting for the response.
  */
 export async function sendListing(res: ServerResponse, list: () => unknown): Promise<void> {
   const leave = await listings.enter();
   try {
-    await nextTurn();
     if (res.destroyed) return;
-    const listing = list();
-    await nextTurn();
-    sendJson(res, 200, listing);
+    sendJson(res, 200, list());
     await once(res, "close", { signal: AbortSignal.timeout(LISTING_SEND_MS) }).catch(() => undefined);
   } finally {
-    leave();
+    setImmediate(leave);
   }
 }
 

@@ -1,4 +1,5 @@
 /** The routes of the commands that an operator can run from any pod. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import * as v from "valibot";
 import { parse, Token, Transfer } from "../../adapters/api/body.ts";
 import { PARAMETERS, readParameters } from "../../adapters/api/parameters.ts";
@@ -26,6 +27,8 @@ export function operatorRoutes(operator: Operator): Routes {
           throw new TenureError("query_invalid", `invalid prefix: expected at most ${MAX_LOCK_NAME_BYTES} bytes`);
         }
         const listing = await operator.locks(prefix);
+        // Merging the pods' lists has already taken long enough for one turn.
+        await nextTurn();
         await sendListing(res, () => listing);
       });
 
