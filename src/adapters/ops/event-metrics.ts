@@ -28,8 +28,8 @@ export function createEventMetrics(factory: MetricFactory): EventMetrics {
   const { countersByEvent, outcomes, faults } = createCounters(factory);
   const failover = factory.histogram(
     "tenure_failover_duration_seconds",
-    "Time without a leader after a crash or lease expiry, also across a new group, as observed by this pod. It " +
-      "leaves out the time until the former leader's lease expired.",
+    "Time without a leader after a sidecar's crash or lease expiry, also across a new group, as observed by this " +
+      "pod. It leaves out the time until the former leader's lease expired.",
     FAILOVER_BUCKETS,
   );
   const handover = factory.histogram(
