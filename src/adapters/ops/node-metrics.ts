@@ -96,8 +96,8 @@ function createFailureMetrics(factory: MetricFactory): (sample: NodeSample) => v
   );
   const streak = factory.gauge(
     "tenure_application_failure_streak",
-    "Number of failures of this pod's application since one in any pod led for 40 s or resigned without an error. " +
-      "It also returns to 0 after ten minutes without a failure, and a disconnect ends a streak of errors.",
+    "Number of failures of this pod's application since any pod's application led for 40 s or resigned without an " +
+      "error. It also returns to 0 after ten minutes without a failure, and a disconnect ends a streak of errors.",
     ["cause"],
   );
 
