@@ -67,7 +67,8 @@ export class LeaseChecks {
       "eligibility",
       () => `n${self} is granted ${token} although its application made it ineligible`,
     );
-    const isEligible = token === this.#lastToken || lastView?.eligible !== false;
+    // An offer makes only the core ineligible. If it fails, the first grant can precede the step that reverts this.
+    const isEligible = token === this.#lastToken || lastView?.eligible !== false || sidecar.node.pod.rights.mayLead;
     this.onDeadline(sidecar, grantee, token, end);
     check(isEligible, "eligibility", () => `n${self} begins to hold ${token} while it is ineligible`);
     check(
@@ -158,6 +159,9 @@ export class LeaseChecks {
     if (input.kind === "resign" && before?.role === "leader" && before.term === view.term) {
       state.revokedIn = view.term;
       check(view.held === null, "revocation", () => `n${position} holds right after it resigned`);
+    }
+    if (effects.events.some(({ kind }) => kind === "holding")) {
+      check(view.eligible, "eligibility", () => `n${position} acquires the lock while it is ineligible`);
     }
     this.onView(sidecar, before, view);
     this.#checkTransfer(sidecar, view, now.monotonicMs, input.kind === "tick");
