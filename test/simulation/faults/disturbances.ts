@@ -5,9 +5,10 @@ import type { Environment } from "../engine/environment.ts";
 import { backlogMs } from "../invariants/lock-service.ts";
 import type { Machine } from "../engine/machine.ts";
 
-/** The longest lease duration among the pods' current settings. */
+/** The longest lease duration among the pods' settings. A running sidecar keeps those with which it started. */
 export function currentLeaseMs({ machines }: Pick<Environment, "machines">): number {
-  return Math.max(...machines.map(({ settings }) => settings.timing.leaseDurationMs));
+  const inUse = machines.flatMap(({ settings, sidecar }) => [settings, sidecar?.node.options ?? settings]);
+  return Math.max(...inUse.map(({ timing }) => timing.leaseDurationMs));
 }
 
 /** The longest duration that any pod would request as the leader, if it had just observed a stall (L9). */
