@@ -420,6 +420,27 @@ describe("under a drain timeout of two minutes, a client with an ID takes over",
   });
 });
 
+describe("beside a health check of /leader, and under a drain timeout of one minute", () => {
+  it.each([
+    { agoMs: 45_000, waitMs: 60_000 },
+    { agoMs: 65_000, waitMs: 0 },
+  ])("a transfer takes $waitMs ms if the last GET / was $agoMs ms ago", async ({ agoMs, waitMs }) => {
+    const world = await NodeWorld.formed(2, { ...DEFAULTS, drainTimeoutMs: 60_000 });
+    const [leader, follower] = [world.leader(), world.follower()];
+    const application = new NodeApplication(world.node(leader));
+    application.leader(null, { acceptsStretch: false, isContinuous: false, ignoresDeadline: true });
+    void new Poller(world, leader, CALLERS["no client ID"], 10_000);
+    void new Poller(world, follower, CALLERS["no client ID"], 10_000);
+    await world.run(agoMs, HEARTBEAT_MS);
+
+    void application.transfer(null);
+    await world.run(Math.max(0, waitMs - LEASE_MS), HEARTBEAT_MS);
+    expect(world.holders()).not.toContain(follower);
+    await world.run(2 * LEASE_MS, HEARTBEAT_MS);
+    expect(world.holders()).toEqual([follower]);
+  });
+});
+
 describe("an occasional poller with a client ID", () => {
   const INTERVAL_MS = 6_000;
 

@@ -144,7 +144,8 @@ export class Drainer {
 
     const isAnonymous = issued.owner?.token !== token;
     const isOwnerAlive = isAnonymous ? this.#mayWorkBetweenPolls(intent, now) : !issued.isOwnerGone(token, now);
-    const knowsOfExpiry = !pod.activity.ignoresDeadlines && (issued.until ?? 0) <= now.monotonicMs;
+    const ignoresDeadlines = pod.activity.ignoresDeadlines(now.monotonicMs, intent.drainTimeoutMs);
+    const knowsOfExpiry = !ignoresDeadlines && (issued.until ?? 0) <= now.monotonicMs;
     const limitMs = isAnonymous && isOwnerAlive && knowsOfExpiry ? EXPIRED_CALLER_TIMEOUT_MS : Infinity;
 
     this.#drain = new Drain(token, now, Math.min(intent.drainTimeoutMs, limitMs), issued.until, isOwnerAlive);
@@ -179,7 +180,8 @@ export class Drainer {
   #mayWorkBetweenPolls({ cause, drainTimeoutMs }: Intent, now: Now): boolean {
     const { activity } = this.#options.pod;
     if (cause === "signal" || drainTimeoutMs === 0 || !activity.hasOnlyAnonymousRequests(now.monotonicMs)) return false;
-    return activity.ignoresDeadlines || (CAUSES[cause].isAutomatic === true && !activity.isPollingWithoutTimeout);
+    if (activity.ignoresDeadlines(now.monotonicMs, drainTimeoutMs)) return true;
+    return CAUSES[cause].isAutomatic === true && !activity.isPollingWithoutTimeout;
   }
 
   /** Reports nothing for a client that has disconnected, because no setting would have let it keep the lock. */
