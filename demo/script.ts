@@ -168,6 +168,12 @@ export class Script {
   /** The surviving pod bootstraps a new group, and the replacement pods join it. */
   async #loseQuorum(): Promise<void> {
     const cluster = this.#cluster;
+    // A busy machine delays promotions, and a leader with fewer than two other voters would simply keep its lock.
+    await cluster.until("all three pods are voters", TIMEOUT_MS, async () => {
+      const { members } = await cluster.pod(this.#holder().worker).liveSidecar.cluster();
+      return members.filter(({ voter }) => voter).length === cluster.pods.length ? true : null;
+    });
+
     const { worker, token } = this.#holder();
     const startedMs = machineMs();
     await cluster.destroyAllExcept(worker);
