@@ -5,6 +5,7 @@
  * holder, counted from its start or from the last message that announced a holder to the pod, whichever is later. That
  * is the only tolerance, apart from the simulation's late timers. Times are compared on the pod's own clock.
  */
+import { MAX_APPEND_ENTRIES } from "../../../src/base/limits.ts";
 import type { FencingToken, HolderMs } from "../../../src/base/types.ts";
 import type { Core } from "../../../src/core/raft/core.ts";
 import type { CoreView } from "../../../src/core/raft/view.ts";
@@ -62,6 +63,8 @@ class Pod {
   passed: { readonly term: number; readonly cause: ChangeCause } | null = null;
   /** The last message from a leader was a snapshot, which does not carry the cause of a handover. */
   lacksCause = false;
+  /** The last append was full and ended with a claim, so the release of the previous claim is yet to arrive. */
+  lacksRelease = false;
   /** Its own tenure whose start it has logged, and when another process acquired the lock after that. */
   own: { readonly token: FencingToken; supersededAt: HolderMs | null } | null = null;
   readonly #overview: NodeOverview;
@@ -125,6 +128,8 @@ export class MonitoringChecks {
 
     const kind = input.kind === "message" ? input.message.kind : null;
     if (kind === "installSnapshot" || kind === "appendRequest") pod.lacksCause = kind === "installSnapshot";
+    if (input.kind === "message" && input.message.kind === "appendRequest")
+      pod.lacksRelease = input.message.entries[MAX_APPEND_ENTRIES - 1]?.kind === "claim";
 
     const isAnnouncement = input.kind === "message" && isAppend(input.message) && input.message.holding !== null;
     if (isAnnouncement || view.held !== null) {
@@ -251,6 +256,7 @@ export class MonitoringChecks {
 
     const truth = this.#latest;
     if (truth?.token !== token || truth.previous?.token !== logged?.token || !this.#canKnowCause) return;
+    if (pod.lacksRelease) return;
     pod.expect((truth.isHandover ?? handover) === handover, () => `${describe()}, but that is untrue`);
     // The cause refers to the previous committed claim, whose pod may never have held the lock.
     const claimed = sidecar.lastView?.history.find((tenure) => tenure.token < token)?.token;
@@ -259,7 +265,7 @@ export class MonitoringChecks {
     pod.expect(isTrue, () => `${describe()}, but the cause was ${truth.cause}`);
   }
 
-  /** Only the tiny limits of a simulation separate a claim from the release of its predecessor. */
+  /** The tiny limits of a simulation often separate a claim from the release of its predecessor. */
   get #canKnowCause(): boolean {
     const { maxAppendCharacters, maxAppendEntries, maxHistory } = this.#context.swarm.limits;
     return this.#context.clocksInBound && (maxAppendCharacters ?? maxAppendEntries ?? maxHistory) === undefined;
