@@ -60,9 +60,10 @@ function command(name: string): Read {
   return async ({ ports }) => {
     const options = { env: { TENURE_HTTP_PORT: String(ports.api) }, maxBuffer: Infinity };
     const { stderr } = await promisify(execFile)(process.execPath, ["--import", report, MAIN, name], options);
-    // Any other output is a warning that the list is incomplete.
-    if (Number.isNaN(Number(stderr))) throw new Error(stderr);
-    commandPeakMib = Math.max(commandPeakMib, Number(stderr) / 1_024);
+    // Apart from the progress message, any other output is a warning that the list is incomplete.
+    const peakKib = Number(stderr.replace("waiting for the list of locks\n", ""));
+    if (Number.isNaN(peakKib)) throw new Error(stderr);
+    commandPeakMib = Math.max(commandPeakMib, peakKib / 1_024);
   };
 }
 

@@ -5,7 +5,7 @@
 import { request } from "node:http";
 import * as v from "valibot";
 import { type ErrorCode, ERRORS, messageOf, TenureError } from "../base/errors.ts";
-import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.ts";
+import { COMMAND_TIMEOUT_MS, LOCK_LIST_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../base/limits.ts";
 import type { Environment } from "../config/environment.ts";
 import { exchange } from "../adapters/net/exchange.ts";
 import type { ClusterResponse, HistoryResponse } from "../ports/application.ts";
@@ -62,16 +62,25 @@ export async function callSidecar<Path extends keyof Responses>(
   const { target: address, variable } = sidecarAddress(env);
   const location = "host" in address ? `${address.host}, port ${address.port}` : `the socket ${address.socketPath}`;
 
+  const isLockList = path === "/cluster/locks";
+  const timeoutMs = isLockList ? LOCK_LIST_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
+
   let value: unknown;
   try {
-    const signal = body === undefined ? { signal: AbortSignal.timeout(COMMAND_TIMEOUT_MS) } : {};
+    const signal = body === undefined ? { signal: AbortSignal.timeout(timeoutMs) } : {};
     const headers = { "Content-Type": "application/json" };
     const method = body === undefined ? "GET" : "POST";
     const target = query === undefined ? path : `${path}?${query.toString()}`;
     const options = { ...address, path: target, method, headers, agent: false, ...signal };
     value = JSON.parse((await exchange(request(options), body, MAX_COMMAND_RESPONSE_BYTES)).text);
   } catch (error) {
-    const reason = error instanceof Error && error.name === "AbortError" ? "the request timed out" : messageOf(error);
+    const isTimeout = error instanceof Error && error.name === "AbortError";
+    if (isTimeout && isLockList) {
+      const message = `the sidecar did not list the locks within ${timeoutMs / 1_000} s; give a prefix to list fewer`;
+      throw new TenureError("pod_unavailable", message, { cause: error });
+    }
+
+    const reason = isTimeout ? "the request timed out" : messageOf(error);
     const hint = `check that it is running and that ${variable} is correct`;
     const message = `cannot reach the sidecar at ${location}: ${reason}; ${hint}`;
     throw new TenureError("sidecar_unreachable", message, { cause: error });

@@ -9,7 +9,7 @@ import { Sleeper } from "../../node/timers.ts";
 import type { OperatorCommand, OperatorMessage, OperatorResult } from "./api.ts";
 
 const RETRANSMIT_MS = 300;
-/** Below the CLI's timeout, so that a list is returned even if a pod is down. */
+/** Short, so that a list is returned soon even if a pod is down. */
 export const CALL_TIMEOUT_MS = 3_000;
 /** With a 32-bit seed, this leaves space for the counter below 2^53. */
 const IDS_PER_SEED = 2 ** 20;

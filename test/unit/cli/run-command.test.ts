@@ -1,9 +1,10 @@
 /** The commands against a fake lock API: standard output, standard error and exit status. */
-import { createServer, type RequestListener } from "node:http";
+import { createServer, type RequestListener, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { TenureError } from "../../../src/base/errors.ts";
-import { COMMAND_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../../../src/base/limits.ts";
+import { COMMAND_TIMEOUT_MS, LOCK_LIST_TIMEOUT_MS, MAX_COMMAND_RESPONSE_BYTES } from "../../../src/base/limits.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
 import { reserveDeadPort } from "../../support/dead-port.ts";
 import { holding, run, runAt, suspendCommandTimers, TOKEN } from "../../support/run-command.ts";
@@ -26,6 +27,14 @@ async function legacySidecar(locks?: object): Promise<number> {
     res.statusCode = body === undefined ? 404 : 200;
     res.end(JSON.stringify(body ?? { error: { code: "not_found", message: `no such path: ${url}` } }));
   });
+}
+
+/** Starts a fake sidecar that answers `/cluster` at once, and leaves the list of locks to `respond`. */
+async function sidecarWithSlowList(respond: (res: ServerResponse) => unknown): Promise<number> {
+  const { application } = await holding();
+  return serve(
+    ({ url }, res) => void (url === "/cluster" ? res.end(JSON.stringify(application.cluster())) : respond(res)),
+  );
 }
 
 async function serve(listener: RequestListener): Promise<number> {
@@ -246,9 +255,37 @@ describe("a command whose sidecar is slow", () => {
     });
   });
 
-  it("times out if the server does not respond", async () => {
-    const { status, err } = await runAt(await otherServer(() => undefined), "status");
+  it.each(["status", "locks"])("times out if the server does not respond: %s", async (command) => {
+    suspendTimers(LOCK_LIST_TIMEOUT_MS);
+    const { status, err } = await runAt(await otherServer(() => undefined), command);
     expect([status, err]).toEqual([1, expect.stringContaining("the request timed out")]);
+  });
+
+  it("waits for a list of locks that takes longer than other requests may", async () => {
+    const port = await sidecarWithSlowList(async (res) => {
+      await delay(COMMAND_TIMEOUT_MS + 100);
+      res.end(JSON.stringify({ group: "app", self: "app-1", locks: [], unavailable: [] }));
+    });
+    suspendTimers(LOCK_LIST_TIMEOUT_MS);
+    // The first request must not time out on a slow machine either.
+    vi.mocked(AbortSignal).timeout.mockReturnValueOnce(new AbortController().signal);
+
+    expect(await runAt(port, "locks")).toEqual({
+      status: 0,
+      out: "no named locks found\n",
+      err: "waiting for the list of locks\n",
+    });
+  });
+
+  it("advises a prefix if the list of locks never arrives", async () => {
+    const expiry = new AbortController();
+    const port = await sidecarWithSlowList(() => expiry.abort());
+    const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(expiry.signal);
+    onTestFinished(() => timeout.mockRestore());
+
+    const { status, err } = await runAt(port, "locks");
+    expect([status, err]).toEqual([1, expect.stringContaining("did not list the locks within 60 s; give a prefix")]);
+    expect(timeout).toHaveBeenLastCalledWith(60_000);
   });
 });
 
