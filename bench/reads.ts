@@ -25,7 +25,8 @@ type Log = (text: string) => void;
 const ENV = { NODE_OPTIONS: `--import=${import.meta.resolve("./stall-probe.ts")}` };
 const PREFIX = "tenants/0123456789/";
 const BATCH = 256;
-const REQUEST_TIMEOUT_MS = 60_000;
+/** Long listings take turns, so the last of 16 waits for all the others. */
+const REQUEST_TIMEOUT_MS = 300_000;
 const IDLE_MS = 5_000;
 /** Long enough for one refresh of the longest list. */
 const PAGE_MS = 90_000;
