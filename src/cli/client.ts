@@ -76,8 +76,9 @@ export async function callSidecar<Path extends keyof Responses>(
   } catch (error) {
     const isTimeout = error instanceof Error && error.name === "AbortError";
     if (isTimeout && isLockList) {
-      const message = `the sidecar did not list the locks within ${timeoutMs / 1_000} s; give a prefix to list fewer`;
-      throw new TenureError("pod_unavailable", message, { cause: error });
+      const problem = `the sidecar did not list the locks within ${timeoutMs / 1_000} s`;
+      const advice = "check the group with `status`, or list fewer locks with a longer prefix";
+      throw new TenureError("pod_unavailable", `${problem}; ${advice}`, { cause: error });
     }
 
     const reason = isTimeout ? "the request timed out" : messageOf(error);

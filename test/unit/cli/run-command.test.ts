@@ -29,11 +29,11 @@ async function legacySidecar(locks?: object): Promise<number> {
   });
 }
 
-/** Starts a fake sidecar that answers `/cluster` at once, and leaves the list of locks to `respond`. */
+/** Starts a fake sidecar that answers `/history` at once, and leaves the list of locks to `respond`. */
 async function sidecarWithSlowList(respond: (res: ServerResponse) => unknown): Promise<number> {
   const { application } = await holding();
   return serve(
-    ({ url }, res) => void (url === "/cluster" ? res.end(JSON.stringify(application.cluster())) : respond(res)),
+    ({ url }, res) => void (url === "/history" ? res.end(JSON.stringify(application.history())) : respond(res)),
   );
 }
 
@@ -277,14 +277,14 @@ describe("a command whose sidecar is slow", () => {
     });
   });
 
-  it("advises a prefix if the list of locks never arrives", async () => {
+  it("says so if only the list of locks never arrives", async () => {
     const expiry = new AbortController();
     const port = await sidecarWithSlowList(() => expiry.abort());
     const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(expiry.signal);
     onTestFinished(() => timeout.mockRestore());
 
     const { status, err } = await runAt(port, "locks");
-    expect([status, err]).toEqual([1, expect.stringContaining("did not list the locks within 60 s; give a prefix")]);
+    expect([status, err]).toEqual([1, expect.stringContaining("did not list the locks within 60 s")]);
     expect(timeout).toHaveBeenLastCalledWith(60_000);
   });
 });
