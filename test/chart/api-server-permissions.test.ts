@@ -9,7 +9,7 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { createChart } from "./support/created-chart.ts";
+import { createChart, createFormerChart } from "./support/created-chart.ts";
 import { at, CHART, type KubeObject, podOf, render, Rendering, ROOT } from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
@@ -38,6 +38,7 @@ function permissionsIn(cell: string, group: string): ReadonlySet<string> {
 let server: ApiServer;
 let directory = "";
 let created = "";
+let separate = "";
 
 async function post(path: string, body: unknown, token?: string): Promise<unknown> {
   const response = await server.request("POST", path, body, token);
@@ -107,6 +108,10 @@ function helm(namespace: string, chart: string, values: object = {}): readonly K
   return render({ chart, values, args: [`--namespace=${namespace}`, "--skip-tests"] }).objects;
 }
 
+function dependency(namespace: string, tenure: object): readonly KubeObject[] {
+  return helm(namespace, created, { serviceAccount: { automount: false }, tenure });
+}
+
 function kustomize(namespace: string, ...names: readonly string[]): readonly KubeObject[] {
   const path = mkdtempSync(join(directory, "kustomization-"));
   const components = names.map((name) => relative(path, join(ROOT, "manifests", name)));
@@ -157,16 +162,19 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     "Standalone chart": (namespace) => helm(namespace, CHART, { witness: { enabled: true } }),
     "Standalone chart, with workload.ports": (namespace) =>
       helm(namespace, CHART, { workload: { ports: [{ containerPort: 80 }] } }),
-    Dependency: (namespace) => helm(namespace, created),
+    Dependency: (namespace) => dependency(namespace, {}),
     "Dependency, with a leader Service": (namespace) =>
-      helm(namespace, created, { tenure: { leaderService: { ports: [{ port: 80 }] } } }),
-    "Dependency, with several workloads": (namespace) => helm(namespace, shop()),
-    "Dependency, with your own account": (namespace) => [
-      OWN_ACCOUNT,
-      ...helm(namespace, created, { tenure: { serviceAccount: { name: "own" } } }),
-    ],
+      dependency(namespace, { leaderService: { ports: [{ port: 80 }] } }),
     "Dependency, without serviceAccount.sidecarOnly": (namespace) =>
-      helm(namespace, created, { tenure: { serviceAccount: { sidecarOnly: false } } }),
+      dependency(namespace, { serviceAccount: { sidecarOnly: false } }),
+    "Separate templates": (namespace) => helm(namespace, separate),
+    "Separate templates, with several workloads": (namespace) => helm(namespace, shop()),
+    "Separate templates, with your own account": (namespace) => [
+      OWN_ACCOUNT,
+      ...helm(namespace, separate, { tenure: { serviceAccount: { name: "own" } } }),
+    ],
+    "Separate templates, without serviceAccount.sidecarOnly": (namespace) =>
+      helm(namespace, separate, { tenure: { serviceAccount: { sidecarOnly: false } } }),
     "tenure inject": async () => (await injected(application(), GROUP)).output.objects,
     "Admission policy": (namespace) => [
       ...application({ "tenure/inject": "app" }),
@@ -182,6 +190,7 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     defer(() => temporary.remove());
     directory = temporary.path;
     created = createChart(directory);
+    separate = createFormerChart(join(directory, "separate"));
 
     server = await ApiServer.start(FLAGS);
     defer(() => server.stop());
@@ -214,5 +223,6 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     server.helm(namespace, "uninstall", "app");
     await expect.poll(() => permissionsOf("default", namespace)).toEqual(new Set());
     expect(await permissionsOf("app-shop-tenure", namespace)).toEqual(election);
+    expect(await permissionsOf("app-shop", namespace)).toEqual(election);
   });
 });

@@ -129,17 +129,19 @@ install the chart.
 {{ include "tenure.keptMetadata" (list . (include "tenure.fullname" .)) }}
 {{- end -}}
 
-{{/*
-The metadata of an object that survives an uninstall. Takes a list: the chart context and the object name. Without
-IgnoreExtraneous, an object that Argo CD may not prune would leave its Application OutOfSync.
-*/}}
+{{/* The metadata of an object that survives an uninstall. Takes a list: the chart context and the object name. */}}
 {{- define "tenure.keptMetadata" -}}
 {{ include "tenure.metadata" . }}
 annotations:
-  helm.sh/resource-policy: keep
-  argocd.argoproj.io/sync-options: Prune=false
-  argocd.argoproj.io/compare-options: IgnoreExtraneous
-  kustomize.toolkit.fluxcd.io/prune: disabled
+  {{- include "tenure.keptAnnotations" (first .) | nindent 2 }}
+{{- end -}}
+
+{{/* Without IgnoreExtraneous, an object that Argo CD may not prune would leave its Application OutOfSync. */}}
+{{- define "tenure.keptAnnotations" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false
+argocd.argoproj.io/compare-options: IgnoreExtraneous
+kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end -}}
 
 {{- define "tenure.podDisruptionBudget" -}}

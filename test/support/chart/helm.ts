@@ -22,6 +22,9 @@ export interface KubeObject {
   readonly data?: Readonly<Record<string, string>>;
 }
 
+/** Helm 4 and Helm 3. */
+export type Helm = "helm" | "helm3";
+
 export interface RenderOptions {
   readonly values?: unknown;
   /** The name of a preset, such as `ha` for values-ha.yaml. */
@@ -30,6 +33,7 @@ export interface RenderOptions {
   readonly release?: string;
   readonly kubernetes?: string;
   readonly args?: readonly string[];
+  readonly tool?: Helm;
 }
 
 /** Skips every test in the enclosing suite, with a reason, if a tool is not installed. */
@@ -43,10 +47,11 @@ export function needs(...tools: readonly Requirement[]): void {
 export function runHelm(
   args: readonly string[],
   input = "",
+  tool: Helm = "helm",
 ): { status: number | null; stdout: string; stderr: string } {
   // Isolate Helm from the user's plugins and cluster.
   const env = { ...process.env, ...FEWER_COLLECTIONS, HELM_NO_PLUGINS: "1", KUBECONFIG: "/dev/null" };
-  return spawnSync(pathOf("helm"), args, { cwd: ROOT, env, input, encoding: "utf8", maxBuffer: 2 ** 26 });
+  return spawnSync(pathOf(tool), args, { cwd: ROOT, env, input, encoding: "utf8", maxBuffer: 2 ** 26 });
 }
 
 function template({
@@ -56,10 +61,11 @@ function template({
   release = "app",
   kubernetes = KUBERNETES,
   args = [],
+  tool = "helm",
 }: RenderOptions) {
   const presets = preset === undefined ? [] : ["-f", join(CHART, `values-${preset}.yaml`)];
   const all = ["template", release, chart, "--kube-version", kubernetes, ...presets, "-f", "-", ...args];
-  return runHelm(all, JSON.stringify(values));
+  return runHelm(all, JSON.stringify(values), tool);
 }
 
 export class Rendering {

@@ -1,0 +1,59 @@
+/** A chart that follows the installation page of 0.15.0 needs no change, and can move to `tenure.addSidecar`. */
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, it } from "vitest";
+import { RELEASED } from "../compat/released/support/versions.ts";
+import { needs, render, Rendering } from "../support/chart/helm.ts";
+import { createChart, createFormerChart, edit, wrap } from "./support/created-chart.ts";
+
+const KINDS = new Set(["Deployment", "Service", "ServiceAccount", "Role", "RoleBinding"]);
+
+function withoutVersion({ text }: Rendering): readonly object[] {
+  const { objects } = new Rendering(
+    text.replaceAll(/(?<=tenure[-:]|kubernetes\.io\/version: )0\.\d+\.\d[\w.-]*/gu, "X"),
+  );
+  return objects.filter(({ kind }) => KINDS.has(kind));
+}
+
+describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate templates", (tool) => {
+  needs("helm", tool);
+  const directory = mkdtempSync(join(tmpdir(), "tenure-separate-"));
+  afterAll(() => rmSync(directory, { recursive: true }));
+
+  let created: string | undefined;
+  const former = (): string => (created ??= createFormerChart(join(directory, "former")));
+  let rendered: Rendering | undefined;
+  const current = (): Rendering => (rendered ??= render({ tool, chart: former() }));
+
+  function copyOfFormer(name: string): string {
+    const chart = join(directory, name);
+    cpSync(former(), chart, { recursive: true });
+    return chart;
+  }
+
+  it("renders its pods and their permissions as with the chart of 0.15.0", () => {
+    const chart = copyOfFormer("released");
+    rmSync(join(chart, "charts"), { recursive: true });
+    cpSync(join(RELEASED, "0.15.0", "chart.tar.gz"), join(chart, "charts", "tenure-0.15.0.tgz"));
+    edit(join(chart, "Chart.yaml"), (text) => text.replace(/(?<=name: tenure\n +version: ).*/u, "0.15.0"));
+
+    const released = render({ tool, chart });
+    expect(released.text).toContain("registry.example.com/tenure:0.15.0");
+    expect(withoutVersion(current())).toEqual(withoutVersion(released));
+  });
+
+  it("renders the same objects if its file is wrapped as it is", () => {
+    const chart = copyOfFormer("wrapped");
+    edit(join(chart, "templates", "deployment.yaml"), wrap);
+    expect(render({ tool, chart }).objects).toEqual(current().objects);
+  });
+
+  it("keeps its pods if it moves to the present page with its serviceAccountName line", () => {
+    const chart = createChart(join(directory, "present"));
+    edit(join(chart, "templates", "deployment.yaml"), (text) =>
+      text.replace("shop.serviceAccountName", "tenure.serviceAccountName"),
+    );
+    expect(render({ tool, chart }).get("Deployment")).toEqual(current().get("Deployment"));
+  });
+});
