@@ -115,11 +115,11 @@ export interface AppendRequest extends LeaseTerms {
   readonly holding: LogIndex | null;
   /** The ineligible members, so that followers can display them. Older versions do not send it. */
   readonly ineligible?: readonly MemberId[];
-  /** The leader's application is not polling for the lock, which followers display. Added in 0.7.0. */
+  /** The leader's application is not polling for the lock, which followers display. */
   readonly isIdle?: true;
-  /** The leader's group lease has expired, so it can grant no lock. Followers display this. Added in 0.7.0. */
+  /** The leader's group lease has expired, so it can grant no lock. Followers display this. */
   readonly isGroupLeaseExpired?: true;
-  /** Why the previous holder gave up the lock, if it did. Followers display this. Added in 0.8.0. */
+  /** Why the previous holder gave up the lock, if it did. Followers display this. */
   readonly cause?: HandoverCause;
   /** Absent if the group uses no tickets and the receiver is known to support them. */
   readonly pledge?: PledgeRequest;
@@ -134,7 +134,7 @@ export interface AppendReply {
   readonly matchIndex: LogIndex;
   /** Whether the sender is eligible to become the leader. */
   readonly eligible: boolean;
-  /** The sender is never eligible, and should vote only if no other member can. Added in 0.7.0. */
+  /** The sender is never eligible, and should vote only if no other member can. */
   readonly locksOnly?: true;
   /** Whether the sender's application is polling for the lock. A pod that is not is the last choice as a successor. */
   readonly wantsLock: boolean;
@@ -145,15 +145,15 @@ export interface AppendReply {
   /** Whether the sender can reach the API server. Absent unless it monitors that. */
   readonly hasApiAccess?: boolean;
   readonly priority: number;
-  /** The time since the sender's application failed as the leader. Absent unless that was recent. Added in 0.8.0. */
+  /** The time since the sender's application failed as the leader. Absent unless that was recent. */
   readonly failedAgoMs?: number;
-  /** An opaque name for the version of the sender's pod spec, if it has one. Added in 0.8.0. */
+  /** An opaque name for the version of the sender's pod spec, if it has one. */
   readonly podRevision?: string;
   /** The sender is shutting down permanently and requests its removal. */
   readonly leaving: boolean;
-  /** The leaving sender may use named locks for this long, and requests only its demotion for now. Added in 0.10.0. */
+  /** The leaving sender may use named locks for this long, and requests only its demotion for now. */
   readonly drainMs?: number;
-  /** Present if the sender has just stalled as the leader (L9). Added in 0.10.0. */
+  /** Present if the sender has just stalled as the leader (L9). */
   readonly stall?: StallReport;
   /**
    * The remaining validity of the sender's group lease at the time of the reply, or 0. It lets a leader that cannot
@@ -178,7 +178,7 @@ export interface InstallSnapshot extends LeaseTerms {
   readonly round: number;
   readonly snapshot: CoreSnapshot;
   readonly holding: LogIndex | null;
-  /** As in an append, because a voter with a slow disk may receive only snapshots for long. Added in 0.9.0. */
+  /** As in an append, because a voter with a slow disk may receive only snapshots for long. */
   readonly pledge?: PledgeRequest;
 }
 
@@ -192,13 +192,13 @@ export interface Handover {
   readonly lastIndex: LogIndex;
   /** The time that remained on the sender's lease when it received the origin timestamp, or 0. */
   readonly leaseLeftMs: number;
-  /** The receiver must not hold the lock for this long, because an earlier holder may act (L11). Added in 0.10.0. */
+  /** The receiver must not hold the lock for this long, because an earlier holder may act (L11). */
   readonly waitMs?: number;
   /** The origin timestamp from the receiver's latest reply. */
   readonly origin: OriginTimestamp;
   /** An operator requested the handover, so existing priorities must not undo it. Irrelevant to safety. */
   readonly isManual?: true;
-  /** Added in 0.8.0. Irrelevant to safety. */
+  /** Why the sender gave up the lock. Irrelevant to safety. */
   readonly cause?: HandoverCause;
 }
 
