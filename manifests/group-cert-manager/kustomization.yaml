@@ -6,6 +6,8 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
   - certificates.yaml
+# Every target has a name, because the application may have certificates and issuers of its own. The names are spelled
+# out, because older versions of Kustomize, such as the one in kubectl, silently match nothing with a pattern.
 replacements:
   # Copy the Service name and the namespace into the certificate's DNS names.
   - source:
@@ -27,7 +29,13 @@ replacements:
       - select: { kind: Certificate, name: app-peers }
         fieldPaths: [spec.dnsNames.1]
         options: { delimiter: ".", index: 2 }
-      - select: { group: cert-manager.io }
+      - select: { group: cert-manager.io, name: app-peers-root }
+        fieldPaths: [metadata.namespace]
+        options: { create: true }
+      - select: { group: cert-manager.io, name: app-peers-issuer }
+        fieldPaths: [metadata.namespace]
+        options: { create: true }
+      - select: { group: cert-manager.io, name: app-peers }
         fieldPaths: [metadata.namespace]
         options: { create: true }
   - source: { kind: TenureGroup, fieldPath: metadata.name }
@@ -35,10 +43,19 @@ replacements:
       - select: { kind: Issuer, name: app-peers }
         fieldPaths: [spec.ca.secretName]
         options: { delimiter: "-", index: 0 }
-      - select: { kind: Certificate }
+      - select: { kind: Certificate, name: app-peers-issuer }
+        fieldPaths: [spec.secretName, spec.issuerRef.name]
+        options: { delimiter: "-", index: 0 }
+      - select: { kind: Certificate, name: app-peers }
         fieldPaths: [spec.secretName, spec.issuerRef.name]
         options: { delimiter: "-", index: 0 }
       # Replace names last, because the other replacements select objects by their original names.
-      - select: { group: cert-manager.io }
+      - select: { group: cert-manager.io, name: app-peers-root }
+        fieldPaths: [metadata.name]
+        options: { delimiter: "-", index: 0 }
+      - select: { group: cert-manager.io, name: app-peers-issuer }
+        fieldPaths: [metadata.name]
+        options: { delimiter: "-", index: 0 }
+      - select: { group: cert-manager.io, name: app-peers }
         fieldPaths: [metadata.name]
         options: { delimiter: "-", index: 0 }

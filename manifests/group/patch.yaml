@@ -9,7 +9,7 @@ spec:
       labels:
         tenure/group: app
       annotations:
-        # emptyDirs that must not block eviction by the cluster autoscaler; append your own.
+        # emptyDirs that must not block eviction by the cluster autoscaler. ../README.md shows how to add your own.
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tenure-data
     spec:
       initContainers:

@@ -148,6 +148,10 @@ describe("tenure inject", () => {
     [{}, MESHED, true],
     [{}, { "linkerd.io/inject": "disabled" }, false],
     [{}, { ...MESHED, ...meshRow(LINKERD_ROW).annotations }, false],
+    [{}, { ...MESHED, "config.linkerd.io/proxy-enable-native-sidecar": "true" }, false],
+    [{}, { ...MESHED, "config.beta.linkerd.io/proxy-enable-native-sidecar": "true" }, false],
+    [{}, { ...MESHED, "config.alpha.linkerd.io/proxy-enable-native-sidecar": "true" }, false],
+    [{}, { ...MESHED, "config.linkerd.io/proxy-enable-native-sidecar": "false" }, true],
   ])("names a pod with the labels %j and the annotations %j: %s", async (labels, annotations, isNamed) => {
     const { report } = await injected([manifest({ labels, annotations })], GROUP);
     expect(findingsOf(report).includes("service-mesh")).toBe(isNamed);

@@ -8,16 +8,23 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DEFAULT_GROUP_FILE, renderDefaultGroup } from "../../scripts/docs/default-group.ts";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
 import { runInject } from "../support/inject.ts";
-import { GROUP, networkPolicy, service, SINGLETON, workload } from "../support/chart/inject-manifests.ts";
+import { GROUP, networkPolicy, object, service, SINGLETON, workload } from "../support/chart/inject-manifests.ts";
 import { at, needs, Rendering, ROOT } from "../support/chart/helm.ts";
 import { installCommand } from "../support/chart/recipes.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "tenure-post-renderer-"));
 const chart = join(directory, "chart");
+const advisedChart = join(directory, "advised");
+
+function writeChart(path: string, manifests: Readonly<Record<string, object>>): void {
+  mkdirSync(join(path, "templates"), { recursive: true });
+  writeFileSync(join(path, "Chart.yaml"), "apiVersion: v2\nname: wiki\nversion: 1.0.0\n");
+  for (const [name, manifest] of Object.entries(manifests)) {
+    writeFileSync(join(path, "templates", `${name}.yaml`), JSON.stringify(manifest));
+  }
+}
 
 beforeAll(() => {
-  mkdirSync(join(chart, "templates"), { recursive: true });
-  writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: wiki\nversion: 1.0.0\n");
   // The emptyDir causes a warning that stops the command if Helm would discard it. The warnings about the ConfigMap,
   // the ipBlock and the pod's resources do not.
   const volumes = [
@@ -25,14 +32,18 @@ beforeAll(() => {
     { name: "settings", configMap: { name: "settings" } },
   ];
   const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
-  const objects = {
+  writeChart(chart, {
     workload: workload({ container: { volumeMounts }, pod: { volumes, resources: { limits: { memory: "1Gi" } } } }),
     policy: networkPolicy({ policyTypes: ["Egress"], egress: [{ to: [{ ipBlock: { cidr: "0.0.0.0/0" } }] }] }),
     service: service({ targetPort: 8080 }),
-  };
-  for (const [name, object] of Object.entries(objects)) {
-    writeFileSync(join(chart, "templates", `${name}.yaml`), JSON.stringify(object));
-  }
+  });
+
+  const kind = "StatefulSet";
+  const spec = { replicas: 3, podManagementPolicy: "Parallel", updateStrategy: { type: "Recreate" } };
+  writeChart(advisedChart, {
+    workload: workload({ kind, labels: { "tenure/verify-rollouts": "true" }, spec }),
+    autoscaler: object("autoscaling/v2", "HorizontalPodAutoscaler", { scaleTargetRef: { kind, name: "wiki" } }),
+  });
   installCommand(directory);
 });
 
@@ -88,6 +99,13 @@ describe.each(["helm3", "helm"] as const)("as a post-renderer of %s", (tool) => 
     // Only Helm 3 repeats the messages of a failed post-renderer.
     expect(refusal.includes("[local-data]\nerror: Helm would discard")).toBe(tool === "helm3");
     expect(await template(["--ignore=local-data"], toFile(">"))).toMatch(/^status 0\n---\n.*replicas"?: 3/su);
+  });
+
+  it("warns of an autoscaler's metric and a StatefulSet's Recreate, but never fails because of them", async () => {
+    const rendererArgs = ["inject", ...GROUP].map((argument) => `--post-renderer-args=${argument}`);
+    const args = ["template", "wiki", advisedChart, "--post-renderer=tenure", ...rendererArgs];
+    expect(await helm(args)).toMatch(/\[no-fallback\]\n.*\[pod-utilization\]\n---\n/u);
+    expect(await helm(args, toFile(">"))).toMatch(/^status 0\n---\n.*lock-peers/su);
   });
 });
 

@@ -203,6 +203,7 @@ describe("tenure inject with witness.enabled", () => {
   const env = () => ({ HELM_BIN: pathOf("helm"), HOME: directory });
   const autoscaler = object("autoscaling/v2", "HorizontalPodAutoscaler", {
     scaleTargetRef: { kind: "Deployment", name: "wiki" },
+    metrics: [{ type: "External" }],
   });
 
   it.each([

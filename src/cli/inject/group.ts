@@ -83,7 +83,11 @@ export function createGroup(rendered: readonly unknown[], { name, namespace, ima
 }
 
 /** Gives the sidecar's permissions to the workloads' service accounts. */
-function grantAccess({ name, namespace, objects }: Group, members: readonly Workload[]): void {
+export function grantAccess(group: Group, members: readonly Workload[], isFunction: boolean): void {
+  const { name, objects } = group;
+  // Kustomize updates the references to a renamed account after a function has run, but skips a subject that already
+  // has the account's new namespace.
+  const namespace = isFunction ? undefined : group.namespace;
   const accounts = new Set(members.map(accountOf));
   for (const object of objects) {
     if (object.kind === "Role") {
@@ -109,8 +113,6 @@ function hasBudget(workload: Workload): boolean {
 
 /** Adapts the group's objects to its members, and returns those to add to the manifests. */
 export function supportingObjects(group: Group, members: readonly Workload[]): Manifest[] {
-  grantAccess(group, members);
-
   const pullSecrets = members.flatMap(({ pod }) => pod.spec.imagePullSecrets ?? []).map(({ name }) => name);
   for (const { manifest, pod } of workloadsIn(group.objects)) {
     // The Jobs run the sidecar's image, so they need the credentials with which the members pull it.

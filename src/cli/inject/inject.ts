@@ -13,7 +13,7 @@ import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
 import { findHelm, showThroughHelm } from "./helm-report.ts";
 import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
-import { essentialWarningsIn, Report } from "./report.ts";
+import { Report } from "./report.ts";
 import { transform } from "./transform.ts";
 
 const EXIT = { ok: 0, refused: 1, usage: 2 } as const;
@@ -22,6 +22,8 @@ export interface Result {
   readonly status: number;
   readonly stdout: string;
   readonly stderr: string;
+  /** After a success, the lines of `stderr` that must reach the user. */
+  readonly essentialWarnings?: string;
 }
 
 export interface Host {
@@ -55,6 +57,10 @@ function failure(status: number, message: string): Result {
   return { status, stdout: "", stderr: `tenure inject: ${message}\n` };
 }
 
+function textOf(lines: readonly string[]): string {
+  return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
 export async function inject(args: readonly string[], host: Host): Promise<Result> {
   const invocation = parseOptions(args);
   if (invocation.kind === "help") return { status: EXIT.ok, stdout: `${USAGE}\n`, stderr: "" };
@@ -65,16 +71,17 @@ export async function inject(args: readonly string[], host: Host): Promise<Resul
   try {
     const manifests = new Manifests(await readInput(host.stdin));
     const report = new Report(options.ignored);
-    const added = transform(manifests.objects, { options, rendered: render(options, host), env: host.env, report });
+    const added = transform(manifests, { options, rendered: render(options, host), env: host.env, report });
 
-    const lines = report.lines().map(printable);
+    const lines = report.lines();
     if (options.isCheck && !report.isRefused) lines.push("The check found no errors.");
-    const stderr = lines.map((line) => `${line}\n`).join("");
+    const stderr = textOf(lines);
     if (report.isRefused) return { status: EXIT.refused, stdout: "", stderr };
 
     // Printing can reject the input, so a check prints too.
     const output = manifests.print(added);
-    return { status: EXIT.ok, stdout: options.isCheck ? "" : output, stderr };
+    const essentialWarnings = textOf(report.essentialWarnings());
+    return { status: EXIT.ok, stdout: options.isCheck ? "" : output, stderr, essentialWarnings };
   } catch (error) {
     if (!(error instanceof TenureError)) throw error;
     return failure(EXIT.refused, `${error.code}: ${error.message.split("\n").map(printable).join("\n")}`);
@@ -87,11 +94,10 @@ const UNSEEN_WARNINGS =
 
 /** Returns what is left for this process to write. A warning that cannot reach the user becomes a refusal. */
 function reportThroughHelm(helm: number, result: Result): Result {
-  const { status, stderr } = result;
+  const { status, stderr, essentialWarnings = "" } = result;
   if (status !== EXIT.ok) return showThroughHelm(helm, stderr) ? { ...result, stderr: "" } : result;
-  const warnings = essentialWarningsIn(stderr);
-  if (showThroughHelm(helm, stderr) || warnings.length === 0) return result;
-  return reportThroughHelm(helm, { status: EXIT.refused, stdout: "", stderr: warnings.join("") + UNSEEN_WARNINGS });
+  if (showThroughHelm(helm, stderr) || essentialWarnings === "") return result;
+  return reportThroughHelm(helm, { status: EXIT.refused, stdout: "", stderr: essentialWarnings + UNSEEN_WARNINGS });
 }
 
 /** Runs the command with the streams of this process, and resolves to the exit status. */

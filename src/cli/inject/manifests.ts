@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import * as v from "valibot";
 import { isRecord } from "../../base/json.ts";
-import { invalidInput, ManifestDocument, type Source, toJson, toYaml } from "./document.ts";
+import { fieldOf, invalidInput, ManifestDocument, type Source, toJson, toYaml } from "./document.ts";
 
 /** Bounds the parser's memory, which is about 100 times the size of its input. Large charts render about 6 MiB. */
 export const MAX_INPUT_BYTES = 16 * 2 ** 20;
@@ -107,6 +107,8 @@ function decode(bytes: Buffer): string {
 
 export class Manifests {
   readonly objects: readonly Manifest[];
+  /** Whether the input is the ResourceList that Kustomize passes to a function. */
+  readonly isFunctionInput: boolean;
   readonly #documents: ManifestDocument[] = [];
   readonly #isJson: boolean;
 
@@ -118,6 +120,7 @@ export class Manifests {
       this.#documents.push(new ManifestDocument(source, this.#documents.at(-1)?.expansion));
     }
     this.objects = this.#documents.flatMap((document) => manifestsIn(document, document.value));
+    this.isFunctionInput = this.#documents.some(({ value }) => fieldOf(value, "kind") === "ResourceList");
   }
 
   /** Prints the documents in the format of the input, followed by new objects. */

@@ -3,6 +3,8 @@ import type { Report } from "./report.ts";
 import { labelsOf, type Workload } from "./workload.ts";
 
 const PAGE = "docs/install/certificates.md#service-meshes";
+/** Linkerd has renamed its annotation for a native proxy as the feature has matured. */
+const LINKERD_PREFIXES = ["config.linkerd.io", "config.beta.linkerd.io", "config.alpha.linkerd.io"];
 
 export function checkMesh(workload: Workload, report: Report): void {
   const metadata = { ...workload.pod.metadata?.annotations, ...labelsOf(workload) };
@@ -22,7 +24,7 @@ export function checkMesh(workload: Workload, report: Report): void {
 
   const usesLinkerd = has("linkerd.io/inject", "enabled") || has("linkerd.io/inject", "ingress");
   const stopsUnderLinkerd =
-    has("config.alpha.linkerd.io/proxy-enable-native-sidecar", "true") ||
+    LINKERD_PREFIXES.some((prefix) => has(`${prefix}/proxy-enable-native-sidecar`, "true")) ||
     /\b7400\b/u.test(String(metadata["config.linkerd.io/skip-inbound-ports"]));
   if (usesLinkerd && !stopsUnderLinkerd) {
     warn(

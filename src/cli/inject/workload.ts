@@ -1,7 +1,8 @@
 /** The workloads in a stream of manifests, and the objects that apply to their pods. */
+import { fieldOf } from "./document.ts";
 import type { Manifest } from "./manifests.ts";
 import {
-  Autoscaler,
+  Anything,
   type Container,
   Controller,
   type ControllerSpec,
@@ -67,8 +68,10 @@ export function neighborsOfKind({ neighbors }: Workload, kind: string): Manifest
 /** @param kind as for `neighborsOfKind` */
 export function autoscalersOf(workload: Workload, kind = "autoscaling/HorizontalPodAutoscaler"): Manifest[] {
   return neighborsOfKind(workload, kind).filter((autoscaler) => {
-    const target = autoscaler.as(Autoscaler).spec.scaleTargetRef;
-    return (target.kind ?? "Deployment") === workload.manifest.kind && target.name === workload.manifest.name;
+    // A malformed autoscaler is left to the API server to reject.
+    const target = fieldOf(autoscaler.as(Anything), "spec", "scaleTargetRef");
+    const targetKind = fieldOf(target, "kind") ?? "Deployment";
+    return targetKind === workload.manifest.kind && fieldOf(target, "name") === workload.manifest.name;
   });
 }
 

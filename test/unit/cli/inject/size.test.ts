@@ -15,7 +15,11 @@ import {
 
 const BOUND = { "tenure/max-members": "16" };
 const autoscaler = (maxReplicas: number, name = "wiki"): object =>
-  object("autoscaling/v2", "HorizontalPodAutoscaler", { scaleTargetRef: { kind: "Deployment", name }, maxReplicas });
+  object("autoscaling/v2", "HorizontalPodAutoscaler", {
+    scaleTargetRef: { kind: "Deployment", name },
+    maxReplicas,
+    metrics: [{ type: "External" }],
+  });
 const scaledObject = (spec: object): object =>
   object("keda.sh/v1alpha1", "ScaledObject", { scaleTargetRef: { name: "wiki" }, ...spec });
 
