@@ -143,3 +143,18 @@ it.each([1_900, 30_000])("a client that connects for a poll every %i ms has not 
   expect(failures(0).totals).toEqual(NONE);
   expect(logged()).toEqual([]);
 });
+
+it.each([1, 2])("%i slow pollers that accept stretched deadlines count only with their first poll", async (pollers) => {
+  const { world, application, trouble, logged } = await startGroup(1);
+
+  for (let count = 0; count < 10; count += 1) {
+    const client = `script-${count % pollers}`;
+    const disconnect = application(0).trackConnection(client);
+    expect(application(0).leader(client, LIBRARY).isLeader).toBe(true);
+    disconnect();
+    await world.run(5_000, POLL_MS);
+  }
+
+  expect(logged()).toHaveLength(pollers);
+  expect(trouble(0)).toBeNull();
+});

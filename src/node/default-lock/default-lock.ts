@@ -50,7 +50,7 @@ export class DefaultLock {
   readonly drainer: Drainer;
   /** The latest token that ended between two polls of an owner that always polls that slowly. */
   slowPollerToken: FencingToken | null = null;
-  /** The latest token whose owner accepts stretched deadlines, as the libraries do. They poll without pauses. */
+  /** The latest token whose owner accepts stretched deadlines, as the libraries and the example pollers do. */
   libraryToken: FencingToken | null = null;
   #preemptedToken: FencingToken | null = null;
 
