@@ -63,6 +63,21 @@ describe("a pod that waits for a lost group", () => {
     expect([application.status().isLeader, application.ready()]).toEqual([false, false]);
   });
 
+  // The first lookup often precedes the addresses of the other new pods, and CoreDNS repeats its response for 30 s.
+  it.each([
+    { listed: "only another waiting pod", pods: [3], mayStart: true },
+    { listed: "a pod of the lost group too", pods: [0, 3], mayStart: false },
+    { listed: "no pod", pods: [], mayStart: false },
+  ])("lets its application start at once ($mayStart) if DNS lists $listed", async ({ pods, mayStart }) => {
+    const world = await settled();
+    for (const pod of world.ordinals()) await world.kill(pod, "lost");
+    world.directory.size = 0;
+    world.directory.isTerminating = (pod) => pods.includes(pod);
+    for (const pod of [3, 4]) await world.add(pod, DEFAULTS);
+    await world.run(5_000);
+    expect(world.node(4).joining.awaitsLostGroup).toBe(mayStart);
+  });
+
   it("does not let its application start if it cannot read the Lease", async () => {
     const world = await settled();
     await replaceAll(world);

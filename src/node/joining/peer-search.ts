@@ -108,7 +108,10 @@ export class PeerSearch {
     };
   }
 
-  /** Whether the Service lists this pod, and every other listed pod has responded that it is in no group. */
+  /**
+   * Whether the Service lists any pod, and each one but this has responded that it is in no group. This pod need not be
+   * listed, because DNS can repeat a response from before its start for 30 s.
+   */
   get isEveryPodWaiting(): boolean {
     return this.#foundNoGroup && this.#hasEveryPodResponded && !this.#mayHaveMissedGroup;
   }
@@ -297,7 +300,7 @@ export class PeerSearch {
     const others = [...results].filter(([address]) => address !== transport.address);
     for (const [, result] of others)
       if (result?.kind === "peer" && result.groupId === null) this.#options.onWaitingPodFound(result.member);
-    this.#hasEveryPodResponded = others.length < results.size && others.every(([, result]) => result?.kind === "peer");
+    this.#hasEveryPodResponded = results.size > 0 && others.every(([, result]) => result?.kind === "peer");
     return { results: others.map(([, result]) => result), isSample };
   }
 
