@@ -1,16 +1,18 @@
-/** Evaluates the critical alerts on what simulated groups have really reported, as several kinds of ruler see it. */
+/** Evaluates the alerts and the dashboard's overview on what simulated groups report to several kinds of ruler. */
 import { describe, expect, it } from "vitest";
 import { UNPROMOTED } from "../../src/ports/rights.ts";
 import { UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import type { Ending } from "./support/container.ts";
-import { missingPromtool } from "./support/monitoring.ts";
-import { RecordedGroup } from "./support/recorded-group.ts";
+import { fillIn, missingPromtool, overviewOf, queriesOf, readDashboard, tilesIn } from "./support/monitoring.ts";
+import { RecordedGroup, STEP_S } from "./support/recorded-group.ts";
 import { checkInput, type Expectation, inputOf, type Setup } from "./support/recorded-series.ts";
 
 const skipReason = missingPromtool();
 /** Each history begins with a steady period. An incident must page within five minutes of its start. */
 const [CHANGE_S, PAGE_S] = [120, 420];
 const END_S = 600;
+/** A window of 15 minutes that ends here includes the change, but not the first election. */
+const LATE_END_S = CHANGE_S + 840;
 const HOUR_S = 3_600;
 
 const DIRECT: Setup = { scrapeS: 15, evaluationS: 30 };
@@ -23,6 +25,8 @@ interface History {
   readonly prepare?: (group: RecordedGroup) => Promise<void>;
   readonly change: (group: RecordedGroup) => Promise<void> | void;
   readonly endS?: number;
+  /** The group has no pods after the change. */
+  readonly endsEmpty?: boolean;
 }
 
 const recordings = new Map<History, Promise<RecordedGroup>>();
@@ -66,17 +70,51 @@ const QUORUM_LOST: History = {
   },
 };
 
-const HEALTHY: Readonly<Record<string, History>> = {
-  "a Deployment's rollout": {
-    size: 3,
-    async change(group) {
-      for (const old of [0, 1, 2]) {
-        await group.add();
-        await group.run(20);
-        await group.delete(old);
-      }
-    },
+const ROLLOUT: History = {
+  size: 3,
+  endS: LATE_END_S,
+  async change(group) {
+    for (const old of [0, 1, 2]) {
+      await group.add();
+      await group.run(20);
+      await group.delete(old);
+    }
   },
+};
+
+const REPLACED_LEADERS: History = {
+  size: 1,
+  endS: LATE_END_S,
+  async change(group) {
+    for (let old = 0; old < 8; old += 1) {
+      await group.delete(old);
+      await group.add();
+      await group.run(70);
+    }
+  },
+};
+
+/** With a neighbor in a crash loop, TenureProgramDown would count any streak of disconnections. */
+function scripts(size: number, ...scriptPausesS: readonly number[]): History {
+  return {
+    size: 0,
+    async prepare(group) {
+      for (let count = 0; count < size; count += 1) await group.add({ scriptPausesS, hasCrashingNeighbor: true });
+    },
+    change: () => undefined,
+    endS: LATE_END_S,
+  };
+}
+
+const SLOW_POLLERS: Readonly<Record<string, History>> = {
+  "a script that polls every 5 s in each pod": scripts(3, 5),
+  "a script that polls every 45 s": scripts(1, 45),
+  "two slow scripts in one pod": scripts(1, 10, 13),
+};
+
+const HEALTHY: Readonly<Record<string, History>> = {
+  ...SLOW_POLLERS,
+  "a Deployment's rollout": ROLLOUT,
   "a StatefulSet's rollout": {
     size: 3,
     async change(group) {
@@ -98,6 +136,7 @@ const HEALTHY: Readonly<Record<string, History>> = {
   },
   "scaling to zero": {
     size: 3,
+    endsEmpty: true,
     async change(group) {
       for (const pod of [2, 1, 0]) await group.delete(pod);
     },
@@ -193,6 +232,25 @@ function pagesUntil(endS: number, alert: string, { evaluationS }: Setup, labels 
   return [silentUntil(CHANGE_S), ...times.map((atS): Expectation => [atS, query, labels])];
 }
 
+const OVERVIEW = overviewOf(readDashboard());
+const RED = tilesIn("red", OVERVIEW);
+const FAILING = isIn("Application failures", "orange");
+
+function isIn(tile: string, color: string): string {
+  const tiles = OVERVIEW.filter(({ title }) => title === tile);
+  return tilesIn(color, tiles);
+}
+
+/** The query has no result from the first minute, in which the group forms, until the last scrapes. */
+function neverUntil(endS: number, query: string): Expectation {
+  return [endS - 30, `max_over_time(${query}[${endS - 90}s:${STEP_S}s])`];
+}
+
+/** The query has a result at every step from the time by which an incident must page, until the last scrapes. */
+function alwaysUntil(endS: number, query: string): Expectation {
+  return [endS - 30, `min_over_time((group(${query}) or vector(0))[${endS - 30 - PAGE_S}s:30s])`, "{}"];
+}
+
 async function check(history: History, setup: Setup, expectations: readonly Expectation[]): Promise<void> {
   const { pods } = await record(history);
   const { status, output } = checkInput(inputOf(pods, setup, "us"), setup, expectations);
@@ -200,14 +258,52 @@ async function check(history: History, setup: Setup, expectations: readonly Expe
 }
 
 describe.for(SETUPS)("a group that is %s", ([, setup]) => {
-  it.for(Object.entries(HEALTHY))("never pages for %s", async ([, history], context) => {
+  it.for(Object.entries(HEALTHY))("never pages or shows a red tile for %s", async ([, history], context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    await check(history, setup, [silentUntil(history.endS ?? END_S)]);
+    const { endS = END_S, endsEmpty = false } = history;
+    await check(history, setup, [silentUntil(endS), neverUntil(endsEmpty ? CHANGE_S : endS, RED)]);
   });
 
-  it.for(Object.entries(BROKEN))("pages within five minutes if %s", async ([, [alert, history]], context) => {
+  it.for(Object.entries(BROKEN))("pages and shows a red tile if %s", async ([, [alert, history]], context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    await check(history, setup, pagesUntil(history.endS ?? END_S, alert, setup));
+    const { endS = END_S } = history;
+    const failing = alert === "TenureProgramDown" ? alwaysUntil(endS, FAILING) : neverUntil(endS, FAILING);
+    await check(history, setup, [...pagesUntil(endS, alert, setup), alwaysUntil(endS, RED), failing]);
+  });
+});
+
+describe.for(SETUPS)("the changes of leader in a group that is %s", ([, setup]) => {
+  const panel = queriesOf(readDashboard()).find(({ where }) => where === "Leadership changes")?.expr ?? "";
+  /** The rule and the panel both count this many changes. */
+  const counts = (least: number, most = least): readonly Expectation[] =>
+    ["group:tenure_tenures:increase15m", fillIn(panel, 900)].map((query) => [
+      LATE_END_S,
+      `group(round(${query}) >= ${least} <= ${most})`,
+      "{}",
+    ]);
+
+  it("are one in a rollout", async (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    await check(ROLLOUT, setup, counts(1));
+  });
+
+  it.for(Object.entries(SLOW_POLLERS))("are none for %s, which has not failed", async ([, history], context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    await check(history, setup, [...counts(0), neverUntil(LATE_END_S, FAILING)]);
+  });
+
+  it("include pods that lead before their first scrape", async (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    // With one scrape a minute, two leaders can first appear in the same evaluation.
+    const counted = counts(setup === FEDERATED ? 7 : 8, 8);
+    await check(REPLACED_LEADERS, setup, [...counted, [LATE_END_S, 'group(ALERTS{alertname="TenureFlapping"})', "{}"]]);
+  });
+});
+
+describe("a group without a leader", () => {
+  it("turns the tile Leader red within three scrapes", async (context) => {
+    context.skip(skipReason !== null, skipReason ?? undefined);
+    await check(QUORUM_LOST, DIRECT, [[CHANGE_S + 45, `group(${isIn("Leader", "red")})`, "{}"]]);
   });
 });
 
@@ -223,9 +319,9 @@ describe("an application that keeps failing", () => {
     await check({ size: 2, change }, DIRECT, [...paged, [PAGE_S + 120, PAGES]]);
   });
 
-  it("does not page for closed connections without kube-state-metrics", async (context) => {
+  it("only shows an orange tile for closed connections without kube-state-metrics", async (context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    await check(CRASH_LOOP, { ...DIRECT, lacksKubeState: true }, [silentUntil(END_S)]);
+    await check(CRASH_LOOP, { ...DIRECT, lacksKubeState: true }, [silentUntil(END_S), alwaysUntil(END_S, FAILING)]);
   });
 });
 

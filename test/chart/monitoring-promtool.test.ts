@@ -109,13 +109,14 @@ describe("the dashboard's leader panel", () => {
     const expr = fillIn(queriesOf(readDashboard()).find(({ where }) => where === "Leader")?.expr ?? "");
     const test = {
       interval: "1m",
-      input_series: Object.entries({ a: "1 0", b: "0 0" }).map(([pod, values]) => ({
+      input_series: Object.entries({ a: "1 0 stale", b: "0 0 stale" }).map(([pod, values]) => ({
         series: `tenure_is_leader{namespace="default",group="app",pod="${pod}"}`,
         values,
       })),
       promql_expr_test: [
         { expr, eval_time: "0m", exp_samples: [{ labels: '{pod="a"}', value: 1 }] },
         { expr, eval_time: "1m", exp_samples: [{ labels: '{pod="no leader"}', value: 0 }] },
+        { expr, eval_time: "2m", exp_samples: [] },
       ],
     };
     const { status, output } = checkRules({ tests: [test] }, "test");

@@ -3,7 +3,16 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { type Alert, alertsOf, queriesOf, readDashboard, readRules, ROOT, seriesIn } from "./support/monitoring.ts";
+import {
+  type Alert,
+  alertsOf,
+  overviewOf,
+  queriesOf,
+  readDashboard,
+  readRules,
+  ROOT,
+  seriesIn,
+} from "./support/monitoring.ts";
 import { nodeSample } from "../support/node-sample.ts";
 import { watchOptions } from "../support/watch-options.ts";
 import { createAllMetrics } from "../support/all-metrics.ts";
@@ -14,7 +23,7 @@ const SECTIONS = ["Meaning", "Impact", "Diagnosis", "Mitigation"];
 /** Labels that Prometheus adds when scraping. `token` comes from count_values. */
 const TARGET_LABELS = ["cluster", "namespace", "pod", "node", "group", "job", "endpoint", "token"];
 /** The labels of `ALERTS` and of kube-state-metrics. */
-const FOREIGN_LABELS = new Set(["alertstate", "reason"]);
+const FOREIGN_LABELS = new Set(["alertname", "alertstate", "severity", "reason"]);
 
 const rules = readRules();
 const alerts = alertsOf(rules);
@@ -194,12 +203,18 @@ describe("the dashboard", () => {
       expect(description, title).toMatch(/\S{3,}.*\.$/u);
       for (const { expr, legendFormat } of targets) {
         expect(legendFormat, title).not.toBe("");
-        const selectors = expr.match(/(?:tenure|process)_\w+(?:\{[^}]*\})?/gu) ?? [];
+        const selectors = expr.match(/(?:tenure|process)_[\w:]+(?:\{[^}]*\})?/gu) ?? [];
         for (const selector of selectors)
           expect(selector).toContain('{namespace="$namespace",group="$group",cluster="$cluster"');
       }
     }
     expect(dashboard.templating.list.map(({ name }) => name)).toEqual(["datasource", "namespace", "group", "cluster"]);
+  });
+
+  // Grafana gives a tile without data the color of its lowest step.
+  it("has no tile that shows a lack of data as a fault or as health", () => {
+    for (const { title, fieldConfig } of overviewOf(dashboard))
+      expect(fieldConfig?.defaults.thresholds?.steps[0], title).toEqual({ color: "text", value: null });
   });
 
   it("gives each state of a timeline its own label and color", () => {

@@ -134,6 +134,19 @@ export class Container {
   }
 }
 
+/** Polls as the scripts in examples/poller do: with a client ID and `stretch=true`, on a new connection each time. */
+export function startScript(world: NodeWorld, sidecar: NodeProcess, index: number, pauseS: number): void {
+  const client = `script-${index}`;
+  const poll = (): void => {
+    if (sidecar.ended) return;
+    const disconnect = sidecar.application.trackConnection(client);
+    sidecar.application.leader(client, { acceptsStretch: true, isContinuous: false });
+    disconnect();
+    world.after(1_000 * pauseS, poll);
+  };
+  world.after(1_000 * pauseS, poll);
+}
+
 function pauseAfter(earlier: number, pauses: readonly number[]): number {
   return pauses[earlier] ?? Math.max(...pauses);
 }

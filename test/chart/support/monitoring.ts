@@ -51,6 +51,7 @@ export interface Panel {
         readonly showPoints?: string;
         readonly scaleDistribution?: { readonly type: "log"; readonly log: number };
       };
+      readonly thresholds?: { readonly steps: readonly { readonly color: string; readonly value: number | null }[] };
       readonly mappings?: readonly {
         readonly options: Readonly<Record<string, { readonly text: string; readonly color: string }>>;
       }[];
@@ -115,6 +116,26 @@ export function queriesOf({
     ...panels.flatMap(({ title, targets = [] }) => targets.map(({ expr }) => ({ where: title, expr }))),
     ...annotations.list.map(({ expr }) => ({ where: "annotations", expr })),
   ];
+}
+
+/** The tiles of the dashboard's first section. */
+export function overviewOf({ panels }: Dashboard): readonly Panel[] {
+  const end = panels.findIndex(({ type }, index) => index > 0 && type === "row");
+  return panels.slice(1, end);
+}
+
+/** A query that has a series, with the label `tile`, for each of these tiles that shows a value in this color. */
+export function tilesIn(color: string, tiles: readonly Panel[]): string {
+  const queries = tiles.flatMap(({ title, targets = [], fieldConfig }) => {
+    const steps = fieldConfig?.defaults.thresholds?.steps ?? [];
+    const ranges = steps.flatMap((step, index) =>
+      step.color === color ? [`>= ${step.value ?? "-Inf"} < ${steps[index + 1]?.value ?? "Inf"}`] : [],
+    );
+    return ranges.flatMap((range) =>
+      targets.map(({ expr }) => `label_replace(group((${fillIn(expr)}) ${range}), "tile", "${title}", "", "")`),
+    );
+  });
+  return `(${queries.join(" or ")})`;
 }
 
 /** Substitutes the dashboard variables as Grafana would for a time range of one hour, or another rate interval. */

@@ -8,7 +8,7 @@ import { featuresOf } from "../../simulation/engine/features.ts";
 import type { NodeProcess } from "../../simulation/engine/node-process.ts";
 import { FeatureWorld, type PodOptions } from "../../simulation/engine/node-world.ts";
 import { watchOptions } from "../../support/watch-options.ts";
-import { type Behavior, Container } from "./container.ts";
+import { type Behavior, Container, startScript } from "./container.ts";
 
 export const STEP_S = 5;
 /** Each pod is observed every 15 s, and the pods take turns. */
@@ -34,13 +34,18 @@ export interface RecordedPod {
 interface Pod extends RecordedPod {
   readonly metrics: Metrics;
   readonly container: Container | null;
+  readonly startS: number;
+  readonly hasCrashingNeighbor: boolean;
   isDeleted: boolean;
 }
 
 interface NewPod extends PodOptions {
   /** The name of a pod that this one replaces, as in a StatefulSet. */
   readonly name?: string;
-  readonly hasApplication?: boolean;
+  /** The pause of each polling script that the pod runs instead of a library. */
+  readonly scriptPausesS?: readonly number[];
+  /** Another container, such as a log shipper, is in a crash loop. */
+  readonly hasCrashingNeighbor?: boolean;
   readonly excludedBy?: string;
 }
 
@@ -67,7 +72,7 @@ export class RecordedGroup {
   }
 
   /** Creates a pod, whose ordinal is the number of earlier ones. */
-  async add({ name, hasApplication = true, excludedBy, ...options }: NewPod = {}): Promise<void> {
+  async add({ name, scriptPausesS, hasCrashingNeighbor = false, excludedBy, ...options }: NewPod = {}): Promise<void> {
     const { world } = this;
     const ordinal = this.#created++;
     const machine = world.machine(ordinal);
@@ -76,9 +81,17 @@ export class RecordedGroup {
       if (options.witness === true) return;
       const sidecar = present(machine.sidecar, "the sidecar has been created");
       if (excludedBy !== undefined) void sidecar.application.setExcludedBy(excludedBy);
-      const container = hasApplication ? new Container(world, sidecar, this.behavior) : null;
-      const metrics = metricsOf(sidecar);
-      this.#pods.set(ordinal, { name: machine.name, ordinal, observations: [], metrics, container, isDeleted: false });
+      for (const [index, pauseS] of (scriptPausesS ?? []).entries()) startScript(world, sidecar, index, pauseS);
+      this.#pods.set(ordinal, {
+        name: machine.name,
+        ordinal,
+        observations: [],
+        metrics: metricsOf(sidecar),
+        container: scriptPausesS === undefined ? new Container(world, sidecar, this.behavior) : null,
+        startS: this.nowS,
+        hasCrashingNeighbor,
+        isDeleted: false,
+      });
     });
   }
 
@@ -101,13 +114,21 @@ export class RecordedGroup {
 
   async run(seconds: number): Promise<void> {
     for (const endS = this.nowS + seconds; this.nowS < endS; this.#steps += 1) {
-      for (const [ordinal, { metrics, container, observations, isDeleted }] of this.#pods) {
-        if (isDeleted || (this.#steps - ordinal) % STEPS_PER_OBSERVATION !== 0) continue;
-        const text = this.world.machine(ordinal).running ? await metrics.render() : null;
-        observations[this.#steps] = { metrics: text, backoffStatus: container?.backoffStatus ?? null };
+      for (const [ordinal, pod] of this.#pods) {
+        if (pod.isDeleted || (this.#steps - ordinal) % STEPS_PER_OBSERVATION !== 0) continue;
+        pod.observations[this.#steps] = await this.#observe(pod);
       }
       await this.world.run(1_000 * STEP_S, 1_000 * STEP_S);
     }
+  }
+
+  async #observe({ ordinal, metrics, container, startS, hasCrashingNeighbor }: Pod): Promise<Observation> {
+    const text = this.world.machine(ordinal).running ? await metrics.render() : null;
+    return {
+      // All simulated sidecars share one real process.
+      metrics: text?.replace(/(?<=^process_start_time_seconds ).*/mu, `${startS}.${ordinal}`) ?? null,
+      backoffStatus: hasCrashingNeighbor ? 1 : (container?.backoffStatus ?? null),
+    };
   }
 }
 

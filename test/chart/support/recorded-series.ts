@@ -1,11 +1,21 @@
-/** Turns the record of a simulated group into the series that a ruler would read, and evaluates the critical alerts. */
-import { alertsOf, checkRules, readRules, rulesNeededBy, seriesIn, type ToolRun } from "./monitoring.ts";
+/** Turns the record of a simulated group into the series that a ruler would read, and evaluates queries on them. */
+import {
+  alertsOf,
+  checkRules,
+  overviewOf,
+  readDashboard,
+  readRules,
+  rulesNeededBy,
+  seriesIn,
+  type ToolRun,
+} from "./monitoring.ts";
 import { type Observation, type RecordedPod, STEP_S } from "./recorded-group.ts";
 
 const CRITICAL = alertsOf(readRules()).filter(({ labels }) => labels["severity"] === "critical");
-/** promtool's cost grows with the rules and the series, so it gets only those that can page. */
-const RULES = rulesNeededBy(CRITICAL.map(({ alert }) => alert).join(" "), readRules());
-const USED = new Set(RULES.flatMap(({ expr }) => seriesIn(expr)));
+/** promtool's cost grows with the rules and the series, so it gets only those that the histories check. */
+const RULES = rulesNeededBy([...CRITICAL.map(({ alert }) => alert), "TenureFlapping"].join(" "), readRules());
+const TILES = overviewOf(readDashboard()).flatMap(({ targets = [] }) => targets);
+const USED = new Set([...RULES, ...TILES].flatMap(({ expr }) => seriesIn(expr)));
 
 /** Spreads the scrapes over a whole minute, at steps at which each pod has been observed. */
 const SPREAD_STEPS = 7;
@@ -48,7 +58,7 @@ export function inputOf(pods: readonly RecordedPod[], setup: Setup, cluster: str
     const labelsOf = (source: Source): string => {
       const own =
         source === "kube-state-metrics" ? 'container="app"' : `job="tenure",group="app",instance="${ordinal}"`;
-      return `${own},namespace="shop",pod="${name}"${labeled.includes(source) ? `,cluster="${cluster}"` : ""}`;
+      return `${own},namespace="default",pod="${name}"${labeled.includes(source) ? `,cluster="${cluster}"` : ""}`;
     };
     for (let step = (SPREAD_STEPS * ordinal) % stride; step < observations.length; step += stride) {
       const observation = observations[step];
