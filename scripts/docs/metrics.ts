@@ -48,15 +48,15 @@ export function renderMetrics(): string {
     "",
     "*Leader* means the pod whose `/leader` endpoint returns 200, and *lease* means its leader lease.",
     "",
-    "A pod that [waits outside the group](../guides/large-workloads.md) omits empty histograms, and errors that",
-    "have not occurred. Such a series returns as 0 for one scrape, so that `increase` counts its first event.",
-    "",
     ...section("Sidecar metrics", "tenure_"),
     ...section("Process metrics", "process_"),
-    "## Event loop delay",
+    "## Limitations",
     "",
     "The event loop delay measures how late the sidecar's own timers fire.",
     `A timer fires at least every ${MAX_SLEEP_MS} ms, so a shorter stall may be underreported or missed.`,
+    "",
+    "A pod that [waits outside the group](../guides/large-workloads.md) omits empty histograms, and errors that",
+    "have not occurred. Such a series returns as 0 for one scrape, so that `increase` counts its first event.",
   ].join("\n")}\n`;
 }
 

@@ -113,7 +113,7 @@ export const VARIABLES = {
     description:
       "How long new pods wait before they bootstrap a group after all voters have been lost. A longer duration " +
       "tolerates longer API server outages; a shorter one recovers from such a loss sooner. Must be at least twice " +
-      "the lease duration.",
+      "the lease duration. As an exception, the default is 15s for one voter with one learner that could replace it.",
   }),
   fastRecovery: setting({
     name: "TENURE_FAST_RECOVERY",
