@@ -3,6 +3,7 @@
  * checker retains every committed entry, even after all nodes that stored it are gone.
  */
 import type { MemberId, Term } from "../../../src/base/types.ts";
+import type { JobRecord } from "../../../src/core/job-records/table.ts";
 import type { Snapshot } from "../../../src/ports/storage.ts";
 import { MAX_REMOVED } from "../../../src/base/limits.ts";
 import { majoritySize } from "../../../src/core/lease/majority.ts";
@@ -166,6 +167,14 @@ export class LogChecks {
     if (log === undefined) return null;
     const last = log.records.findLast(({ entry, inTerm }) => entry.kind === "config" && inTerm <= term)?.entry;
     return last?.kind === "config" ? last.configuration : (log.base?.configuration ?? null);
+  }
+
+  /** Each committed version of a job's record, in the order of the log. */
+  committedJobRecords(groupId: string, name: string): readonly JobRecord[] {
+    const entries = this.#groups.get(groupId)?.records.map(({ entry }) => entry) ?? [];
+    return entries.flatMap((entry) =>
+      entry.kind === "noop" && entry.job?.record.name === name ? entry.job.record : [],
+    );
   }
 
   wasMember(groupId: string, id: MemberId): boolean {
