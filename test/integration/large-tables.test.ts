@@ -1,7 +1,10 @@
 /** Tables whose reports to a new leader take longer than a TTL (N12), and the limit of a mixed group. */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { MAX_LOCKS_IN_MIXED_GROUP } from "../../src/base/limits.ts";
+import { namedLockTtlMs } from "../../src/core/lease/timing.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
 import { capabilitiesOf } from "../../src/ports/capabilities.ts";
+import { assertSafety } from "../support/violation.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -52,6 +55,63 @@ it("free locks are granted as soon as all reports are complete", async () => {
   const { pods, world } = await startWithSlowReports();
   await world.until("the table is complete", () => pods.locks(world.leader()).list().locks?.length === 800);
   expect(await pods.acquire(world.leader(), "report", "a")).toBeLessThan(D / 2);
+});
+
+describe("a new leader whose own pod holds the locks", () => {
+  const LOCKS = 1_600;
+  const listedBy = (pods: LockPods, pod: number): number => pods.locks(pod).list().locks?.length ?? 0;
+
+  /** Returns between two slices of the recovery, when the client has just been issued a deadline for all locks. */
+  async function startRecovery() {
+    const pods = await LockPods.start(5, { limits: { maxLockRows: 2 } });
+    const { world } = pods;
+    const [crashed = 0, leader = 0, ...others] = pods.byRole;
+    const client = new SessionClient(pods, leader, "shop");
+    acquireAll(client, LOCKS);
+    await client.until("granted", LOCKS);
+
+    // An ineligible voter does not campaign at first.
+    const applications = others.map((pod) => new NodeApplication(world.node(pod)));
+    for (const application of applications) void application.setEligible(false);
+    await world.run(D);
+    const crashedAtMs = world.clock.nowMs;
+    await world.kill(crashed);
+    await world.until("the recovery", () => listedBy(pods, leader) > 10);
+
+    // The leader learns of this with the next heartbeat.
+    for (const application of applications) void application.setEligible(true);
+    await world.run(D / 4);
+    client.send({ op: "renew" });
+    expect(listedBy(pods, leader)).toBeLessThan(LOCKS);
+    return { pods, world, client, leader, other: others[0] ?? 0, crashedAtMs };
+  }
+
+  it("renews them between the slices of its recovery, which it completes at once", async () => {
+    const { pods, world, client, leader, crashedAtMs } = await startRecovery();
+    expect(client.deadlineMs).toBeGreaterThan(crashedAtMs + namedLockTtlMs(D));
+    // Each slice has two rows, and the next follows after a millisecond.
+    await world.run(LOCKS / 2);
+    expect(listedBy(pods, leader)).toBe(LOCKS);
+    await world.run(5 * D);
+    expect(client.all("lost")).toEqual([]);
+  });
+
+  it.each(["at once", "after a handover"])("keeps them if it is isolated between two slices, %s", async (when) => {
+    const { pods, world, client, leader, other } = await startRecovery();
+    if (when === "after a handover") {
+      void new NodeApplication(world.node(leader)).transfer(world.self(other).name);
+      // Stop before the pod reports to its successor, which would cover the unnamed holds itself.
+      for (let steps = 0; steps < 1_000 && listedBy(pods, other) === 0; steps += 1) await world.run(0.1, 0.1);
+      expect(listedBy(pods, other)).toBeGreaterThan(0);
+      expect(listedBy(pods, other)).toBeLessThan(LOCKS);
+    }
+    world.isolate(leader);
+
+    const rival = new SessionClient(pods, other, "rival");
+    rival.send({ op: "acquire", id: 1, name: `a/${LOCKS - 1}` });
+    await rival.until("granted");
+    assertSafety(() => expect(world.clock.nowMs).toBeGreaterThanOrEqual(client.deadlineMs));
+  });
 });
 
 it("a group keeps the limit of 0.6.0 for as long as a member runs that version", async () => {

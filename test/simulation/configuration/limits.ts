@@ -50,6 +50,7 @@ export const LIMIT_EVENTS = {
   updateFull: "maxLockRows",
   sendWindowFull: "maxLockRows",
   fullRenewal: "maxLockRows",
+  ownRecoverySliced: "maxLockRows",
   tableSplit: "maxLockRows",
   transferredWaitersFull: "maxTransferredWaiters",
   tokenReserveEmpty: "lockTokenReserve",

@@ -20,6 +20,7 @@ import type { CoreView } from "../../../src/core/raft/view.ts";
 import { NODE_DEFAULTS } from "../../support/node-defaults.ts";
 import { type ClockReading, SimulatedClock } from "./ports/clock-port.ts";
 import { SimulatedGroupLease } from "./ports/group-lease-port.ts";
+import type { LockMessage } from "../../../src/features/locks/protocol/message.ts";
 import { LimitMonitor } from "../invariants/limit-monitor.ts";
 import type { Machine } from "./machine.ts";
 import { LogMirror } from "../invariants/mirror.ts";
@@ -213,6 +214,11 @@ export class NodeProcess {
   beforeStep(core: Core): void {
     if (this.ended) return;
     if (core !== this.core) this.#track(core);
+  }
+
+  /** @param lastLoopback the last message that the step of the lock state machine has sent to its own pod. */
+  afterLockStep(lastLoopback: LockMessage): void {
+    this.#monitor.onLockStep(lastLoopback);
   }
 
   afterStep(core: Core, input: Input, effects: Effects, now: ClockReading): void {

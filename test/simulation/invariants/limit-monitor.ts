@@ -5,7 +5,7 @@
 import { MAX_JOB_OCCURRENCES } from "../../../src/base/limits.ts";
 import type { Member, MemberId } from "../../../src/base/types.ts";
 import type { AllLimits } from "../engine/features.ts";
-import { rowCountOf } from "../../../src/features/locks/protocol/message.ts";
+import { type LockMessage, rowCountOf } from "../../../src/features/locks/protocol/message.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import type { PeerMessage } from "../../../src/ports/transport.ts";
 import type { Environment } from "../engine/environment.ts";
@@ -68,6 +68,12 @@ export class LimitMonitor {
     if (message.kind !== "lockTable") return;
     if (message.part < message.parts - 1) this.#measure("tableSplit", message.rows.length);
     for (const { waiting } of message.rows) this.#measure("transferredWaitersFull", waiting.length);
+  }
+
+  /** A renewal of all holds is followed by the next report, unless the step has ended with a slice. */
+  onLockStep(lastLoopback: LockMessage): void {
+    if (lastLoopback.kind === "lockUpdate" && lastLoopback.renewsAll === true)
+      this.#env.counters.ownRecoverySliced += 1;
   }
 
   #onInput({ input, view }: ObservedStep): void {

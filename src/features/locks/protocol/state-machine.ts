@@ -42,6 +42,13 @@ import { type LockTiming, lockTimingOf } from "./timing.ts";
  */
 const MAX_LOOPBACK_ROWS_PER_ENTRY = 32;
 
+/**
+ * The leader's own pod pauses its reports after this many full messages in one step. It would otherwise report a whole
+ * table in one turn of the event loop, and answer no renewal meanwhile. N12 covers the holds that are yet to be named.
+ */
+const LOOPBACK_MESSAGES_PER_STEP = 2;
+const LOOPBACK_PAUSE_MS = 1;
+
 /** The part of the member's side that needs no step, because it sends no message. */
 type MemberQueries = Pick<
   LockMember,
@@ -78,6 +85,8 @@ export class LockStateMachine {
   /** Applies to one leadership only, which is the first of the group because this node is its only member. */
   #skipsGracePeriod = false;
   #hasSuccessor = false;
+  /** The last step may have left a report unsent. */
+  #isPaused = false;
 
   /** @param predecessor the state machine whose holds this one takes over (N11). It must not be used afterwards. */
   constructor(options: LockStateMachineOptions, predecessor?: LockStateMachine) {
@@ -155,7 +164,8 @@ export class LockStateMachine {
 
   /** When the next tick is due, if ever. A late tick affects availability only, never safety. */
   wakeAt(now: Now): MonotonicMs | null {
-    const next = Math.min(this.#member.wakeAt(now) ?? Infinity, this.#leader?.wakeAt(now) ?? Infinity);
+    const resumeAt = this.#isPaused ? now.monotonicMs + LOOPBACK_PAUSE_MS : Infinity;
+    const next = Math.min(resumeAt, this.#member.wakeAt(now) ?? Infinity, this.#leader?.wakeAt(now) ?? Infinity);
     return next === Infinity ? null : monotonicMs(next);
   }
 
@@ -269,7 +279,8 @@ export class LockStateMachine {
         }
         this.#receive(this.#options.self, message, view, now, outbox);
       }
-      this.#member.sendReport(view, now, outbox);
+      this.#isPaused = rows > LOOPBACK_MESSAGES_PER_STEP * this.#limits.maxLockRows;
+      if (!this.#isPaused) this.#member.sendReport(view, now, outbox);
       if (view.leading !== null) this.#leader?.grantAndRenew(view.leading, now, outbox);
     } while (outbox.hasLoopback);
   }
