@@ -4,6 +4,7 @@ import { diagnose } from "../../src/cli/diagnose.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
 import { NodeOverview } from "../../src/node/services/overview.ts";
 import { UNPROMOTED } from "../../src/ports/rights.ts";
+import { IMMEDIATE, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { D } from "../support/timing.ts";
 import { JobPods } from "./support/job-pods.ts";
 import { LockPods, requestFor } from "./support/lock-pods.ts";
@@ -51,6 +52,19 @@ describe("an unpromoted pod", () => {
 
     setPromoted(pods.world, [CANARY], true);
     await worker.until("granted", 1);
+  });
+
+  it("reports the missing promotion to a worker once a mutex for the same lock has given up", async () => {
+    const pods = await withCanary();
+    await pods.holdAll(0, ["x"]);
+    const client = new SessionClient(pods, CANARY, "a");
+    client.send({ op: "acquire", id: 1, name: "x" }, { op: "acquire", id: 2, name: "x", fifo: true });
+    await pods.world.run(2 * D);
+    expect(client.all("waiting", 1).at(-1)?.reason).toBe("follower");
+
+    client.send({ op: "release", id: 2 });
+    await pods.world.run(2 * D);
+    expect(client.all("waiting", 1).at(-1)?.reason).toBe("ineligible");
   });
 
   it.each([0, 1, 2])("takes mutexes after the last promoted pod has left, beside %i witnesses", async (witnesses) => {
@@ -112,6 +126,24 @@ describe("an unpromoted pod", () => {
 });
 
 describe("a pod that loses its promotion", () => {
+  it("grants mutexes if it has taken over without a group lease, and no pod is promoted", async () => {
+    const pods = await LockPods.start(3, { fastRecovery: false });
+    const { world } = pods;
+    for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
+    await world.until("the group lease has expired", () => world.holders().length === 0, 600_000);
+
+    const raftLeader = (): number => world.ordinals().find((pod) => pods.locks(pod).list().locks !== null) ?? -1;
+    for (let demoted = 0; demoted < 3; demoted += 1) {
+      setPromoted(world, [raftLeader()], false);
+      await world.run(2 * D);
+    }
+    for (const pod of world.ordinals()) world.setApiTiming(pod, IMMEDIATE);
+
+    const client = new SessionClient(pods, 0, "a");
+    client.send({ op: "acquire", id: 1, name: "x", fifo: true });
+    expect(await client.until("granted")).toMatchObject({ name: "x" });
+  });
+
   it.each([
     ["another pod", 1],
     ["the same pod", 0],

@@ -358,6 +358,10 @@ proctype Node(byte i) {
       DONE }
   :: d_step {
       leads[i] && claiming[i] == NO_CLAIM && length[i] < ENTRIES ->
+      printf("%d, leader of term %d, has become ineligible and appends a no-op\n", i, term[i]);
+      append(i); DONE }
+  :: d_step {
+      leads[i] && claiming[i] == NO_CLAIM && length[i] < ENTRIES ->
       printf("%d, leader of term %d, appends another claim\n", i, term[i]);
       appendClaim(i);
 #ifdef MUTANT_HOLDS_AGAIN_UNCOMMITTED

@@ -14,7 +14,6 @@ import { initLeadership } from "./leader.ts";
 import { leaseEnd } from "./leadership.ts";
 import type { Handover } from "./message.ts";
 import type { Outbox } from "./outbox.ts";
-import { appendAsLeader } from "./replication.ts";
 import type { CoreState, Progress } from "./state.ts";
 import { becomeFollower } from "./step-down.ts";
 
@@ -88,10 +87,6 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   appendClaim(state, leadership, now, out);
   if (previous?.holder.id === from.id && previous.term === term && !previous.released)
     appendRelease(state, previous.claim, out);
-
-  // An ineligible leader makes no claim, but named locks need an entry of its leadership (N2).
-  const index = leadership.firstIndex;
-  if (!state.eligible && state.log.lastIndex < index) appendAsLeader(state, { kind: "noop", index, term }, out);
 }
 
 /** Returns the usable part of the lease that this node requests if it takes office now. */

@@ -3,9 +3,9 @@ import { holderMs, type Now } from "../../base/types.ts";
 import { appendClaim, holdIfAllowed, recordIssuedDeadline } from "./claim.ts";
 import type { Outbox } from "./outbox.ts";
 import { requestRenewalWhenDue } from "./renewal.ts";
-import { openRound } from "./replication.ts";
+import { appendAsLeader, openRound } from "./replication.ts";
 import { stretchWhenDue } from "./stalls.ts";
-import type { CoreState } from "./state.ts";
+import type { CoreState, Leadership } from "./state.ts";
 import { handOverWhenDue, resignIfIneligible } from "./transfer.ts";
 
 export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
@@ -18,6 +18,15 @@ export function runLeaderTasks(state: CoreState, now: Now, out: Outbox): void {
   recordIssuedDeadline(state, leadership, now);
   resignIfIneligible(state, leadership, now, out);
   const { resignation } = leadership;
-  if (resignation !== null) handOverWhenDue(state, leadership, resignation, now, out);
+  if (resignation === null) appendFirstEntry(state, leadership, now, out);
+  else handOverWhenDue(state, leadership, resignation, now, out);
   requestRenewalWhenDue(state, leadership, now, out);
+}
+
+/** An ineligible successor makes no claim, but named locks need an entry of its leadership (N2). */
+function appendFirstEntry(state: CoreState, leadership: Leadership, now: Now, out: Outbox): void {
+  const index = leadership.firstIndex;
+  if (state.eligible || state.log.lastIndex >= index) return;
+  appendAsLeader(state, { kind: "noop", index, term: state.term }, out);
+  openRound(state, leadership, now, out);
 }
