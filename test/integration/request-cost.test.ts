@@ -63,6 +63,20 @@ it("a renewal visits none of the session's holds", async () => {
   expect([...visits, lookups].map((spy) => spy.mock.calls.length)).toEqual([0, 0, 1]);
 });
 
+it("a renewal examines none of the session's waiters whose locks have not changed", async () => {
+  const pods = await LockPods.start(2);
+  await pods.holdAll(1, NAMES);
+  const client = new SessionClient(pods, 0, "shop");
+  client.send(...NAMES.map((name, at) => ({ op: "acquire", id: at + 1, name }) as const));
+  await pods.world.run(2 * D);
+  expect(client.all("waiting", NAMES.length).at(-1)).toMatchObject({ holder: "app-1", reason: "follower" });
+
+  const visits = vi.spyOn(LocalLock.prototype, "issueStatus");
+  onTestFinished(() => visits.mockRestore());
+  await pods.world.run(2 * D);
+  expect(visits.mock.calls.length).toBe(0);
+});
+
 it("frequent renewals visit the waiters of a long queue less often than those of a short one", async () => {
   const pods = await LockPods.start(1);
   const client = new SessionClient(pods, 0, "shop");

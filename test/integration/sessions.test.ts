@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { LockQueue } from "../../src/features/locks/session/lock-queue.ts";
 import { jobRecord } from "../../src/adapters/schemas/state.ts";
+import { NodeApplication } from "../../src/node/services/application.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -21,7 +22,17 @@ async function group(options: Parameters<typeof LockPods.start>[1] = {}) {
   const [leader = 0, first = 0, second = 0] = pods.byRole;
   const connect = (client = "a") => new SessionClient(pods, client === "a" ? first : second, client);
   const { world } = pods;
-  return { pods, world, leader, first, connect, a: connect("a"), b: connect("b"), now: () => world.clock.nowMs };
+  return {
+    pods,
+    world,
+    leader,
+    first,
+    second,
+    connect,
+    a: connect("a"),
+    b: connect("b"),
+    now: () => world.clock.nowMs,
+  };
 }
 
 /** `a` holds the lock with request 1, and `b` waits for it with request 1. */
@@ -115,6 +126,21 @@ describe("a waiting request", () => {
   it("is notified which pod holds the lock", async () => {
     const { b, world, first } = await contended();
     expect(b.all("waiting", 1)).toMatchObject([{ holder: world.self(first).name, reason: "follower" }]);
+  });
+
+  it("is notified of each later obstacle, however long it has been idle", async () => {
+    const { b, world, second } = await contended();
+    const reasonAfter = async (change: () => unknown): Promise<string | undefined> => {
+      void change();
+      await world.run(5 * D);
+      return b.all("waiting", 1).at(-1)?.reason;
+    };
+    const application = new NodeApplication(world.node(second));
+
+    expect(await reasonAfter(() => undefined)).toBe("follower");
+    expect(await reasonAfter(() => world.isolate(second))).toBe("no-quorum");
+    expect(await reasonAfter(() => world.heal())).toBe("follower");
+    expect(await reasonAfter(() => application.setEligible(false))).toBe("ineligible");
   });
 
   it("is examined only after the response to a renewal", async () => {
