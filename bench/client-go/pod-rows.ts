@@ -4,7 +4,16 @@ import { setTimeout as delay } from "node:timers/promises";
 import { FORCE, haveExited, nowMs, type Pod, processesOf, signal, waitUntil } from "./cluster.ts";
 import type { Election, InstallOptions } from "./election.ts";
 import { install, installTenure, SETTLE_MS, sharedElections, WARM_UP_MS } from "./installation.ts";
-import { type Cells, type Lines, measureGap, measureGaps, measureIdle, type Rows, splitOffWitness } from "./measure.ts";
+import {
+  type Cell,
+  type Cells,
+  type Lines,
+  measureGap,
+  measureGaps,
+  measureIdle,
+  type Rows,
+  splitOffWitness,
+} from "./measure.ts";
 import { withSlowApiServer, withSlowSyncs, withStarvedNodes } from "./slow-faults.ts";
 
 type PodFault = (leader: Pod, pods: readonly Pod[], election: Election) => Promise<void> | void;
@@ -22,7 +31,7 @@ const SLOW_RECOVERY_TIMEOUT_MS = 30_000;
 const STARVATION_MS = 60_000;
 /** The longest interval that the README allows. */
 const README_POLL_MS = 500;
-const FORCE_DELETE_RUNS = 20;
+const FORCE_DELETE_RUNS = 10;
 /** How long the API server caches a verified service account token. */
 const TOKEN_CACHE_MS = 10_000;
 /** Far longer than the replacement pods need to start, and far shorter than the wait for a lost group. */
@@ -42,7 +51,7 @@ export const POD_ROWS: Rows = {
   "slow-disk": slowDisk,
   "delete-all": () => onSharedPods(deleteAll, TURN_MS),
   starvation,
-  "force-delete-all": () => onSharedPods((_leader, pods, election) => election.delete(pods, ...FORCE), TURN_MS),
+  "force-delete-all": forceDeleteAll,
   "force-delete-rate": forceDeleteRate,
   "slow-api": slowApi,
   "kill-application": killApplication,
@@ -118,22 +127,30 @@ async function hardStop(options: InstallOptions, fault: PodFault): Promise<Lines
   return { "": await applyFault(await install(options), untilStopped, TURN_MS) };
 }
 
+/** An earlier row may have replaced the groups, and a new group's lease is shorter than a settled one's. */
+async function forceDeleteAll(): Promise<Lines> {
+  await sharedElections();
+  await delay(WARM_UP_MS);
+  return onSharedPods((_leader, pods, election) => election.delete(pods, ...FORCE), TURN_MS);
+}
+
 /** Whether force-deleted pods release their group is a race, so `force-delete-all` shows only one of two outcomes. */
 async function forceDeleteRate(): Promise<Lines> {
-  let releases = 0;
+  const gaps: Cell[] = [];
   for (let index = 0; index < FORCE_DELETE_RUNS; index += 1) {
     const election = await installTenure();
-    // Spread the deletions evenly over the lifetime of the cached token.
-    await delay(TOKEN_CACHE_MS * (0.5 + index / FORCE_DELETE_RUNS));
-    const pods = await election.pods();
-    const processes = pods.flatMap((pod) => processesOf(pod));
+    // Let the group settle, and spread the deletions evenly over the lifetime of the cached token.
+    await delay(WARM_UP_MS + SETTLE_MS + (TOKEN_CACHE_MS * index) / FORCE_DELETE_RUNS);
+    const [startMs, pods] = [nowMs(), await election.pods()];
     await election.delete(pods, ...FORCE);
-    await waitUntil(() => haveExited(processes), RELEASE_TIMEOUT_MS);
-    const stoppedMs = nowMs();
-    const hasNewLeader = (): boolean => election.beatsSince(stoppedMs).some(({ atMs }) => atMs > stoppedMs);
-    if (await waitUntil(hasNewLeader, RELEASE_TIMEOUT_MS)) releases += 1;
+    await delay(SETTLE_MS);
+    gaps.push(await measureGap(election, startMs));
   }
-  return { "": [{ value: releases, text: `released in ${releases} of ${FORCE_DELETE_RUNS} runs` }, null, null, null] };
+
+  const releases = gaps.filter(({ value }) => value < RELEASE_TIMEOUT_MS).length;
+  const longest = gaps.reduce((a, b) => (a.value > b.value ? a : b));
+  const text = `released in ${releases} of ${FORCE_DELETE_RUNS} runs; at most ${longest.text}`;
+  return { "": [{ value: releases, text }, null, null, null] };
 }
 
 async function podsOf(elections: readonly Election[]): Promise<readonly Pod[]> {
