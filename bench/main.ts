@@ -15,6 +15,7 @@ import { measureLibraries } from "./libraries.ts";
 import { measureDefaultLock } from "./interference.ts";
 import { measureRollingRestart } from "./members.ts";
 import { measureKilledProcesses, measureIdleHandover } from "./processes.ts";
+import { measureUnderQuota } from "./quota.ts";
 import { measureReads, measureStatusPage } from "./reads.ts";
 import { compareRelay } from "./relay.ts";
 import { measureScale } from "./scale.ts";
@@ -34,6 +35,7 @@ const NAMES = [
   "interference",
   "clients",
   "table",
+  "quota",
   "reads",
   "page",
   "relay",
@@ -201,6 +203,7 @@ async function main(): Promise<void> {
   if (wants("locks")) rows.push(...(await measureLibraries(quick, log, values.baseline)));
   if (wants("scale")) rows.push(...(await measureScale(quick, log)));
   if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
+  if (wants("quota")) rows.push(...(await measureUnderQuota(quick, log)));
   if (wants("reads"))
     rows.push(...(await measureReads(Number(values.locks ?? MAX_LOCKS), Number(values.pods ?? 16), log)));
   if (wants("page")) rows.push(...(await measureStatusPage(Number(values.locks ?? MAX_LOCKS), log)));
