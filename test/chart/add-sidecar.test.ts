@@ -3,7 +3,8 @@ import { globSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { at, type KubeObject, needs, podOf, podSpecOf, render, Rendering } from "../support/chart/helm.ts";
+import { at, type KubeObject, needs, podOf, podSpecOf, render, Rendering, sidecarOf } from "../support/chart/helm.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { wrap } from "./support/created-chart.ts";
 import { account, documents, KEPT, workload, writeChart } from "./support/wrapped-chart.ts";
 
@@ -188,6 +189,14 @@ describe.each(["helm3", "helm"] as const)("tenure.addSidecar under %s", (tool) =
     const rendering = render({ tool, chart: writeChart(directory, files) });
     expect(rendering.get("ConfigMap", "rest")).toEqual({ kind: "ConfigMap", metadata: { name: "rest" } });
     expect(rendering.all("Deployment")).toHaveLength(1);
+  });
+
+  it("can be made optional as the manual shows", () => {
+    const optional = recipe("optional", "docs/install/workloads.md");
+    const chart = writeChart(directory, { "web.yaml": wrap(workload("web")).replace(/.*\n$/u, () => optional) });
+    const renderWith = (enabled: boolean): Rendering => render({ tool, chart, values: { tenure: { enabled } } });
+    expect(sidecarOf(renderWith(true).get("Deployment"))).toBeDefined();
+    expect(renderWith(false).objects).toEqual(new Rendering(documents(account(KEPT), workload("web"))).objects);
   });
 
   it("works if only the parent's files are rendered, as by helm-unittest", () => {
