@@ -20,14 +20,19 @@ spec:
 const COMMAND = `          command: [node, ${CODE}/poller.mjs]
           env:
             - { name: JOURNAL, value: {{ .Values.journal | quote }} }
+            - { name: STOP_MS, value: {{ .Values.stopMs | default 0 | quote }} }
             {{- with .Values.pollUrl }}
             - { name: POLL_URL, value: {{ . | quote }} }
             {{- end }}
 `;
 
 /** Creates the chart in an empty directory, and returns the arguments with which Helm installs it. */
-export async function createPollerChart(directory: string, journal: string): Promise<readonly string[]> {
-  const chart = createChart(directory);
+export async function createPollerChart(
+  directory: string,
+  journal: string,
+  create = createChart,
+): Promise<readonly string[]> {
+  const chart = create(directory);
   await writeFile(join(chart, "templates", "budget.yaml"), BUDGET);
   const path = join(chart, "templates", "deployment.yaml");
   await writeFile(

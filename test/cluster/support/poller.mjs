@@ -1,13 +1,14 @@
 /**
  * An application that does only what the README describes: it polls POLL_URL twice per second, works until its
- * deadline, and never resigns. Without POLL_URL, it stays ready but never polls. Times are in ms on CLOCK_MONOTONIC.
+ * deadline, and never resigns. Without POLL_URL, it stays ready but never polls. It exits STOP_MS after SIGTERM.
+ * Times are in ms on CLOCK_MONOTONIC.
  */
 import { randomUUID } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { createServer, get } from "node:http";
 import { json } from "node:stream/consumers";
 
-const { HOSTNAME: name, JOURNAL: journal, POLL_URL: template } = process.env;
+const { HOSTNAME: name, JOURNAL: journal, POLL_URL: template, STOP_MS: stopMs = "0" } = process.env;
 const POLL_MS = 500;
 const STEP_MS = 100;
 const url = template?.replace("$ID", randomUUID());
@@ -31,7 +32,7 @@ async function poll() {
   setTimeout(() => void poll(), sentMs + POLL_MS - fromMs);
 }
 
-process.once("SIGTERM", () => process.exit());
+process.once("SIGTERM", () => setTimeout(() => process.exit(), Number(stopMs)));
 // The second port is that of OpenTelemetry's exporter, which the sidecar must leave free.
 for (const port of [8080, 9464]) createServer((_, response) => response.end()).listen(port);
 record({ startedMs: nowMs() });
