@@ -21,8 +21,13 @@ const ACTIVEMQ = "org.apache.activemq:activemq-broker:6.1.7";
 const BROKERS = ["org.springframework.kafka:spring-kafka-test:4.0.6", ACTIVEMQ];
 
 const LISTENERS = [
-  { name: "a JMS listener", broker: "jms", args: ["OrderListener", "--spring.jms.listener.auto-startup=false"] },
-  { name: "a role's JMS adapter", broker: "jms", args: ["OrderService$Role"] },
+  {
+    name: "a JMS listener",
+    broker: "jms",
+    args: ["OrderListener", "--spring.jms.listener.auto-startup=false", "--spring.jms.listener.receive-timeout=1s"],
+  },
+  { name: "a custom factory's JMS listener", broker: "jms", args: ["OrderFactory"] },
+  { name: "a role's JMS adapter", broker: "jms", args: ["OrderFlow", "--tenure.election.role=leader"] },
   {
     name: "a Kafka listener",
     broker: "kafka",
@@ -66,6 +71,16 @@ function numbersOf(kind: string, applications: readonly Application[]): number[]
   return events.map(({ value }) => value).toSorted((left, right) => left - right);
 }
 
+/** Waits for ten new messages, and for all earlier ones. Each must have been handled exactly once. */
+async function untilCaughtUp(applications: readonly Application[]): Promise<void> {
+  const last = Math.max(...numbersOf("began", applications)) + 10;
+  await waitFor(() => {
+    const numbers = numbersOf("ended", applications);
+    expect(numbers).toContain(last);
+    expect(numbers).toEqual([...numbers.keys()]);
+  });
+}
+
 const describeWithJava = describe.skipIf(missingProgram(["javac", "mvn"]) !== null);
 
 describeWithJava.each(VERSIONS)("messages in Spring Boot $boot (needs javac and mvn)", (versions) => {
@@ -97,15 +112,15 @@ describeWithJava.each(VERSIONS)("messages in Spring Boot $boot (needs javac and 
 
     await duringTask(first, token, () => first.sidecar.request("POST", "/transfer"));
     const secondToken = await second.seen("handled", token + 1);
+    // A consumer that the first pod has left open would withhold messages only until that pod leads again.
+    await untilCaughtUp([first, second]);
+
     await duringTask(second, secondToken, () => second.child.kill("SIGTERM"));
     await first.seen("handled", secondToken + 1);
     await expect.poll(() => second.child.exitCode).toBe(143);
 
     expect(numbersOf("ended", [second])).toEqual(numbersOf("began", [second]));
-    await waitFor(() => {
-      const numbers = numbersOf("ended", [first, second]);
-      expect(numbers).toEqual([...numbers.keys()]);
-    });
+    await untilCaughtUp([first, second]);
     expect([...first.log, ...second.log].filter((line) => /(?:WARN|ERROR).*tenure: |interrupted/u.test(line))).toEqual(
       [],
     );

@@ -11,10 +11,14 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.Lifecycle;
 import org.springframework.context.SmartLifecycle;
@@ -28,7 +32,9 @@ import tenure.testing.FakeSidecar;
 
 /** The limits of the wait for a message, with ActiveMQ inside this JVM and the fake sidecar. */
 @Timeout(value = 90, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@ExtendWith(OutputCaptureExtension.class)
 class ContainerTest {
+    private static final String RECEIVE_TIMEOUT_WARNING = "tenure: spring.jms.listener.receive-timeout is";
     private static final List<String> EVENTS = new CopyOnWriteArrayList<>();
 
     private final FakeSidecar sidecar = FakeSidecar.install();
@@ -136,13 +142,51 @@ class ContainerTest {
         assertThat(EVENTS).containsSubsequence("revoked", "beans stopping", "handled");
     }
 
-    private void startHandling(String queue, String untilEvent, String timeout) {
-        context = new SpringApplicationBuilder(App.class, OrderListener.class)
+    /** IBM MQ's starter sets the property in camel case. */
+    @ParameterizedTest
+    @CsvSource({"receive-timeout=1s, 0", "receive-timeout=30s, 1", "receiveTimeout=30s, 1", "receive-timeout=0, 1"})
+    void warnsOnceOfALongReceiveTimeout(String setting, int warnings, CapturedOutput output) {
+        start(List.of(App.class, OrderListener.class), "spring.jms.listener." + setting);
+        awaitMessageInProgress();
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> countLines(output, "leadership was granted") == 2);
+
+        awaitMessageInProgress();
+        context.close();
+        assertThat(countLines(output, RECEIVE_TIMEOUT_WARNING)).isEqualTo(warnings);
+    }
+
+    @Test
+    void ignoresTheReceiveTimeoutOfAnUnrelatedContainer(CapturedOutput output) {
+        start(List.of(App.class), "spring.jms.listener.receive-timeout=6s", "spring.jms.listener.auto-startup=true");
+        until(() -> countLines(output, "leadership was granted") > 0);
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> EVENTS.contains("revoked"));
+        assertThat(countLines(output, RECEIVE_TIMEOUT_WARNING)).isZero();
+    }
+
+    /** The handler runs until the revocation, so that the end of the term does not wait for a receive call. */
+    private void awaitMessageInProgress() {
+        EVENTS.clear();
+        context.getBean(JmsTemplate.class).convertAndSend("orders", "revoked");
+        until(() -> EVENTS.contains("working"));
+    }
+
+    private static long countLines(CapturedOutput output, String text) {
+        return output.getAll().lines().filter(line -> line.contains(text)).count();
+    }
+
+    private void start(List<Class<?>> sources, String... settings) {
+        context = new SpringApplicationBuilder(sources.toArray(Class<?>[]::new))
                 .registerShutdownHook(false)
                 .properties("tenure.election.enabled=true", "spring.jms.listener.auto-startup=false",
-                        "spring.activemq.broker-url=vm://localhost?broker.persistent=false&broker.useJmx=false",
-                        "spring.lifecycle.timeout-per-shutdown-phase=" + timeout)
+                        "spring.activemq.broker-url=vm://localhost?broker.persistent=false&broker.useJmx=false")
+                .properties(settings)
                 .run();
+    }
+
+    private void startHandling(String queue, String untilEvent, String timeout) {
+        start(List.of(App.class, OrderListener.class), "spring.lifecycle.timeout-per-shutdown-phase=" + timeout);
         container("unrelated").start();
         until(container("orders")::isRunning);
         sidecar.deny(DEFAULT_LOCK);

@@ -1,4 +1,3 @@
-import jakarta.jms.ConnectionFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Consumer;
@@ -6,11 +5,8 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
-import org.springframework.context.annotation.Bean;
 import org.springframework.context.event.EventListener;
 import org.springframework.core.annotation.Order;
-import org.springframework.integration.dsl.IntegrationFlow;
-import org.springframework.integration.jms.dsl.Jms;
 import org.springframework.integration.leader.event.OnGrantedEvent;
 import org.springframework.integration.leader.event.OnRevokedEvent;
 import org.springframework.kafka.annotation.KafkaListener;
@@ -50,16 +46,6 @@ public class OrderService implements Consumer<String> {
         @EventListener(OnRevokedEvent.class)
         void stop() {
             registry.getListenerContainer("orders").stop();
-        }
-    }
-
-    static class Role {
-        @Bean
-        IntegrationFlow flow(ConnectionFactory connections, Consumer<String> orders) {
-            var adapter = Jms.messageDrivenChannelAdapter(connections).destination("orders");
-            return IntegrationFlow.from(adapter.role("reports").autoStartup(false).shutdownContainerOnStop(false))
-                    .handle(message -> orders.accept((String) message.getPayload()))
-                    .get();
         }
     }
 

@@ -29,6 +29,7 @@ final class Campaign {
 
     private final AbstractApplicationContext context;
     private final Duration stopTimeout;
+    private final ReceiveTimeout receiveTimeout;
     private final Transport fake = Transport.OVERRIDE.get();
     private final LeaderWatch watch = new TenureLock().watchLeader(leader -> {});
     private final Semaphore leaveRequests = new Semaphore(0);
@@ -47,6 +48,7 @@ final class Campaign {
     Campaign(AbstractApplicationContext context, Duration stopTimeout) {
         this.context = context;
         this.stopTimeout = stopTimeout;
+        this.receiveTimeout = new ReceiveTimeout(context);
     }
 
     void start() {
@@ -129,7 +131,7 @@ final class Campaign {
         hasExpired = false;
 
         LOG.log(Level.INFO, "tenure: leadership was granted with token " + hold.token());
-        Events.publish(context, new LeadershipGrantedEvent(hold));
+        receiveTimeout.checkAround(() -> Events.publish(context, new LeadershipGrantedEvent(hold)));
     }
 
     private void onRevoked() {

@@ -8,7 +8,7 @@ import org.springframework.context.Lifecycle;
 import org.springframework.util.ClassUtils;
 
 /**
- * The message listener containers that were running before a revocation. Their {@code stop()} can return during a
+ * The message listener containers that were running before an event. Their {@code stop()} can return during a
  * message, and Spring's shutdown skips a stopped container. Their public methods are called by name, because JMS and
  * Kafka are optional.
  */
@@ -30,6 +30,10 @@ final class ListenerContainers {
     List<?> unfinished() {
         containers.removeIf(container -> container.isRunning() || !hasConsumers(container));
         return List.copyOf(containers);
+    }
+
+    List<?> ofJms() {
+        return containers.stream().filter(container -> ClassUtils.hasMethod(container.getClass(), JMS_COUNT)).toList();
     }
 
     private void add(Object bean) {
