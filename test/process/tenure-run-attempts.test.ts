@@ -117,6 +117,20 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
     expect(caller.output).toContain("follows in about 10s");
   });
 
+  it("warns if the attempts outlast the job's interval, after a failure or an interruption", async () => {
+    async function warns(name: string, intervalSeconds: number, firstAttempt: string): Promise<boolean> {
+      const options = ["--lock", name, "--try", "--attempts", "2", "--max-hold", "3s", "--due"];
+      expect(await run([...options, String(Number(DUE) - intervalSeconds), "--", "true"]).exited).toBe(0);
+
+      const caller = run([...options, DUE, "--", "sh", "-c", `[ $TENURE_ATTEMPT = 2 ] || exec ${firstAttempt}`]);
+      expect(await caller.exited).toBe(0);
+      return /warning: the attempts .* have outlasted its interval/u.test(caller.output);
+    }
+
+    const calls = [warns("failing", 5, "false"), warns("hanging", 5, "sleep 600"), warns("hourly", 3_600, "sleep 600")];
+    expect(await Promise.all(calls)).toEqual([true, true, false]);
+  });
+
   it("retries with the empty pipe that a cron daemon provides", async () => {
     const caller = call(group, "cron", 2, "true | { cat; job sh -c 'cat; [ $TENURE_ATTEMPT = 2 ]'; }");
     expect(await caller.exited).toBe(0);

@@ -26,10 +26,11 @@ if [ "$attempt" = 1 ] || [ "$1" = hangs ]; then read -r _ <proceed; fi
 if [ "$2" = shared ]; then cat >>items; fi
 
 case $1:$attempt in
-  fails:* | fails-1:1 | fails-2:[12])
+  fails:* | fails-1:1 | fails-2:[12] | timeout:1)
     note failed
     exit 3
     ;;
+  timeout:2) sleep 5 ;;
 esac
 
 # The outage begins when the first attempt has done its work.

@@ -154,8 +154,8 @@ export class Scenario {
   /** Gives the job the history of its schedule, waits until it is due, and returns the start of that minute. */
   async #untilDue(): Promise<number> {
     const { attempts, period, every, past } = this.#situation;
-    // A less frequent job only needs all of its calls to fall into one minute, and its run into one period.
-    const earliestMs = Date.now() + (every === "minute" ? 10_000 : -20_000);
+    // A daily job only needs all of its calls to fall into one minute, and its run into one period.
+    const earliestMs = Date.now() + (every === "day" ? -20_000 : 10_000);
     let dueMs = Math.ceil(earliestMs / MINUTE_MS) * MINUTE_MS;
     if (every === "day" && period === "yes" && dueMs % DAY_MS >= DAY_MS - 2 * MINUTE_MS) dueMs += 2 * MINUTE_MS;
 
@@ -240,6 +240,7 @@ export class Scenario {
   async #duringFirstAttempt(): Promise<void> {
     const { input, job } = this.#situation;
     if (job === "long") await this.#sleepUntil(Date.now() + this.#intervalMs / 3);
+    if (job === "timeout") await this.#sleepUntil(Date.now() + this.#intervalMs / 2);
     if (input === "stream") await this.#until(() => this.#queue?.delivery === "once");
 
     if (input === "shared" && this.#queue !== null) {

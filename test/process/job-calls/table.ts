@@ -27,8 +27,11 @@ export const DIMENSIONS = {
 /** The further values concern only the pauses or the input, so they are not paired with all others. */
 const VALUES = {
   ...DIMENSIONS,
-  /** A `long` job would succeed, and its first attempt works for a third of the interval. */
-  job: [...DIMENSIONS.job, "fails-2", "long"],
+  /**
+   * A `long` job would succeed, and its first attempt works for a third of the interval. A job with a `timeout` fails
+   * its first attempt after half of the interval, and its second succeeds after 5 s.
+   */
+  job: [...DIMENSIONS.job, "fails-2", "long", "timeout"],
   attempts: [...DIMENSIONS.attempts, "2"],
   /**
    * An `unread` input is a slow one that the job ignores. The others are open pipes with 10,000 items. The job takes a
@@ -88,6 +91,7 @@ fails-1  3        no     data  3    day    -      | 2      1    yes   fail,0,0  
 fails-1  3        yes    none  1    minute -      | 2      1    -     0              succeeded   0     0     0     1
 fails-1  3        yes    data  1    day    delete | 1      0    -     3              failed      -     1     0     -
 fails-2  3        no     none  3    minute -      | 3      1    yes   0,0,0          succeeded   0     0     0     1
+timeout  3        no     none  1    minute -      | 2      1    -     0              succeeded   0     0     0     1
 
 fails    -        yes    slow  1    minute delete | 1      0    -     3              failed      -     1     0     1
 fails    -        yes    data  1    minute crash  | 1      0    -     kill           interrupted 1     1     0     1
@@ -141,46 +145,12 @@ export interface Difference {
   readonly rows: Readonly<Record<string, Partial<Result>>>;
 }
 
-const LOST_RUN = { done: "0", statuses: "3", record: "failed", total: "1", shown: "1" } as const;
-
 /** Only the entries of the last release apply, so earlier ones can be deleted. */
 export const DIFFERENCES: readonly Difference[] = [
   {
-    release: "0.14.0",
-    reason: "The job inherits its real input instead of a copy.",
-    rows: {
-      "succeeds 3 shared day - - same": { items: "repeated" },
-      "succeeds 3 large day - - same": { items: "lost" },
-      "succeeds 3 stream day crash - same": { items: "lost" },
-      "fails-1 3 large day - - same": { items: "lost" },
-    },
-  },
-  {
-    release: "0.14.0",
-    reason: "Nothing proves that data which has arrived on a socket during the attempt is still unread.",
-    rows: {
-      "fails-1 3 unread day - - same": {
-        starts: "2",
-        done: "1",
-        statuses: "0",
-        record: "succeeded",
-        total: "0",
-        shown: "0",
-      },
-    },
-  },
-  {
-    release: "0.14.0",
-    reason: "A pause is shortened only if the usual pauses would themselves make the next run late.",
-    rows: {
-      "succeeds 3 none day - 60 tried": LOST_RUN,
-      "long 2 none 2min - 24 same": LOST_RUN,
-    },
-  },
-  {
-    release: "0.14.0",
-    reason: "With --period, a run that no further call follows is stuck only after two periods.",
-    rows: { "hangs 1 yes data 1 minute -": { stuck: "1" } },
+    release: "0.15.0",
+    reason: "A pause takes at most half of the time until the next run, however long the failed attempt took.",
+    rows: { "timeout 3 no none 1 minute -": { next: "0" } },
   },
 ];
 
