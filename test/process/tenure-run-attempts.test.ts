@@ -111,7 +111,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run --attempts${NEEDS}`, { timeout: HANG_T
   it("shortens the pause of a job whose earlier runs were frequent", async () => {
     const dueAgo = (seconds: number, program: string): Singleton =>
       run(["--lock", "a&b+c", "--try", "--attempts", "3", "--due", String(Number(DUE) - seconds), "--", program]);
-    expect(await dueAgo(40, "true").exited).toBe(0);
+    expect(await dueAgo(20, "true").exited).toBe(0);
     const caller = dueAgo(0, "false");
     await waitForOutput(caller, "the next attempt follows");
     expect(caller.output).toContain("follows in about 10s");
