@@ -58,9 +58,10 @@ jobs:
         with:
           languages: ${{ matrix.language }}
           build-mode: ${{ matrix.build }}
+      # CodeQL does not recognize `go -C` as a build.
       - name: Build the Go modules
         if: matrix.language == 'go'
-        run: for module in . controller gocron; do go -C "clients/go/$module" build ./...; done
+        run: for module in . controller gocron; do (cd "clients/go/$module" && go build ./...); done
       - uses: github/codeql-action/analyze@8aad20d150bbac5944a9f9d289da16a4b0d87c1e # v4.36.2
         with:
           category: /language:${{ matrix.language }}
