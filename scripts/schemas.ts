@@ -11,10 +11,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 
-/** The Kubernetes project maintains the three newest minor versions. */
-export const NEWEST_KUBERNETES = "1.37.3";
+export const NEWEST_KUBERNETES = "1.38.0";
 /** The maintained versions, and the oldest version that supports the chart's default values. */
-export const KUBERNETES_VERSIONS = ["1.29.6", "1.35.12", "1.36.8", NEWEST_KUBERNETES] as const;
+export const KUBERNETES_VERSIONS = ["1.29.6", "1.35.12", "1.36.8", "1.37.3", NEWEST_KUBERNETES] as const;
+/** The versions whose schemas come from a release candidate. kubeconform accepts no such suffix in a version. */
+const CANDIDATES: Readonly<Record<string, string>> = { "1.38.0": "1.38.0-rc.0" };
 
 /** Go modules that contain custom resource definitions, with the folder that holds them. */
 export const CRD_MODULES = [
@@ -106,6 +107,8 @@ export function strict(schema: unknown, definitions: Json, ancestors: readonly s
 /** Returns a Go module's directory in the module cache, and downloads the module if necessary. */
 export function folderOf(module: string, cwd: string): string {
   const { status, stdout, stderr, error } = spawnSync("go", ["mod", "download", "-json", module], {
+    // Go downloads a module that needs a newer Go only if it may fetch that toolchain too.
+    env: { ...process.env, GOTOOLCHAIN: "auto" },
     cwd,
     encoding: "utf8",
     timeout: 300_000,
@@ -117,7 +120,8 @@ export function folderOf(module: string, cwd: string): string {
 }
 
 function writeKubernetes(version: string, outDirectory: string): void {
-  const file = join(folderOf(`k8s.io/kubernetes@v${version}`, outDirectory), "api", "openapi-spec", "swagger.json");
+  const module = `k8s.io/kubernetes@v${CANDIDATES[version] ?? version}`;
+  const file = join(folderOf(module, outDirectory), "api", "openapi-spec", "swagger.json");
   const definitions = childOf(JSON.parse(readFileSync(file, "utf8")), "definitions");
   if (!isObject(definitions)) throw new Error(`${file}: no definitions`);
   mkdirSync(join(outDirectory, `v${version}`));
