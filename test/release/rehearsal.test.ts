@@ -377,7 +377,7 @@ func main() {
 
   it.each(FINALS)("passes the tests as $version, is recorded, and becomes the latest version", async (names) => {
     await prepare(names);
-    await rehearsal.publish(names);
+    await (names === FINALS[0] ? rehearsal.publishFirst(names) : rehearsal.publish(names));
     expect(inClone("test/compat/released/checksums.json")).toContain(`"${names.version}"`);
     // The first final version inherits the notes of its candidate.
     expect(inClone("dist/release/notes.md").includes(`News of ${version}.`)).toBe(names === FINALS[0]);

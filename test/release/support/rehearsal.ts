@@ -36,6 +36,9 @@ const WORKFLOW = readFileSync(join(ROOT, ".github/workflows/release.yml"), "utf8
 const [BUILD_JOB = "", PUBLISH_JOB = ""] = WORKFLOW.split("\n  publish:\n");
 const BUILD = BUILD_JOB.match(/(?<=- run: ).*/gu) ?? [];
 const STEPS = [...PUBLISH_JOB.matchAll(/- run: .*publish\.sh (\w+)$/gmu)].map(([, step = ""]) => step);
+const PAGE = "docs/internals/release.md";
+
+const commandOf = (step: string): string => `.github/scripts/publish.sh ${step}`;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -100,7 +103,7 @@ export class Rehearsal {
 
   /** Runs a block of the checklist. */
   async follow(step: "owner" | "version" | "test" | "record" | "tag", version = ""): Promise<void> {
-    const commands = recipe(step, "docs/internals/release.md");
+    const commands = recipe(step, PAGE);
     await this.run("checkout", `${STAND_INS}\nrepository=${REPOSITORY} version=${version}\n${commands}`);
   }
 
@@ -116,7 +119,20 @@ export class Rehearsal {
   }
 
   /** Runs the steps of the workflow's job `publish`, with all registries enabled. */
-  async publish({ tag }: Names): Promise<void> {
+  async publish(names: Names): Promise<void> {
+    await this.#upload(names, STEPS.map(commandOf));
+  }
+
+  /** Runs that job without npm, and then the owner's commands for the first upload to npm. */
+  async publishFirst(names: Names): Promise<void> {
+    await this.#upload(names, [
+      ...STEPS.filter((step) => step !== "npm_packages").map(commandOf),
+      `export GH_REPO=${REPOSITORY} npm_config_registry=$NPM_REGISTRY version=${names.version}`,
+      recipe("npm", PAGE).replace("npm login", ""),
+    ]);
+  }
+
+  async #upload({ tag }: Names, commands: readonly string[]): Promise<void> {
     const { url, oci } = this.registries;
     const home = this.pathOf("runner");
     mkdirSync(home, { recursive: true });
@@ -146,7 +162,7 @@ export class Rehearsal {
       MAVEN_TOKEN: "token",
       MAVEN_POLL_SECONDS: "0",
     };
-    await this.run("checkout", STEPS.map((step) => `.github/scripts/publish.sh ${step}`).join("\n"), {}, env);
+    await this.run("checkout", commands.join("\n"), {}, env);
   }
 
   #tools(): Environment {
