@@ -55,12 +55,12 @@ export class Application {
 
   /** A contender for a job calls both the occurrence that the old holder runs and the next one. */
   request(kind: LockKind, role: "holder" | "contender"): void {
-    for (const index of role === "holder" || kind === "mutex" ? [0] : [0, 1]) {
-      const calledAt = unixMs(this.#sidecar.clock);
-      const dueAt = this.#ledger.firstDueAt(calledAt - JOB_PERIOD_MS) + index * JOB_PERIOD_MS;
-      const job = { run: `${this.client}.${index}`, calledAt, dueAt, keepMs: 0 };
-      this.#acquire({ name: kind, ...(kind === "semaphore" && { permits: PERMITS }), ...(kind === "job" && { job }) });
-    }
+    for (const index of role === "holder" || kind === "mutex" ? [0] : [0, 1]) this.#request(kind, index);
+  }
+
+  /** Requests a third occurrence or permit. The others may have run, or may be all that this application waits for. */
+  requestAgain(kind: LockKind): void {
+    if (kind !== "mutex") this.#request(kind, 2);
   }
 
   /** Stays connected and sends nothing more. Its deadlines still count. */
@@ -110,6 +110,13 @@ export class Application {
     services.application
       .resign(null, hold.token)
       .catch((error: unknown) => error instanceof release.TenureError || this.#sidecar.fatal(error));
+  }
+
+  #request(kind: LockKind, index: number): void {
+    const calledAt = unixMs(this.#sidecar.clock);
+    const dueAt = this.#ledger.firstDueAt(calledAt - JOB_PERIOD_MS) + index * JOB_PERIOD_MS;
+    const job = { run: `${this.client}.${index}`, calledAt, dueAt, keepMs: 0 };
+    this.#acquire({ name: kind, ...(kind === "semaphore" && { permits: PERMITS }), ...(kind === "job" && { job }) });
   }
 
   #acquire(terms: Request["terms"]): void {

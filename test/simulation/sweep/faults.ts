@@ -44,7 +44,7 @@ export const FAULTS = {
   crash: { durationMs: RESTART_MS, appliesTo: always, inject: (stage, pod) => stage.crash(pod, RESTART_MS) },
   eviction: { durationMs: BRIEF_MS, appliesTo: always, inject: (stage, pod) => stage.evict(pod) },
 
-  // The API server stays reachable, except in an isolation, which never ends.
+  // The API server stays reachable, except in an isolation, which lasts until all faults end.
   partition: partition("both", BRIEF_MS),
   "inbound-partition": partition("inbound", LONG_MS),
   "outbound-partition": partition("outbound", LONG_MS),

@@ -1,4 +1,4 @@
-/** The ways in which authority moves. In each history, an old holder with a long grant is absent meanwhile. */
+/** The ways in which authority moves. In each history, an old holder with a valid grant is absent meanwhile. */
 import type { LockKind } from "./application.ts";
 import { CONDITIONS, type Conditions } from "./conditions.ts";
 import type { Script } from "./script.ts";
@@ -11,6 +11,8 @@ export interface History {
   readonly oldPods?: readonly string[];
   /** An operator ends the wait for the group, after the old grant has expired. No pod may be cut off or frozen. */
   readonly isRecovered?: true;
+  /** Under the default lease, the protocol takes another path, which a different history plays. */
+  readonly needsLongLease?: true;
   /** Under these leases, the protocol's own waits can delay the last successor until the old grant has expired. */
   readonly outwaitsGrant?: readonly Conditions["lease"][];
   play(script: Script): void;
@@ -166,9 +168,11 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     script.awaitLeader("c", "d");
   }),
 
-  // The leader's application hangs, and its node dies just after the notice (G9).
+  // The leader's application hangs, and its node dies just after the notice (G9). Under the default lease, its deadline
+  // passes before the silent holder has been removed, so a release takes the place of the notice.
   notice: {
     group: ["holder"],
+    needsLongLease: true,
     outwaitsGrant: CONDITIONS.lease,
     play(script) {
       script.lose("holder");
@@ -180,6 +184,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   },
   "notice-then-release": {
     group: ["holder"],
+    needsLongLease: true,
     outwaitsGrant: ["shortened"],
     play(script) {
       script.lose("holder");

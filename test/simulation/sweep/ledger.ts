@@ -13,6 +13,8 @@ export class Ledger {
   readonly margins: Margins = { leadership: Infinity, named: Infinity };
   /** The holds that their applications have ended before the deadline. */
   readonly released = new Set<Hold>();
+  /** The locks that have had more than one holder. */
+  readonly moved = new Set<string>();
   readonly #world: BlackBoxWorld;
   /** By due time: the client that has started the occurrence, for as long as the group must remember it. */
   readonly #runs = new Map<number | undefined, string>();
@@ -43,6 +45,7 @@ export class Ledger {
     try {
       const hold = holds.onGrant({ ...grant, untilMs }, nowMs);
       if (hold === previous) return hold;
+      if (previous !== undefined && previous.client !== grant.client) this.moved.add(grant.lock);
       this.#world.log(-1, `${grant.client} acquires ${grant.lock || "leadership"} with token ${grant.token}`);
       return hold;
     } catch (error) {

@@ -11,9 +11,10 @@ const SHOWN_FAILURES = 3;
 const { values, number, refuse } = readOptions({
   name: "sweep",
   about: `
-Plays each history, in which authority moves while an old holder with a long grant is absent, and then replays it with
+Plays each history, in which authority moves while an old holder with a valid grant is absent, and then replays it with
 one fault at each of its steps. Prints the history's smallest margins: the time from a holder's last deadline to the
-next grant, of leadership and of a named lock. The whole sweep takes hours.
+next grant, of leadership and of a named lock. Also counts the plays in which the old holder's lock never moved while
+the faults lasted. Once they have ended, both locks must be granted again in the documented time. The whole sweep takes hours.
 
 The first five options take names that are separated by commas, in which * matches any text. By default, they select
 everything.
@@ -24,7 +25,7 @@ Faults: ${FAULT_NAMES.join(", ")}.
 `,
   options: {
     history: { type: "string", takes: "NAMES", about: "the histories" },
-    lease: { type: "string", takes: "NAMES", about: `why the grant is long: ${CONDITIONS.lease.join(", ")}` },
+    lease: { type: "string", takes: "NAMES", about: `the old lease: ${CONDITIONS.lease.join(", ")}` },
     absence: { type: "string", takes: "NAMES", about: `how the old holder is lost: ${CONDITIONS.absence.join(", ")}` },
     clocks: { type: "string", takes: "NAMES", about: `the clock rates: ${CONDITIONS.clocks.join(", ")}` },
     fault: { type: "string", takes: "NAMES", about: "the faults" },
@@ -82,11 +83,20 @@ async function showOne(variants: readonly Variant[]): Promise<void> {
   if (violation !== null && !isKnown) process.exitCode = 1;
 }
 
+function describeUnmoved(unmoved: number, plays: number): string {
+  return `${unmoved} (${Math.round((100 * unmoved) / plays)}%) in which the lock never moved`;
+}
+
+function countUnmoved(replays: readonly Replay[]): number {
+  return replays.filter(({ outcome }) => !outcome.hasMoved).length;
+}
+
 function report(history: string, replays: readonly Replay[]): void {
   const failures = failuresOf(replays);
   const known = replays.filter(({ outcome }) => outcome.isKnown).length;
   const knownNote = known === 0 ? "" : `, ${known} with the known fault of 0.14.0`;
-  console.log(`${history}: ${replays.length} plays, ${failures.length} violations${knownNote}`);
+  const unmoved = describeUnmoved(countUnmoved(replays), replays.length);
+  console.log(`${history}: ${replays.length} plays, ${unmoved}, ${failures.length} violations${knownNote}`);
   for (const kind of ["leadership", "named"] as const) {
     const closest = closestOf(replays, kind);
     if (closest === undefined) continue;
@@ -100,16 +110,20 @@ function report(history: string, replays: readonly Replay[]): void {
 async function sweepAll(variants: readonly Variant[]): Promise<void> {
   const selection = { faults: select("fault", FAULT_NAMES), sample: number("sample", 0) };
   let plays = 0;
+  let unmoved = 0;
   let violations = 0;
   for (const [history, own] of Map.groupBy(variants, (variant) => variant.history)) {
     const replays: Replay[] = [];
     for (const variant of own) replays.push(...(await sweep(variant, selection)));
     report(history, replays);
     plays += replays.length;
+    unmoved += countUnmoved(replays);
     violations += failuresOf(replays).length;
   }
   const cpuSeconds = (process.cpuUsage().user / 1e6).toFixed(0);
-  console.log(`${plays} plays in ${cpuSeconds} s of CPU time, ${violations} violations`);
+  console.log(
+    `${plays} plays in ${cpuSeconds} s of CPU time, ${describeUnmoved(unmoved, plays)}, ${violations} violations`,
+  );
   if (violations > 0) process.exitCode = 1;
 }
 

@@ -3,24 +3,26 @@ import { assert, present } from "../../../src/base/assert.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../../src/core/lease/timing.ts";
 import type { NodeEvent } from "../../../src/ports/observer.ts";
 import { assertOutsideMicrotasks } from "../engine/microtasks.ts";
-import { DEFAULT_LOCK } from "../black-box/holds.ts";
+import { DEFAULT_TIMING } from "../configuration/scenario.ts";
+import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
 import type { Pod } from "../black-box/pod.ts";
 import type { Activity } from "../black-box/world.ts";
-import { Violation } from "../invariants/violation.ts";
-import type { Conditions } from "./conditions.ts";
+import { check, Violation } from "../invariants/violation.ts";
+import { type Conditions, LEASE_FACTORS } from "./conditions.ts";
 import { type Fault, type FaultName, FAULTS } from "./faults.ts";
 import { HISTORIES, type History } from "./histories.ts";
 import type { Margins } from "./ledger.ts";
-import { LONG_TIMING, OLD_RELEASE, Script } from "./script.ts";
+import { OLD_RELEASE, Script } from "./script.ts";
 import { describeStep, type Step } from "./steps.ts";
 
 /** Outlasts every grant, so that a lock that has not moved by then no longer can move too early. */
 const SETTLE_LIMIT_MS = 30_000;
-const LONG_GRANT_MS = usableLeaseMs(namedLockTtlMs(LONG_TIMING.leaseDurationMs), LONG_TIMING.clockDrift);
-/** The last renewal, and the round on which it rests (N3), may each be a heartbeat interval old. */
-const MAX_GRANT_AGE_MS = 2 * LONG_TIMING.heartbeatIntervalMs;
 /** The old holder returns in the end, and then has this long to act on its stale state. */
 const RETURN_MS = 1_000;
+const LONGEST_LEASE_MS = LEASE_FACTORS.stretched * DEFAULT_TIMING.leaseDurationMs;
+/** A new leader may wait for the longest lease (L5), and then for the named locks of that lease (N5). */
+const TAKEOVER_MS = LONGEST_LEASE_MS + namedLockTtlMs(LONGEST_LEASE_MS);
+const RECOVERY_POLL_MS = 200;
 /** The steps of this period after the last grant still belong to the history. */
 const EPILOGUE_MS = 500;
 
@@ -38,6 +40,8 @@ export interface Injection {
 export interface Outcome {
   readonly steps: readonly Step[];
   readonly margins: Margins;
+  /** Whether another application acquired the old holder's lock before the faults ended. If not, little was at risk. */
+  readonly hasMoved: boolean;
   readonly violation: Violation | null;
   /**
    * Whether the violation is the known fault of 0.14.0: if its first round as a founder requests the long lease, it
@@ -61,6 +65,7 @@ class Play {
   readonly #steps: Step[] = [];
   #beganAtMs = Infinity;
   #isOver = false;
+  #hasMoved: boolean | null = null;
   #faultEndMs = 0;
   /** Whether the Lease was released when a pod last wrote it. */
   readonly #hasSeenRelease = new Map<Pod, boolean>();
@@ -88,49 +93,87 @@ class Play {
       if (this.#injection === null) this.#assertMeaningful();
       else assert(script.isDisturbed, `the history must have a step ${this.#injection.step}`);
       this.#isOver = true;
-      script.stage.bringBack();
-      script.wait(RETURN_MS);
+      this.#hasMoved = ledger.moved.has(this.#oldHold.lock);
+      this.#checkRecovery();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       violation = error;
     }
     const isKnown = violation?.rule === "named exclusion" && this.#hasStalledOldFounder;
-    return { steps: this.#steps, margins: ledger.margins, violation, isKnown, transcript: () => world.transcript.text };
+    return {
+      steps: this.#steps,
+      margins: ledger.margins,
+      // An overlap ends the play early, and is a move too.
+      hasMoved: this.#hasMoved ?? true,
+      violation,
+      isKnown,
+      transcript: () => world.transcript.text,
+    };
   }
 
-  /** Runs until the old holder has been succeeded, the fault is over, and healthy pods hold both locks. */
-  #settle(): void {
+  get #oldHold(): Hold {
+    return present(this.#script.oldHold, "the history must have begun");
+  }
+
+  /** Ends the faults, and requires a new deadline for each lock. Only a group that had not recovered may need the Lease. */
+  #checkRecovery(): void {
     const script = this.#script;
     const { stage } = script;
-    const { latest } = stage.world.holds;
-    const oldHold = present(script.oldHold, "the history must have begun");
-    const isHeld = (lock: string): boolean => {
-      const hold = latest.get(lock);
-      return hold !== undefined && hold !== oldHold && hold.untilMs > stage.nowMs && stage.isPresent(hold.client);
-    };
-    const isSettled = (): boolean => stage.nowMs > this.#faultEndMs && isHeld(DEFAULT_LOCK) && isHeld(oldHold.lock);
+    const { holds, lease } = stage.world;
+    const groupWaitMs = this.#isSettled() ? 0 : lease.durationMs;
+    const limitMs = (groupWaitMs + TAKEOVER_MS) / (1 - DEFAULT_TIMING.clockDrift);
+    script.heal();
+    script.wait(RETURN_MS);
 
+    const startMs = stage.nowMs;
+    const endOf = (lock: string): number => Math.max(startMs, holds.latest.get(lock)?.untilMs ?? 0);
+    const earlierEnds = [DEFAULT_LOCK, this.#oldHold.lock].map((lock) => ({ lock, endMs: endOf(lock) }));
+    for (const { lock, endMs } of earlierEnds) {
+      while (endOf(lock) <= endMs && stage.nowMs < startMs + limitMs) script.wait(RECOVERY_POLL_MS);
+      const detail = (): string =>
+        `${lock || "leadership"} is not granted within ${limitMs.toFixed(0)} ms of the last fault`;
+      check(endOf(lock) > endMs, lock === DEFAULT_LOCK ? "liveness" : "named liveness", detail);
+    }
+  }
+
+  /** Whether the old holder has been succeeded, the fault is over, and healthy pods hold both locks. */
+  #isSettled(): boolean {
+    const { stage } = this.#script;
+    const isHeld = (lock: string): boolean => {
+      const hold = stage.world.holds.latest.get(lock);
+      return hold !== undefined && hold !== this.#oldHold && hold.untilMs > stage.nowMs && stage.isPresent(hold.client);
+    };
+    return stage.nowMs > this.#faultEndMs && isHeld(DEFAULT_LOCK) && isHeld(this.#oldHold.lock);
+  }
+
+  #settle(): void {
+    const script = this.#script;
     // The fault may be injected in the meantime, and then starts the wait again.
     let faultEndMs;
     do {
       faultEndMs = this.#faultEndMs;
-      script.until("both locks have moved", isSettled, SETTLE_LIMIT_MS);
+      script.until("both locks have moved", () => this.#isSettled(), SETTLE_LIMIT_MS);
       script.wait(EPILOGUE_MS);
     } while (faultEndMs !== this.#faultEndMs);
   }
 
   /** The script has already waited for each move of the history, and for another pod to acquire the old lock. */
   #assertMeaningful(): void {
-    const { oldHold, promotedAtMs, stage } = this.#script;
+    const { oldHold, oldTiming, promotedAtMs, stage } = this.#script;
     const { lease, absence } = this.#conditions;
     const { outwaitsGrant = [], isRecovered = false } = this.#history;
     assert(oldHold !== null && !stage.ledger.released.has(oldHold), "the old holder must not release its lock");
     assert(promotedAtMs >= this.#beganAtMs, "a new leader must take office");
     if (isRecovered) return;
 
+    const fullEndMs = this.#beganAtMs + usableLeaseMs(namedLockTtlMs(oldTiming.leaseDurationMs), oldTiming.clockDrift);
     // An application receives a long grant in installments, so only one that keeps running sees its end.
-    const grantEndMs = absence === "cut" ? oldHold.untilMs : this.#beganAtMs + LONG_GRANT_MS;
-    assert(grantEndMs > this.#beganAtMs + LONG_GRANT_MS - MAX_GRANT_AGE_MS, "the old grant must be long");
+    const grantEndMs = absence === "cut" ? oldHold.untilMs : fullEndMs;
+    // The last renewal, and the round on which it rests (N3), may each be a heartbeat interval old.
+    assert(grantEndMs > fullEndMs - 2 * oldTiming.heartbeatIntervalMs, "the old grant must have its full length");
+
+    // The shorter grants outlast only the quicker histories.
+    if (LEASE_FACTORS[lease] < LEASE_FACTORS.stretched) return;
     assert(promotedAtMs < grantEndMs || outwaitsGrant.includes(lease), "the old grant must outlast the last move");
   }
 
@@ -157,7 +200,8 @@ class Play {
   }
 
   #onEvent(pod: Pod, event: NodeEvent): void {
-    const { ledger, nowMs } = this.#script.stage;
+    const { oldTiming, stage } = this.#script;
+    const { ledger, nowMs } = stage;
     if (event.kind === "founded") {
       ledger.onNewGroup(event.withTicket === true || this.#hasSeenRelease.get(pod) === true);
       if (pod.image === OLD_RELEASE) this.#oldFounders.set(pod, null);
@@ -165,6 +209,6 @@ class Play {
     if (event.kind === "roleChanged" && event.role === "leader" && this.#oldFounders.get(pod) === null)
       this.#oldFounders.set(pod, nowMs);
     if (event.kind === "leaseStretched" && this.#oldFounders.get(pod) === nowMs)
-      this.#hasStalledOldFounder ||= event.leaseMs >= LONG_TIMING.leaseDurationMs;
+      this.#hasStalledOldFounder ||= this.#conditions.lease !== "default" && event.leaseMs >= oldTiming.leaseDurationMs;
   }
 }

@@ -28,10 +28,23 @@ describe("a stall or a crash at each step of a release and the next bootstrap", 
     expect(failuresOf(replays)).toEqual([]);
   });
 
+  it("violates no guarantee after a lease that was only doubled", async () => {
+    const replays = await sweep({ ...DRIFTING, history: "release", lease: "doubled" }, { faults: ["stall"] });
+    expect(failuresOf(replays)).toEqual([]);
+  });
+
   // This also shows that the sweep can find a fault that depends on one step.
   it("reveals the known fault of a founder that runs 0.14.0, and no other", async () => {
     const replays = await sweep({ ...DRIFTING, history: "rollback-release" }, { faults: ["stall"] });
     expect(failuresOf(replays)).toEqual([]);
     expect(replays.filter(({ outcome }) => outcome.isKnown)).not.toEqual([]);
+  });
+});
+
+describe("the eviction of the only successor", () => {
+  it("keeps the lock from moving at some steps, until the faults have ended", async () => {
+    const replays = await sweep({ ...DRIFTING, history: "ticket-of-two" }, { faults: ["eviction"], sample: 8 });
+    expect(failuresOf(replays)).toEqual([]);
+    expect(new Set(replays.map(({ outcome }) => outcome.hasMoved))).toEqual(new Set([true, false]));
   });
 });

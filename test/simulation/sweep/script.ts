@@ -4,6 +4,7 @@
  */
 import { assert, present } from "../../../src/base/assert.ts";
 import { recover } from "../../../src/cli/recover.ts";
+import type { LeaseTiming } from "../../../src/core/lease/timing.ts";
 import type { AppendRequest } from "../../../src/core/raft/message.ts";
 import type { TenureNode } from "../../../src/node/node.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";
@@ -15,7 +16,7 @@ import type { Pod } from "../black-box/pod.ts";
 import { CURRENT, RELEASES } from "../upgrade/releases.ts";
 import type { Sidecar } from "../black-box/sidecar.ts";
 import type { Activity } from "../black-box/world.ts";
-import type { Conditions } from "./conditions.ts";
+import { type Conditions, LEASE_FACTORS } from "./conditions.ts";
 import type { History } from "./histories.ts";
 import { Stage } from "./stage.ts";
 
@@ -24,7 +25,17 @@ export const OLD_RELEASE = present(
   "the release must have been recorded",
 );
 
-export const LONG_TIMING = scaledTiming(DEFAULT_TIMING, 4);
+/**
+ * The stalls that give the first leader its lease. The first of two stalls fixes the time of the next heartbeat, so that
+ * the second has a known effect, and stretches the lease enough to survive a long one.
+ */
+const STALLS_MS: Readonly<Record<Conditions["lease"], readonly number[]>> = {
+  default: [],
+  doubled: [450, 750],
+  stretched: [1_000, 2_000],
+  "stretched-twice": [1_000, 2_000],
+  shortened: [],
+};
 const SLOW = 1 - DEFAULT_TIMING.clockDrift;
 const FAST = 1 + DEFAULT_TIMING.clockDrift;
 const POLL_MS = 20;
@@ -34,6 +45,8 @@ const RECOVERED_GROUP_LEASE_MS = 45_000;
 
 export class Script {
   readonly stage: Stage;
+  /** The lease under which the old holder acquires its lock. */
+  readonly oldTiming: LeaseTiming;
   /** Once a fault has been injected, the events for which a script waits may never happen. */
   isDisturbed = false;
   /** The named lock of the old holder, from the time at which the group is ready. */
@@ -51,6 +64,7 @@ export class Script {
 
   constructor(history: History, conditions: Conditions, seed: number) {
     this.stage = new Stage(seed);
+    this.oldTiming = scaledTiming(DEFAULT_TIMING, LEASE_FACTORS[conditions.lease]);
     this.#history = history;
     this.#conditions = conditions;
   }
@@ -89,7 +103,7 @@ export class Script {
     this.promotedAtMs = this.stage.nowMs;
   }
 
-  /** Forms the group under a long lease, and ends just after a heartbeat, when the grants last longest. */
+  /** Forms the group under the old lease, and ends just after a heartbeat, when the grants last longest. */
   begin(): void {
     const { stage } = this;
     const { group, lock = "mutex" } = this.#history;
@@ -97,8 +111,7 @@ export class Script {
     const { latest } = stage.world.holds;
     const first = this.add("first");
     this.until("the first pod leads", () => latest.has(DEFAULT_LOCK));
-    // The first stall stretches the lease enough to survive the second.
-    if (lease !== "shortened") for (const durationMs of [1_000, 2_000]) this.#stallAndWait(first, durationMs);
+    for (const durationMs of STALLS_MS[lease]) this.#stallAndWait(first, durationMs);
 
     for (const name of group) this.add(name);
     const voters = 1 + group.filter((name) => name !== "holder").length;
@@ -115,7 +128,7 @@ export class Script {
 
     const round = this.#append?.round;
     this.until("the leader sends a heartbeat", () => this.#append?.round !== round);
-    assert(this.#append?.leaseDurationMs === LONG_TIMING.leaseDurationMs, "the leader must request the long lease");
+    assert(this.#append?.leaseDurationMs === this.oldTiming.leaseDurationMs, "the leader must request the old lease");
     this.wait(POLL_MS);
     this.oldHold = namedHold() ?? null;
   }
@@ -124,7 +137,7 @@ export class Script {
     const { lease, clocks } = this.#conditions;
     const { oldPods = [], isRecovered = false } = this.#history;
     const witness = name.startsWith("witness");
-    const timing = lease === "shortened" && name === "first" ? LONG_TIMING : DEFAULT_TIMING;
+    const timing = lease === "shortened" && name === "first" ? this.oldTiming : DEFAULT_TIMING;
     const isSlow = name === "holder" || (name === "first" && clocks === "slow-leader");
     const driftingRate = isSlow ? SLOW : FAST;
     const pod = this.stage.add({
@@ -143,6 +156,13 @@ export class Script {
     });
     this.#pods.set(name, pod);
     return pod;
+  }
+
+  /** Ends every fault that would not end by itself. Like a Deployment, it replaces the last pod that could lead. */
+  heal(): void {
+    this.stage.world.log(-1, "all faults end");
+    this.stage.heal();
+    if (!this.stage.hasCandidate) this.add("replacement");
   }
 
   /** Cuts the pods off or freezes them. */

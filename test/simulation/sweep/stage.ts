@@ -40,6 +40,8 @@ export class Stage {
   readonly pods: Pod[] = [];
   /** The pods that the history has cut off or frozen, each with the action that brings it back. */
   readonly #absent = new Map<Pod, () => void>();
+  /** The actions that reconnect the pods that a fault has isolated. */
+  readonly #isolations: (() => void)[] = [];
   /** The pods whose containers are no longer restarted. */
   readonly #deleted = new Set<Pod>();
   readonly #signalled = new Set<Pod>();
@@ -49,6 +51,7 @@ export class Stage {
   readonly #undoCuts: (() => void)[] = [];
   /** What each application requests when it starts. */
   #contended: LockKind | null = null;
+  #isHealed = false;
   #clients = 0;
 
   /** @param seed determines the latencies and the election timeouts */
@@ -72,6 +75,11 @@ export class Stage {
 
   get nowMs(): number {
     return this.world.scheduler.nowMs;
+  }
+
+  /** Whether a pod remains that can lead. */
+  get hasCandidate(): boolean {
+    return this.pods.some((pod) => !this.#deleted.has(pod) && !pod.options.witness && !pod.options.locksOnly);
   }
 
   add({ name, release, clockRate, options }: PodSpec): Pod {
@@ -152,21 +160,16 @@ export class Stage {
     this.world.scheduler.after(durationMs, this.#cut(links));
   }
 
-  /** Disconnects the pods from all others, from DNS and from the API server. Returns the action that undoes it. */
-  isolate(...pods: readonly Pod[]): () => void {
-    const heal = this.#cut(this.#links.boundary(pods));
-    for (const pod of pods) pod.apiCuts += 1;
-    return () => {
-      heal();
-      for (const pod of pods) pod.apiCuts -= 1;
-    };
+  /** The pod stays cut off until `heal`. */
+  isolate(pod: Pod): void {
+    this.#isolations.push(this.#disconnect([pod]));
   }
 
   /** The pods stay cut off or frozen until `bringBack`. */
   lose(pods: readonly Pod[], absence: "cut" | "frozen"): void {
     const resume = (): void => pods.forEach((pod) => pod.resume());
     if (absence === "frozen") for (const pod of pods) pod.pause();
-    const undo = absence === "frozen" ? resume : this.isolate(...pods);
+    const undo = absence === "frozen" ? resume : this.#disconnect(pods);
     for (const pod of pods) this.#absent.set(pod, undo);
   }
 
@@ -177,6 +180,27 @@ export class Stage {
   bringBack(): void {
     for (const undo of new Set(this.#absent.values())) this.world.scheduler.after(0, undo);
     this.#absent.clear();
+  }
+
+  /** Reconnects and thaws all pods. Each application then requests a lock that no earlier event can have used up. */
+  heal(): void {
+    this.bringBack();
+    for (const undo of this.#isolations.splice(0)) this.world.scheduler.after(0, undo);
+
+    this.#isHealed = true;
+    const kind = present(this.#contended, "the history must have begun");
+    for (const [pod, application] of this.#applications)
+      pod.sidecar?.after(0, () => application.isRunning && application.requestAgain(kind));
+  }
+
+  /** Disconnects the pods from all others, from DNS and from the API server. Returns the action that undoes it. */
+  #disconnect(pods: readonly Pod[]): () => void {
+    const reconnect = this.#cut(this.#links.boundary(pods));
+    for (const pod of pods) pod.apiCuts += 1;
+    return () => {
+      reconnect();
+      for (const pod of pods) pod.apiCuts -= 1;
+    };
   }
 
   #cut(links: ReturnType<LinkFaults["isolation"]>): () => void {
@@ -193,7 +217,9 @@ export class Stage {
       this.#clients += 1;
       const application = new Application(`${pod.name}.${this.#clients}`, sidecar, this.ledger, !options.locksOnly);
       this.#applications.set(pod, application);
-      if (this.#contended !== null) application.request(this.#contended, "contender");
+      if (this.#contended === null) return;
+      application.request(this.#contended, "contender");
+      if (this.#isHealed) application.requestAgain(this.#contended);
     });
   }
 

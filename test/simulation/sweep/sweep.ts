@@ -13,7 +13,7 @@ export interface Replay {
   readonly variant: Variant;
   /** Null for the play without a fault. */
   readonly injection: Injection | null;
-  readonly outcome: Pick<Outcome, "margins" | "violation" | "isKnown">;
+  readonly outcome: Pick<Outcome, "margins" | "hasMoved" | "violation" | "isKnown">;
 }
 
 export interface Selection {
@@ -24,14 +24,15 @@ export interface Selection {
 
 /** The combinations of conditions under which the history differs. */
 export function variantsOf(history: string, seed: number): readonly Variant[] {
-  const { group = [], isRecovered = false } = HISTORIES[history] ?? {};
+  const { group = [], isRecovered = false, needsLongLease = false } = HISTORIES[history] ?? {};
   const all = CONDITIONS.lease.flatMap((lease) =>
     CONDITIONS.absence.flatMap((absence) =>
       CONDITIONS.clocks.map((clocks) => ({ history, lease, absence, clocks, seed })),
     ),
   );
   return all.filter(
-    ({ absence, clocks }) =>
+    ({ lease, absence, clocks }) =>
+      !(needsLongLease && lease === "default") &&
       !(isRecovered && absence === "frozen") &&
       // If the first leader is the old holder, its fast clock would only shorten the grant.
       (clocks !== "fast-leader" || group.includes("holder")),
@@ -79,6 +80,6 @@ export function commandOf({ variant, injection }: Pick<Replay, "variant" | "inje
 
 /** Drops the transcript, which keeps the whole world in memory. */
 function summarize(variant: Variant, injection: Injection | null, outcome: Replay["outcome"]): Replay {
-  const { margins, violation, isKnown } = outcome;
-  return { variant, injection, outcome: { margins, violation, isKnown } };
+  const { margins, hasMoved, violation, isKnown } = outcome;
+  return { variant, injection, outcome: { margins, hasMoved, violation, isKnown } };
 }
