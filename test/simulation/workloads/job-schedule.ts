@@ -8,6 +8,7 @@
 import { TenureError } from "../../../src/base/errors.ts";
 import { JOB_ATTEMPT_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { historyOf } from "../../../src/core/job-records/history.ts";
+import type { JobRecord } from "../../../src/core/job-records/table.ts";
 import { forgetJob } from "../../../src/features/jobs/forget.ts";
 import { EPOCH_2025_MS } from "../../../src/ports/wall-clock.ts";
 import { REPORTED_OUTCOMES } from "../../../src/features/jobs/api.ts";
@@ -60,6 +61,16 @@ const ROUNDS = [
   ["succeeded", true],
   ["succeeded", false],
 ] as const;
+
+/** Only a withdrawal shortens a record's list of occurrences without replacing its last run. */
+function withdrawnDueTimes(versions: readonly JobRecord[]): readonly number[] {
+  return versions.flatMap((after, index) => {
+    const before = versions[index - 1];
+    if (before?.run !== after.run || before.occurrences.length <= after.occurrences.length) return [];
+    const remaining = new Set(after.occurrences.map(([dueAt]) => dueAt));
+    return before.occurrences.map(([dueAt]) => dueAt).filter((dueAt) => !remaining.has(dueAt));
+  });
+}
 
 export class JobSchedule {
   readonly #world: World;
@@ -209,10 +220,18 @@ export class JobSchedule {
     return job === "overlap" && isRescheduled && this.#world.env.isFaultPhase ? LONG_PERIODS : 1;
   }
 
+  /** The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong. */
+  #timeOf(ticks: number): number {
+    return SCHEDULE_START_MS + ticks * this.#periodMs;
+  }
+
   /** A withdrawal can erase what the record knew of a run whose period has ended, if both periods were in use (J12). */
-  #isLateAmidChange(occurrence: number, periods: number): boolean {
+  #mayBeErased(groupId: string, occurrence: number, periods: number): boolean {
     const first = occurrence - (occurrence % LONG_PERIODS);
-    return this.#occurrence >= occurrence + periods && this.#periodsInUse.get(first)?.size === 2;
+    if (this.#occurrence < occurrence + periods || this.#periodsInUse.get(first)?.size !== 2) return false;
+
+    const records = this.#world.env.checks.log.committedJobRecords(groupId, "overlap");
+    return withdrawnDueTimes(records).some((dueAt) => dueAt >= this.#timeOf(occurrence));
   }
 
   #call(client: JobClient, job: JobName, tick: number, attempt: Attempt): JobCall {
@@ -220,9 +239,7 @@ export class JobSchedule {
     const { prng, counters } = this.#world.env;
     const periods = this.#periodsOf(client, job, tick);
     const occurrence = tick - (tick % periods);
-    // The schedulers' clocks agree with each other. The sidecars' wall clocks may be wrong.
-    const timeOf = (ticks: number): number => SCHEDULE_START_MS + ticks * this.#periodMs;
-    const dueAt = timeOf(occurrence);
+    const dueAt = this.#timeOf(occurrence);
     const first = tick - (tick % LONG_PERIODS);
     if (job === "overlap") this.#periodsInUse.set(first, new Set(this.#periodsInUse.get(first)).add(periods));
 
@@ -240,9 +257,11 @@ export class JobSchedule {
       const isRepeated = earlier !== undefined && !isRetry && !mayBeForgotten;
       // The longer period has one run of its own, even if the shorter one has had a run with that due time (J12).
       const isFirstLongRun = periods > 1 && earlier?.hasLongRun !== true;
-      const isExempt = job === "overlap" && (isFirstLongRun || this.#isLateAmidChange(occurrence, periods));
-      check(!isRepeated || isExempt, "job once", detail);
-      if (isRepeated) counters.jobRescheduled += 1;
+      if (isRepeated) {
+        const isExempt = job === "overlap" && (isFirstLongRun || this.#mayBeErased(groupId ?? "", occurrence, periods));
+        check(isExempt, "job once", detail);
+        counters.jobRescheduled += 1;
+      }
 
       this.#starts.set(key, { pod, outcome, forgets, hasLongRun: periods > 1 || earlier?.hasLongRun === true });
       this.#lastOutcomes.set(`${groupId} ${job}`, outcome);
@@ -251,7 +270,7 @@ export class JobSchedule {
     return client.call({
       lock: job === "overlap" ? `overlap/${occurrence}` : job,
       name: job,
-      calledAt: timeOf(tick) + Math.floor(lateMs),
+      calledAt: this.#timeOf(tick) + Math.floor(lateMs),
       keepMs: job === "keep" ? Math.floor(this.#periodMs / 2) : 0,
       ...(job !== "keep" && { dueAt, periodMs: periods * this.#periodMs }),
       workMs: this.#periodMs * prng.logUniform(0.000_5, 0.2),
