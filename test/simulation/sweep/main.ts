@@ -14,7 +14,8 @@ const { values, number, refuse } = readOptions({
 Plays each history, in which authority moves while an old holder with a valid grant is absent, and then replays it with
 one fault at each of its steps. Prints the history's smallest margins: the time from a holder's last deadline to the
 next grant, of leadership and of a named lock. Also counts the plays in which the old holder's lock never moved while
-the faults lasted. Once they have ended, both locks must be granted again in the documented time. The whole sweep takes hours.
+the faults lasted. Once they have ended, both locks must be granted again in the documented time. The whole sweep takes
+hours.
 
 The first five options take names that are separated by commas, in which * matches any text. By default, they select
 everything.

@@ -115,7 +115,7 @@ class Play {
     return present(this.#script.oldHold, "the history must have begun");
   }
 
-  /** Ends the faults, and requires a new deadline for each lock. Only a group that had not recovered may need the Lease. */
+  /** Ends the faults, and requires a new deadline for each lock. Only an unsettled group may wait for the Lease. */
   #checkRecovery(): void {
     const script = this.#script;
     const { stage } = script;

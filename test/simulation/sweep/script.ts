@@ -26,8 +26,8 @@ export const OLD_RELEASE = present(
 );
 
 /**
- * The stalls that give the first leader its lease. The first of two stalls fixes the time of the next heartbeat, so that
- * the second has a known effect, and stretches the lease enough to survive a long one.
+ * The stalls that give the first leader its lease. The first of two stalls fixes the time of the next heartbeat, so
+ * that the second has a known effect. It also stretches the lease enough to survive a long second stall.
  */
 const STALLS_MS: Readonly<Record<Conditions["lease"], readonly number[]>> = {
   default: [],
