@@ -120,11 +120,13 @@ class Play {
     const script = this.#script;
     const { stage } = script;
     const { holds, lease } = stage.world;
-    const groupWaitMs = this.#isSettled() ? 0 : lease.durationMs;
-    const limitMs = (groupWaitMs + TAKEOVER_MS) / (1 - DEFAULT_TIMING.clockDrift);
+    const wasSettled = this.#isSettled();
     script.heal();
     script.wait(RETURN_MS);
 
+    // The wait counts from here, because a thawed follower may have renewed the Lease with a longer duration (G3).
+    const groupWaitMs = wasSettled ? 0 : lease.durationMs;
+    const limitMs = (groupWaitMs + TAKEOVER_MS) / (1 - DEFAULT_TIMING.clockDrift);
     const startMs = stage.nowMs;
     const endOf = (lock: string): number => Math.max(startMs, holds.latest.get(lock)?.untilMs ?? 0);
     const earlierEnds = [DEFAULT_LOCK, this.#oldHold.lock].map((lock) => ({ lock, endMs: endOf(lock) }));
