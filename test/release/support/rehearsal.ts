@@ -127,8 +127,8 @@ export class Rehearsal {
   async publishFirst(names: Names): Promise<void> {
     await this.#upload(names, [
       ...STEPS.filter((step) => step !== "npm_packages").map(commandOf),
-      `export GH_REPO=${REPOSITORY} npm_config_registry=$NPM_REGISTRY version=${names.version}`,
-      recipe("npm", PAGE).replace("npm login", ""),
+      `export GH_REPO=${REPOSITORY} version=${names.version}`,
+      recipe("npm", PAGE).replace("npm login", "").replaceAll("npm publish", '$& --registry "$NPM_REGISTRY"'),
     ]);
   }
 
