@@ -41,6 +41,14 @@ const JOB_PODS = Array.from({ length: END_S / 60 }, (_, run) => ({
   at: () => ({ wants: false }),
 }));
 
+/** Each run is alone in its group, and leads before its first scrape, as with `tenure/locks-only=false`. */
+const LEADING_RUNS = Array.from({ length: END_S / 60 }, (_, run) => ({
+  name: `report-${29_984_520 + run}-x7k2p`,
+  fromS: run * 60,
+  untilS: run * 60 + 30,
+  at: () => ({ leads: true, voters: 1 }),
+}));
+
 /** Polls from 09:00 to 17:00. The rules are loaded at `firstHour`. */
 const officeHours = (firstHour: number): Pod[] =>
   polling((second) => Math.max(0, ((second + (firstHour + 15) * HOUR_S) % (24 * HOUR_S)) - 8 * HOUR_S));
@@ -115,6 +123,7 @@ const HEALTHY: Readonly<Record<string, History>> = {
   "an excluded canary": { pods: [...polling(() => 0), ...group("canary", 1, CHANGE_S, Infinity, () => EXCLUDED)] },
   "a preview whose pods are all excluded": { pods: polling(() => 0, 3, EXCLUDED), warnings: ["TenureAllPodsExcluded"] },
   "a group that only uses jobs or locks": { pods: [...polling((second) => second), ...JOB_PODS] },
+  "a CronJob whose pod leads every minute": { pods: LEADING_RUNS },
   "restarting sidecars of a group that never polls": {
     pods: polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
   },
