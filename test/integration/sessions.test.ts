@@ -143,6 +143,21 @@ describe("a waiting request", () => {
     expect(await reasonAfter(() => application.setEligible(false))).toBe("ineligible");
   });
 
+  it("is notified of a shutdown while another process of its pod drains the lock", async () => {
+    const { a, pods, world, first } = await group({ drainTimeoutMs: 20 * D });
+    a.send(acquire(1));
+    await a.until("granted");
+    const waiter = new SessionClient(pods, first, "c");
+    waiter.send(acquire(1));
+    void new NodeApplication(world.node(first)).setEligible(false);
+    await world.run(D);
+    expect(waiter.all("waiting").at(-1)?.reason).toBe("ineligible");
+
+    void world.leave(first, 20 * D);
+    await world.run(D / 2);
+    expect([waiter.all("waiting").at(-1)?.reason, pods.held(first)]).toEqual(["draining", [NAME]]);
+  });
+
   it("is examined only after the response to a renewal", async () => {
     const { b, world } = await contended();
     b.isFrozen = true;

@@ -163,3 +163,18 @@ describe("a renewal group", () => {
     expect(pod.locks.joinRenewal(new RenewalGroup(), x, "b", pod.clock.now())).toBeNull();
   });
 });
+
+it("reports the expiry of the group lease as a change, although the group's reason stays the same", () => {
+  const fixture = new LocksFixture().join();
+  const { locks } = fixture;
+  locks.subscribe({ kind: "lock", name: "orders", client: "a" }, () => undefined);
+  locks.onGroupChange();
+  const changed: string[] = [];
+  locks.onChange((topics) => changed.push(...topics));
+
+  locks.onGroupChange();
+  expect(changed).toEqual([]);
+  fixture.isGroupLeaseExpired = true;
+  locks.onGroupChange();
+  expect(changed).toEqual(["orders"]);
+});
