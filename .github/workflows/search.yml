@@ -47,7 +47,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        lease: [stretched, stretched-twice, shortened]
+        lease: [default, doubled, stretched, stretched-twice, shortened]
         absence: [cut, frozen]
         clocks: [exact, slow-leader, fast-leader]
     steps:
