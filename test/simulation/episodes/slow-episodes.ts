@@ -14,8 +14,11 @@ import type { World } from "../engine/world.ts";
 const STEP_MS = 50;
 /** Stalls reach their full length after this time. A sudden one can end a lease that is not yet stretched. */
 const ONSET_MS = 10_000;
-/** Stalls that fall between heartbeats go unobserved, so the lease can also lapse briefly while they build up. */
-export const ONSET_LAPSE_MS = 1_000;
+/**
+ * Stalls that fall between heartbeats go unobserved, so the lease can also lapse while they build up. The next claim
+ * then needs a round trip, which can meet a stall of the followers and another of the leader.
+ */
+export const ONSET_LAPSE_MS = 2_000;
 /** A handover takes a few milliseconds, which the measurement can round up to a step. */
 const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
