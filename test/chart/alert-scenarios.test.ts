@@ -42,12 +42,13 @@ const JOB_PODS = Array.from({ length: END_S / 60 }, (_, run) => ({
 }));
 
 /** Each run is alone in its group, and leads before its first scrape, as with `tenure/locks-only=false`. */
-const LEADING_RUNS = Array.from({ length: END_S / 60 }, (_, run) => ({
-  name: `report-${29_984_520 + run}-x7k2p`,
-  fromS: run * 60,
-  untilS: run * 60 + 30,
-  at: () => ({ leads: true, voters: 1 }),
-}));
+const leadingRuns = (nameAt: (minute: number) => string): Pod[] =>
+  Array.from({ length: END_S / 60 }, (_, run) => ({
+    name: nameAt(29_984_520 + run),
+    fromS: run * 60,
+    untilS: run * 60 + 30,
+    at: () => ({ leads: true, voters: 1 }),
+  }));
 
 /** Polls from 09:00 to 17:00. The rules are loaded at `firstHour`. */
 const officeHours = (firstHour: number): Pod[] =>
@@ -123,7 +124,11 @@ const HEALTHY: Readonly<Record<string, History>> = {
   "an excluded canary": { pods: [...polling(() => 0), ...group("canary", 1, CHANGE_S, Infinity, () => EXCLUDED)] },
   "a preview whose pods are all excluded": { pods: polling(() => 0, 3, EXCLUDED), warnings: ["TenureAllPodsExcluded"] },
   "a group that only uses jobs or locks": { pods: [...polling((second) => second), ...JOB_PODS] },
-  "a CronJob whose pod leads every minute": { pods: LEADING_RUNS },
+  "a CronJob whose pod leads every minute": { pods: leadingRuns((minute) => `report-${minute}-x7k2p`) },
+  "an indexed CronJob whose pod leads": { pods: leadingRuns((minute) => `report-${minute}-0-x7k2p`) },
+  "a leading CronJob whose long name is truncated": {
+    pods: leadingRuns((minute) => `${"r".repeat(52)}-29984x${minute % 10_000}`),
+  },
   "restarting sidecars of a group that never polls": {
     pods: polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
   },
