@@ -107,7 +107,9 @@ function missingPrograms({ "runs-on": runner = "", steps = [] }: Job): readonly 
 }
 
 describe("each job installs the programs that its commands need", () => {
-  it.each(readdirSync(join(ROOT, WORKFLOWS)))("%s", (name) => {
+  const names = readdirSync(join(ROOT, WORKFLOWS)).filter((name) => name.endsWith(".yml"));
+
+  it.each(names)("%s", (name) => {
     for (const [id, job] of Object.entries(jobsOf(name))) expect(missingPrograms(job), id).toEqual([]);
   });
 
