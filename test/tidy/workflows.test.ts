@@ -10,6 +10,7 @@ import { PROFILES } from "../simulation/configuration/profiles.ts";
 import { CONDITIONS } from "../simulation/sweep/conditions.ts";
 
 const WORKFLOWS = ".github/workflows";
+const NAMES = readdirSync(join(ROOT, WORKFLOWS)).filter((name) => /\.ya?ml$/u.test(name));
 
 /** ShellCheck is disabled so that the result does not depend on whether it is installed. */
 const lint = (args: readonly string[], input = ""): string =>
@@ -19,7 +20,7 @@ describe("workflows", () => {
   needs("actionlint");
 
   // actionlint knows the inputs of an action only by its major version, which the comment after each commit gives.
-  it.each(readdirSync(join(ROOT, WORKFLOWS)))("are valid: %s", (name) => {
+  it.each(NAMES)("are valid: %s", (name) => {
     const path = `${WORKFLOWS}/${name}`;
     const tagged = readFileSync(join(ROOT, path), "utf8").replaceAll(/@[\da-f]{40} # (v\d+).*/gu, "@$1");
     expect(lint([path]) + lint([`-stdin-filename=${path}`, "-"], tagged)).toBe("");
@@ -107,9 +108,7 @@ function missingPrograms({ "runs-on": runner = "", steps = [] }: Job): readonly 
 }
 
 describe("each job installs the programs that its commands need", () => {
-  const names = readdirSync(join(ROOT, WORKFLOWS)).filter((name) => name.endsWith(".yml"));
-
-  it.each(names)("%s", (name) => {
+  it.each(NAMES)("%s", (name) => {
     for (const [id, job] of Object.entries(jobsOf(name))) expect(missingPrograms(job), id).toEqual([]);
   });
 
