@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -50,8 +50,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -65,8 +65,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -89,8 +89,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -111,8 +111,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -137,8 +137,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -172,7 +172,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.16.0"
+          image: "tenure:0.17.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -259,7 +259,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.16.0"
+          image: "tenure:0.17.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -328,8 +328,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -350,8 +350,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   secretName: "app-peers-tls"
   # Flagger would give the serving pods a copy of the Secret, which misses a renewal.
@@ -380,8 +380,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   selfSigned: {}
 ---
@@ -395,8 +395,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -410,8 +410,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -429,8 +429,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -443,7 +443,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.16.0"
+      image: "tenure:0.17.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,8 +32,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 automountServiceAccountToken: false
 ---
 # Source: tenure/templates/rights.yaml
@@ -46,8 +46,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -64,8 +64,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 data:
   worker.mjs: | (as in charts/tenure/scripts)
 ---
@@ -79,8 +79,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 rules:
   # RBAC cannot restrict `create` to a resource name.
   - { apiGroups: [""], resources: [secrets], verbs: [create] }
@@ -96,8 +96,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -120,8 +120,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: app-certs }
 subjects:
   - { kind: ServiceAccount, name: app-certs, namespace: "default" }
@@ -136,8 +136,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -158,8 +158,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
     tenure/group: app
 spec:
   type: ClusterIP
@@ -184,8 +184,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   serviceName: "app-peers"
   podManagementPolicy: Parallel
@@ -219,7 +219,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: tenure
-          image: "tenure:0.16.0"
+          image: "tenure:0.17.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -306,7 +306,7 @@ spec:
           restartPolicy: Always
       containers:
         - name: app
-          image: "tenure:0.16.0"
+          image: "tenure:0.17.0"
           imagePullPolicy: IfNotPresent
           command: [node, /opt/worker/worker.mjs]
           env:
@@ -375,8 +375,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
     tenure/certificates: app
   annotations:
     # Unless Argo CD prunes, the Job of the previous version remains.
@@ -401,7 +401,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: certificates
-          image: "tenure:0.16.0"
+          image: "tenure:0.17.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -446,8 +446,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
 spec:
   schedule: "0 3 17 1,7 *"
   concurrencyPolicy: Forbid
@@ -471,7 +471,7 @@ spec:
           enableServiceLinks: false
           containers:
             - name: certificates
-              image: "tenure:0.16.0"
+              image: "tenure:0.17.0"
               imagePullPolicy: IfNotPresent
               resources:
                 limits:
@@ -517,8 +517,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "-1"
@@ -536,8 +536,8 @@ metadata:
     app.kubernetes.io/instance: app
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tenure
-    app.kubernetes.io/version: 0.16.0
-    helm.sh/chart: tenure-0.16.0
+    app.kubernetes.io/version: 0.17.0
+    helm.sh/chart: tenure-0.17.0
     sidecar.istio.io/inject: "false"
     tenure/test: app
   annotations:
@@ -550,7 +550,7 @@ spec:
   enableServiceLinks: false
   containers:
     - name: holder
-      image: "tenure:0.16.0"
+      image: "tenure:0.17.0"
       imagePullPolicy: IfNotPresent
       resources:
         limits:
