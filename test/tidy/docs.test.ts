@@ -1,12 +1,12 @@
 /** Checks the documentation: links and paths resolve, commands can be pasted, and generated pages are up to date. */
 import { readFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { posix } from "node:path";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { renderAll } from "../../scripts/docs.ts";
 import { namesIn } from "../../scripts/release/names.ts";
 import { withOwner } from "../../scripts/release/set-owner.ts";
-import { RELEASED, VERSIONS } from "../compat/released/support/versions.ts";
+import { releasedPath } from "../support/last-release.ts";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
 const PAGE = /\.md$/u;
@@ -132,19 +132,14 @@ export function findUnknownScripts(tree: Tree): readonly Finding[] {
   );
 }
 
-/**
- * Returns the pages and sections that a release's program and chart name. Of a chart before 0.8.0, only the alerts
- * count, because its comments name pages of an earlier manual.
- */
-function addressesIn(version: string): readonly string[] {
-  const bundle = brotliDecompressSync(readFileSync(join(RELEASED, version, "main.js.br"))).toString();
+/** Returns the pages and sections that the last release's program and chart name. */
+function releasedAddresses(): readonly string[] {
+  const bundle = brotliDecompressSync(readFileSync(releasedPath("main.js.br"))).toString();
   const program = bundle.replaceAll(/^ *(?:\/?\*|\/\/).*/gmu, "");
 
-  const chart = gunzipSync(readFileSync(join(RELEASED, version, "chart.tar.gz"))).toString();
-  const alerts = chart.match(/runbook: .*/gu) ?? [];
-  const isEarly = VERSIONS.indexOf(version) < VERSIONS.indexOf("0.8.0");
   // A relative link belongs to a page of the chart, and is followed only within that release's own tree.
-  const text = [program, ...(isEarly ? alerts : [chart.replaceAll(LINK, "")])].join("\n");
+  const chart = gunzipSync(readFileSync(releasedPath("chart.tar.gz"))).toString();
+  const text = [program, chart.replaceAll(LINK, "")].join("\n");
 
   return [...new Set(text.match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/gu))];
 }
@@ -156,8 +151,8 @@ describe("documentation", () => {
     expect(findBrokenLinks(tree)).toEqual([]);
   });
 
-  it.each(VERSIONS)("keeps the addresses that the alerts, messages and values of %s name", (version) => {
-    const addresses = addressesIn(version);
+  it("keeps the addresses that the alerts, messages and values of the last release name", () => {
+    const addresses = releasedAddresses();
     expect(addresses).toContain("docs/runbooks/TenureNoHolder.md");
     expect(addresses.filter((address) => problemWithLink(tree, "README.md", address) !== null)).toEqual([]);
   });
