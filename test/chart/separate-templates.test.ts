@@ -1,10 +1,10 @@
-/** A chart that follows the installation page of 0.15.0 needs no change, and can move to `tenure.addSidecar`. */
+/** A chart with the separate templates renders as with the last release, and can move to `tenure.addSidecar`. */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { RELEASED } from "../compat/released/support/versions.ts";
 import { needs, render, Rendering } from "../support/chart/helm.ts";
+import { RELEASED_VERSION, releasedPath } from "../support/last-release.ts";
 import { createChart, createFormerChart, edit, wrap } from "./support/created-chart.ts";
 
 const KINDS = new Set(["Deployment", "Service", "ServiceAccount", "Role", "RoleBinding"]);
@@ -32,14 +32,14 @@ describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate t
     return chart;
   }
 
-  it("renders its pods and their permissions as with the chart of 0.15.0", () => {
+  it("renders its pods and their permissions as with the chart of the last release", () => {
     const chart = copyOfFormer("released");
     rmSync(join(chart, "charts"), { recursive: true });
-    cpSync(join(RELEASED, "0.15.0", "chart.tar.gz"), join(chart, "charts", "tenure-0.15.0.tgz"));
-    edit(join(chart, "Chart.yaml"), (text) => text.replace(/(?<=name: tenure\n +version: ).*/u, "0.15.0"));
+    cpSync(releasedPath("chart.tar.gz"), join(chart, "charts", `tenure-${RELEASED_VERSION}.tgz`));
+    edit(join(chart, "Chart.yaml"), (text) => text.replace(/(?<=name: tenure\n +version: ).*/u, RELEASED_VERSION));
 
     const released = render({ tool, chart });
-    expect(released.text).toContain("registry.example.com/tenure:0.15.0");
+    expect(released.text).toContain(`registry.example.com/tenure:${RELEASED_VERSION}`);
     expect(withoutVersion(current())).toEqual(withoutVersion(released));
   });
 

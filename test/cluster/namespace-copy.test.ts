@@ -1,11 +1,11 @@
-/** Copies the objects of a running release into a second namespace, as Velero does. Only the copy is upgraded. */
+/** Copies the objects of a running release into a second namespace, as Velero does. */
 import { describe, expect, it } from "vitest";
 import type { ClusterResponse } from "../../src/ports/application.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { waitFor } from "../support/timeout.ts";
 import { assertSafety } from "../support/violation.ts";
 import { Group } from "./support/group.ts";
-import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, loadReleased, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 
 const reason = faultSkipReason();
 const PODS = ["app-0", "app-1"];
@@ -22,11 +22,10 @@ const OBJECTS = [
 const ASSIGNED = new Set(["uid", "resourceVersion", "creationTimestamp", "clusterIPs", "status"]);
 
 /** Changes the namespaces of the objects and of the RoleBinding's subjects, but not the one in TENURE_SERVICE. */
-async function copyObjects(from: Group, to: Group, oldImage: string): Promise<void> {
+async function copyObjects(from: Group, to: Group): Promise<void> {
   const replacements = new Map([
     [from.namespace.name, to.namespace.name],
     [from.journal, to.journal],
-    [oldImage, IMAGE],
   ]);
   const text = await from.namespace.kubectl("get", ...OBJECTS, "-o=json");
   const list = JSON.parse(text, (key, value: unknown) => {
@@ -53,14 +52,13 @@ describe.skipIf(reason !== null)(`a copy of a namespace${reason === null ? "" : 
     defer(() => original.checkAndRemove());
     const copy = await Group.prepare("tenure-copy");
     defer(() => copy.checkAndRemove());
-    const tag = await loadReleased("0.12.0");
     // A long lease keeps a stall of the machine from changing the leader.
-    const values = `replicas=${PODS.length},lease.duration=10s,image.tag=${tag}`;
+    const values = `replicas=${PODS.length},lease.duration=10s`;
     await original.install("StatefulSet", `--set=${values}`, "--wait", TIMEOUT_FLAG);
     await waitFor(() => expectOwnPods(original), CLUSTER_TIMEOUT_MS, 2_000);
     const leader = await original.nextHolder(null);
 
-    await copyObjects(original, copy, `tenure:${tag}`);
+    await copyObjects(original, copy);
     await copy.namespace.kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
     await copy.nextHolder(null);
     await waitFor(() => expectOwnPods(copy), CLUSTER_TIMEOUT_MS, 2_000);

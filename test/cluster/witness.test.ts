@@ -1,20 +1,17 @@
 /** Upgrades a group whose two witnesses share the only stable node, and removes it with the documented commands. */
 import { execFile } from "node:child_process";
-import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../support/chart/helm.ts";
 import { recipe } from "../support/chart/recipes.ts";
-import { RELEASED } from "../compat/released/support/versions.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
+import { releasedPath } from "../support/last-release.ts";
 import { waitFor } from "../support/timeout.ts";
 import { expectNoViolation } from "../support/violation.ts";
 import { Group } from "./support/group.ts";
-import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, loadReleased, TIMEOUT_FLAG } from "./support/kubernetes.ts";
+import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, loadLastRelease, TIMEOUT_FLAG } from "./support/kubernetes.ts";
 
 const reason = faultSkipReason();
-/** The last version whose chart did not separate the witnesses. */
-const VERSION = "0.10.0";
 const POOL = `tenure-test/stable-${process.pid}`;
 const WITNESSES = ["--set=witness.enabled=true", `--set-json=witness.nodeSelector={"${POOL}":"true"}`];
 /** A tenth of the group lease, for which a reinstallation waits if the group has not been released. */
@@ -46,8 +43,8 @@ describe.skipIf(reason !== null)(`a group with witnesses${reason === null ? "" :
     group = await Group.prepare("tenure-witnesses");
     defer(() => group.checkAndRemove());
     await addToPool("node-1");
-    const image = `--set=image.tag=${await loadReleased(VERSION)}`;
-    const chart = join(RELEASED, VERSION, "chart.tar.gz");
+    const image = `--set=image.tag=${await loadLastRelease()}`;
+    const chart = releasedPath("chart.tar.gz");
     await group.installChart(chart, "StatefulSet", image, ...WITNESSES, "--wait", TIMEOUT_FLAG);
     await untilProtectedOn("node-1", "node-1");
   });

@@ -3,13 +3,12 @@
  * TEST_CLUSTER_IMAGE is set, so that a plain `npm test` never touches your own cluster.
  */
 import { execFile, spawnSync } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { brotliDecompressSync } from "node:zlib";
 import { toolSkipReason, pathOf } from "../../../scripts/tools.ts";
-import { RELEASED } from "../../compat/released/support/versions.ts";
+import { RELEASED_VERSION, unpackProgram } from "../../support/last-release.ts";
 import { waitFor } from "../../support/timeout.ts";
 
 const run = promisify(execFile);
@@ -80,17 +79,15 @@ export async function machine(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-/** Loads an image with the bundle of a released version onto every node, and returns its tag. */
-export async function loadReleased(version: string): Promise<string> {
+/** Loads an image with the bundle of the last release onto every node, and returns its tag. */
+export async function loadLastRelease(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "tenure-released-"));
   try {
-    const program = join(directory, "main.js");
-    await writeFile(program, brotliDecompressSync(await readFile(join(RELEASED, version, "main.js.br"))));
-    await machine("load-program", `tenure:${version}`, program);
+    await machine("load-program", `tenure:${RELEASED_VERSION}`, await unpackProgram(directory));
   } finally {
     await rm(directory, { recursive: true });
   }
-  return version;
+  return RELEASED_VERSION;
 }
 
 export class Namespace {
