@@ -1,7 +1,7 @@
 /**
  * Measures a read-modify-write transaction with and without the SQL fence, under the same lock from real sidecars.
  * Run it with `npm run build && node bench/fence.ts`. The databases are on loopback, and do not sync their commits.
- * `--against 0.10.0` adds the fence of that release's library as a third variant.
+ * `--against-release` adds the fence of the last release's library as a third variant.
  */
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -13,8 +13,7 @@ import pg from "pg";
 import { Fence, type Hold, withLock } from "../clients/typescript/src/index.ts";
 import { MariaDb } from "../test/process/support/mariadb.ts";
 import { Postgres } from "../test/process/support/postgres.ts";
-import { unpackClients } from "../scripts/release/client-archives.ts";
-import { type Released } from "../test/support/released.ts";
+import { RELEASED_VERSION, unpackClients } from "../test/support/last-release.ts";
 import { createTemporaryDirectory } from "../test/support/temporary-directory.ts";
 import { withGroup } from "./group.ts";
 import { urlsOf } from "./load-program.ts";
@@ -48,11 +47,11 @@ interface Target {
   open(url: string): Pool;
 }
 
-const { against } = parseArgs({ options: { against: { type: "string" } } }).values;
+const { values: flags } = parseArgs({ options: { "against-release": { type: "boolean", default: false } } });
 const VARIANTS: readonly Variant[] = [
   { title: "unfenced", fence: null },
   { title: "fenced", fence: new Fence("bench") },
-  ...(against === undefined ? [] : [{ title: `fenced by ${against}`, fence: await fenceOf(against) }]),
+  ...(flags["against-release"] ? [{ title: `fenced by ${RELEASED_VERSION}`, fence: await releasedFence() }] : []),
 ];
 
 const TARGETS: readonly Target[] = [
@@ -89,10 +88,10 @@ const TARGETS: readonly Target[] = [
   },
 ];
 
-async function fenceOf(version: Released): Promise<Fence> {
+async function releasedFence(): Promise<Fence> {
   const directory = await createTemporaryDirectory();
   try {
-    unpackClients(version, directory.path);
+    unpackClients(directory.path);
     await writeFile(join(directory.path, "package.json"), '{"type": "module"}');
     const library = (await import(join(directory.path, "clients/typescript/src/index.ts"))) as { Fence: typeof Fence };
     return new library.Fence("bench");

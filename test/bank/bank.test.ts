@@ -102,11 +102,10 @@ describe.skipIf(missing !== null)(`the bank${missing === null ? "" : ` (${missin
     }
   });
 
-  it.concurrent("keeps every deposit of libraries from three releases", async (context) => {
+  it.concurrent("keeps every deposit of the last release's libraries beside the current ones", async (context) => {
     const bank = await open(context, "PostgreSQL", {
       name: "mixed",
       design: "fence",
-      isUnguarded: true,
       programs: [...programs.released, programs.python],
     });
     for (const fault of [OVERLAP, LATE]) {

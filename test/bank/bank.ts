@@ -46,8 +46,6 @@ export interface BankOptions {
   readonly programs: readonly Program[];
   /** Workers use the libraries' fence by default. Frameworks mix it with the function. Pollers use leadership. */
   readonly workers?: "frameworks" | "pollers";
-  /** The guard would reject the libraries of 0.8.0. */
-  readonly isUnguarded?: boolean;
   readonly redisPort?: number;
   /** Uses TLS and the default timing, as the chart does, instead of a short lease and a short idle timeout. */
   readonly hasDefaults?: boolean;
@@ -72,17 +70,8 @@ export class Bank {
 
   /** Resolves once the workers have made their first deposits. */
   async open(): Promise<void> {
-    const {
-      name,
-      design,
-      database,
-      programs,
-      workers,
-      redisPort,
-      isUnguarded = false,
-      hasDefaults = false,
-    } = this.options;
-    const isGuarded = design === "fence" && database.name === "PostgreSQL" && !isUnguarded;
+    const { name, design, database, programs, workers, redisPort, hasDefaults = false } = this.options;
+    const isGuarded = design === "fence" && database.name === "PostgreSQL";
     for (const ledger of this.#ledgers) {
       const table = `CREATE TABLE ${ledger} (id INT PRIMARY KEY, balance INT NOT NULL)`;
       const guard = isGuarded ? `SELECT tenure_guard('${ledger}')` : "";

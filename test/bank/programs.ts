@@ -14,8 +14,7 @@ import {
 import { driverPath } from "../clients/languages.ts";
 import { installPython, pythonWith } from "../../scripts/python.ts";
 import { DATABASE_PACKAGES } from "../process/support/python-packages.ts";
-import { unpackClients } from "../../scripts/release/client-archives.ts";
-import { type Released } from "../support/released.ts";
+import { RELEASED_VERSION, unpackClients } from "../support/last-release.ts";
 
 export interface Program {
   readonly language: string;
@@ -30,7 +29,7 @@ export interface Programs {
   /** These call `tenure_fence` in the transactions of a framework. They work only in a bank named `billing`. */
   readonly frameworks: readonly Program[];
   readonly poller: Program;
-  /** These use the libraries of earlier releases. */
+  /** These use the libraries of the last release. */
   readonly released: readonly Program[];
 }
 
@@ -72,22 +71,21 @@ export async function buildPrograms(directory: string): Promise<Programs> {
   const django = { language: "Django", command: [pythonWith(DATABASE_PACKAGES), pathOf("stacks/django_worker.py")] };
   const pgx = { language: "pgx", command: [join(directory, "pgx")] };
   const poller = { language: "poller", command: [process.execPath, pathOf("stacks/poller.ts")] };
-  const released = [withRelease(python, "0.8.0", directory), withRelease(typescript, "0.9.0", directory)];
+  const released = withLastRelease([python, typescript], join(directory, RELEASED_VERSION));
   return { all, python, frameworks: [django, pgx, jpa, drizzle], poller, released };
 }
 
-/** Copies the worker's script beside the libraries of a release, which it then imports by their relative path. */
-function withRelease({ language, command }: Program, version: Released, directory: string): Program {
-  const root = join(directory, version);
+/** Copies the workers' scripts beside the libraries of the last release, which they import by their relative path. */
+function withLastRelease(programs: readonly Program[], root: string): readonly Program[] {
   const scripts = join(root, "test", "bank");
   cpSync(import.meta.dirname, scripts, { recursive: true });
-  unpackClients(version, root);
+  unpackClients(root);
   symlinkSync(pathOf("../../node_modules"), join(root, "node_modules"));
   writeFileSync(join(root, "package.json"), '{"type":"module"}');
-  return {
-    language: `${language} ${version}`,
+  return programs.map(({ language, command }) => ({
+    language: `${language} ${RELEASED_VERSION}`,
     command: command.map((part) => part.replace(import.meta.dirname, scripts)),
-  };
+  }));
 }
 
 async function buildJpa(): Promise<Program> {

@@ -1,11 +1,9 @@
-/** Applies sql/fence.sql over a released file, while the function and the libraries of four versions take turns. */
-import { readFileSync, writeFileSync } from "node:fs";
+/** Applies sql/fence.sql over each earlier file, while the function and the library take turns. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client } from "pg";
-import { expect, it, onTestFinished } from "vitest";
-import * as current from "../../clients/typescript/src/index.ts";
-import { unpackClients } from "../../scripts/release/client-archives.ts";
-import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { expect, it, onTestFinished, type TestContext } from "vitest";
+import { Fence, type Hold } from "../../clients/typescript/src/index.ts";
 import { missingPostgres, Postgres } from "./support/postgres.ts";
 
 const RELEASES = ["0.9.0", "0.10.0", "0.11.0"] as const;
@@ -24,28 +22,35 @@ const throughFunction: Holder = async (client, token, work) => {
   }
 };
 
-function throughLibrary({ Fence }: typeof current): Holder {
-  const fence = new Fence("bank", { idleTimeoutMs: 3_600_000 });
-  return (client, token, work) => fence.transaction(client, { token, lost: AbortSignal.abort() } as current.Hold, work);
-}
+const fence = new Fence("bank", { idleTimeoutMs: 3_600_000 });
+const throughLibrary: Holder = (client, token, work) =>
+  fence.transaction(client, { token, lost: AbortSignal.abort() } as Hold, work);
 
-async function importRelease(version: (typeof RELEASES)[number]): Promise<typeof current> {
-  const directory = await createTemporaryDirectory();
-  onTestFinished(directory.remove);
-  unpackClients(version, directory.path);
-  writeFileSync(join(directory.path, "package.json"), '{"type": "module"}');
-  return (await import(join(directory.path, "clients/typescript/src/index.ts"))) as typeof current;
-}
-
-it.for(RELEASES)("replaces the file of %s under load, and loses no deposit", async (version, context) => {
+async function startWithFileOf(version: string, context: TestContext): Promise<Postgres> {
   const missing = missingPostgres();
   context.skip(missing !== null, missing ?? "");
   const postgres = await Postgres.start();
   onTestFinished(() => postgres.stop());
   await postgres.query(read(`../compat/fence/${version}.sql`));
+  return postgres;
+}
+
+it.for(RELEASES)("keeps the tokens that the file of %s stored", async (version, context) => {
+  const postgres = await startWithFileOf(version, context);
+  await postgres.query("SELECT tenure_fence('bank', '', 7), tenure_fence('shop', 'orders/1', 9007199254740991)");
+
+  await postgres.query(read("../../sql/fence.sql"));
+
+  const stored = await postgres.query("SELECT scope, resource, token FROM tenure_fence ORDER BY scope");
+  expect(stored.split("\n")).toEqual(["bank||7", "shop|orders/1|9007199254740991"]);
+  await expect(postgres.query("SELECT tenure_fence('bank', '', 6)")).rejects.toThrow("superseded");
+  expect(await postgres.query("SELECT tenure_fence('bank', '', 7)")).toBe("7");
+});
+
+it.for(RELEASES)("replaces the file of %s under load, and loses no deposit", async (version, context) => {
+  const postgres = await startWithFileOf(version, context);
   await postgres.query("CREATE TABLE ledger (balance INT, token INT); SELECT tenure_guard('ledger')");
-  const libraries = [...(await Promise.all(RELEASES.map(importRelease))), current];
-  const holders = [throughFunction, ...libraries.map(throughLibrary)];
+  const holders = [throughFunction, throughLibrary];
 
   let deposits = 0;
   /** Like a holder that ignores the loss of its lock, this makes deposits until the fence rejects one. */
