@@ -8,7 +8,7 @@ import { present } from "../../src/base/assert.ts";
 import { issue, makeCa, writeTlsDir } from "../support/ca.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 import { startKubernetesServer } from "../support/kubernetes-server.ts";
-import { unpackProgram } from "../support/released.ts";
+import { unpackProgram } from "../support/last-release.ts";
 import { serviceAccountEnv } from "../support/service-account.ts";
 import { Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -89,9 +89,9 @@ describe.each([
   it.each([
     ["without the Lease", false],
     ["with a Lease that names the original's leader", true],
-  ])("forms its own group beside an original of 0.12.0, %s", async (_title, copiesLease) => {
+  ])("forms its own group beside an original of the last release, %s", async (_title, copiesLease) => {
     const { root, api, start } = await createCluster();
-    const original = await start("prod", "prod-0", { main: await unpackProgram("0.12.0", root) });
+    const original = await start("prod", "prod-0", { main: await unpackProgram(root) });
     await untilLeads(original);
     if (copiesLease) {
       const lease = await waitFor(() => {
@@ -119,10 +119,10 @@ describe.each([
 it.each([
   ["lists the pods", serviceIn("shared")],
   ["does not exist", serviceIn("prod")],
-])("joins a pod of 0.12.0 whose Service in another namespace %s", async (_, listedIn) => {
+])("joins a pod of the last release whose Service in another namespace %s", async (_, listedIn) => {
   const { root, start } = await createCluster("shared");
   const options = { service: serviceIn("shared"), listedIn };
-  await untilLeads(await start("prod", "app-0", { ...options, main: await unpackProgram("0.12.0", root) }));
+  await untilLeads(await start("prod", "app-0", { ...options, main: await unpackProgram(root) }));
   await untilMembers(await start("prod", "app-1", options), ["app-0", "app-1"]);
 });
 

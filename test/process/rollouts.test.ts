@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { startGroup } from "../support/process-test.ts";
-import { unpackProgram } from "../support/released.ts";
+import { unpackProgram } from "../support/last-release.ts";
 import { MAIN, type Sidecar } from "../support/sidecar.ts";
 import { waitFor } from "../support/timeout.ts";
 import { NEEDS, startTenureRun, urlOf } from "./support/tenure-run.ts";
@@ -25,6 +25,11 @@ async function untilServing(pod: Sidecar): Promise<void> {
   await waitFor(async () => expect((await pod.cluster()).program).toMatchObject({ pod: pod.name, state: "ready" }));
 }
 
+async function verdictsOf(pod: Sidecar): Promise<readonly string[]> {
+  const { revisions = [] } = await pod.cluster();
+  return revisions.map(({ revision, verdict }) => `${revision} ${verdict}`).toSorted();
+}
+
 async function terminate(pod: Sidecar): Promise<void> {
   pod.kill("SIGTERM");
   await pod.exited;
@@ -36,10 +41,7 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     const group = await startGroup({
       size: 1,
       main: () => main,
-      env: () =>
-        main === MAIN
-          ? { TENURE_VERIFY_ROLLOUTS: "true", TENURE_TRIAL_DURATION: "1s", POD_TEMPLATE_HASH: revision }
-          : {},
+      env: () => ({ TENURE_VERIFY_ROLLOUTS: "true", TENURE_TRIAL_DURATION: "1s", POD_TEMPLATE_HASH: revision }),
     });
     const old = await group.holder();
     startTenureRun(urlOf(old), SLEEPER);
@@ -90,14 +92,15 @@ describe.skipIf(NEEDS !== "")(`a verified rollout${NEEDS}`, () => {
     await terminate(working);
     await terminate(old);
 
-    // The verdicts outlive the group, and a rollback to 0.7.0 ignores their file even in a directory without a WAL.
+    // The verdicts outlive the group, and the last release reads their file even in a directory without a WAL.
     const alone = await release("v4");
-    const { revisions = [] } = await alone.cluster();
-    const verdicts = revisions.map((each) => `${each.revision} ${each.verdict}`);
-    expect(verdicts.toSorted()).toEqual(["stuck failed", "v1 proven", "v2 failed", "v3 failed", "v4 proven"]);
+    const verdicts = await verdictsOf(alone);
+    expect(verdicts).toEqual(["stuck failed", "v1 proven", "v2 failed", "v3 failed", "v4 proven"]);
     await terminate(alone);
     rmSync(join(group.dataDir("app-1"), "wal"), { force: true });
-    main = await unpackProgram("0.7.0", group.directory);
-    await untilReadiness(await release("v4"), "ok");
+    main = await unpackProgram(group.directory);
+    const rolledBack = await release("v4");
+    await untilReadiness(rolledBack, "ok");
+    expect(await verdictsOf(rolledBack)).toEqual(verdicts);
   });
 });

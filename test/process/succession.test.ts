@@ -1,9 +1,9 @@
-/** Rollouts and priority takeovers with real sidecars, including those of the previous release. */
+/** Rollouts and priority takeovers with real sidecars, including those of the last release. */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import type { LocalGroup } from "../support/local-group.ts";
 import { createGroup } from "../support/process-test.ts";
-import { unpackProgram } from "../support/released.ts";
+import { unpackProgram } from "../support/last-release.ts";
 import { type Leader, MAIN, type Sidecar } from "../support/sidecar.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 
@@ -96,17 +96,17 @@ it("moves leadership once in a rollout with surge of more pods than voters, and 
   expect([...applications.tenures.values()]).toHaveLength(4);
 });
 
-it("lets a priority that is set at run time take over, and hands over to a preferred pod of 0.6.0", async () => {
+it("lets a priority that is set at run time take over, and hands over to a preferred pod of the last release", async () => {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
-  const released = await unpackProgram("0.6.0", directory.path);
+  const released = await unpackProgram(directory.path);
   const settings = { TENURE_PRIORITY_TAKEOVER_DELAY: "1s", TENURE_HANDOVER_ON_API_LOSS: "true", TENURE_PRIORITY: "" };
   const group = await createGroup({
     size: 3,
     leaseDuration: "20s",
     heartbeatInterval: "500ms",
     main: (name) => (name === "app-2" ? released : MAIN),
-    env: (name): Record<string, string> => (name === "app-2" ? { TENURE_PRIORITY: "9" } : settings),
+    env: (name): Record<string, string> => (name === "app-2" ? { ...settings, TENURE_PRIORITY: "9" } : settings),
   });
   const applications = new Applications(group);
   const untilTenures = async (count: number): Promise<readonly string[]> => {

@@ -1,6 +1,5 @@
 /** Checks the table of test/process/job-calls without running it. */
 import { describe, expect, it } from "vitest";
-import { VERSIONS } from "../compat/released/support/versions.ts";
 import { DIFFERENCES, DIMENSIONS, ROWS } from "../process/job-calls/table.ts";
 
 const rowNamed = new Map(ROWS.map((row) => [row.name, row]));
@@ -31,9 +30,8 @@ describe("the table of job calls", () => {
     }
   });
 
-  it("lists only real differences from recorded releases, each with a reason", () => {
-    for (const { release, reason, rows } of DIFFERENCES) {
-      expect(VERSIONS).toContain(release);
+  it("lists only real differences from the last release, each with a reason", () => {
+    for (const { reason, rows } of DIFFERENCES) {
       expect(reason).not.toBe("");
       for (const [name, cells] of Object.entries(rows)) {
         const result = rowNamed.get(name)?.result;

@@ -1,22 +1,16 @@
-/**
- * Runs every row of table.ts with this checkout, and with the last release's tenure-run and sidecar. To compare two
- * releases instead, name them in BASELINE and CANDIDATE.
- */
+/** Runs every row of table.ts with this checkout, and with the last release's tenure-run and sidecar. */
 import { join } from "node:path";
 import { beforeAll, describe, it, type TestContext, vi } from "vitest";
 import { buildTenureRun } from "../../../scripts/build.ts";
-import { VERSIONS } from "../../compat/released/support/versions.ts";
-import { unpackClients } from "../../../scripts/release/client-archives.ts";
-import { type Released, unpackProgram } from "../../support/released.ts";
+import { RELEASED_VERSION, unpackClients, unpackProgram } from "../../support/last-release.ts";
 import { MAIN } from "../../support/sidecar.ts";
-import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
+import { createTemporaryDirectory } from "../../support/temporary-directory.ts";
 import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { NEEDS, TENURE_RUN } from "../support/tenure-run.ts";
 import { type Programs, Scenario } from "./scenario.ts";
 import { DIFFERENCES, type Result, type Row, ROWS, type Situation } from "./table.ts";
 
-const BASELINE = process.env["BASELINE"] ?? VERSIONS.at(-1) ?? "";
-const CANDIDATE = process.env["CANDIDATE"];
+const CURRENT: Programs = { sidecar: MAIN, tenureRun: TENURE_RUN };
 const USUAL_PAUSES_SECONDS = [25, 40];
 
 // The rows spend their time waiting for real minutes, so all of them run side by side.
@@ -51,43 +45,32 @@ async function start(situation: Situation, programs: Programs, context: TestCont
 
 function withListedDifferences(name: string, result: Result): Result {
   const listed = { ...result };
-  for (const { release, rows } of DIFFERENCES) if (release === BASELINE) Object.assign(listed, rows[name]);
+  for (const { release, rows } of DIFFERENCES) if (release === RELEASED_VERSION) Object.assign(listed, rows[name]);
   return listed;
 }
 
 describe.skipIf(NEEDS !== "")(`a job's call${NEEDS}`, () => {
-  const directories: TemporaryDirectory[] = [];
-  let baseline: Programs;
-  let candidate: Programs;
-
-  async function build(release: Released): Promise<Programs> {
-    if (!VERSIONS.includes(release)) throw new Error(`${release} is not one of the releases ${VERSIONS.join(", ")}`);
-    const directory = await createTemporaryDirectory();
-    directories.push(directory);
-
-    unpackClients(release, directory.path);
-    if (!buildTenureRun(directory.path)) throw new Error(`building the tenure-run of ${release} needs a recent Go`);
-    const sidecar = await unpackProgram(release, directory.path);
-    return { sidecar, tenureRun: join(directory.path, "dist", "tenure-run") };
-  }
+  let lastRelease: Programs;
 
   beforeAll(async () => {
-    baseline = await build(BASELINE);
-    candidate = CANDIDATE === undefined ? { sidecar: MAIN, tenureRun: TENURE_RUN } : await build(CANDIDATE);
-    return () => Promise.all(directories.map((directory) => directory.remove()));
+    const { path, remove } = await createTemporaryDirectory();
+    unpackClients(path);
+    if (!buildTenureRun(path)) throw new Error("building the tenure-run of the last release needs a recent Go");
+    lastRelease = { sidecar: await unpackProgram(path), tenureRun: join(path, "dist", "tenure-run") };
+    return remove;
   });
 
   it.concurrent.for(IN_ORDER.map((row) => [row.name, row] as const))("%s", async ([name, row], context) => {
     const { expect } = context;
     const [newer, older] = await Promise.all([
-      start(row.situation, candidate, context),
-      start(row.situation, baseline, context),
+      start(row.situation, CURRENT, context),
+      start(row.situation, lastRelease, context),
     ]);
     if (hasDeadline(row)) await Promise.allSettled(starting);
     const [result, released] = await Promise.all([newer.play(), older.play()]);
 
     expect.soft(result, "a difference from the table").toEqual(row.result);
-    expect.soft(released, `an unlisted difference in ${BASELINE}`).toEqual(withListedDifferences(name, result));
+    expect.soft(released, `an unlisted difference in ${RELEASED_VERSION}`).toEqual(withListedDifferences(name, result));
 
     if (row.situation.every !== "minute") {
       const short = newer.pausesSeconds.filter((seconds, index) => seconds < (USUAL_PAUSES_SECONDS[index] ?? 0));

@@ -146,13 +146,7 @@ export interface Difference {
 }
 
 /** Only the entries of the last release apply, so earlier ones can be deleted. */
-export const DIFFERENCES: readonly Difference[] = [
-  {
-    release: "0.15.0",
-    reason: "A pause takes at most half of the time until the next run, however long the failed attempt took.",
-    rows: { "timeout 3 no none 1 minute -": { next: "0" } },
-  },
-];
+export const DIFFERENCES: readonly Difference[] = [];
 
 const cellsOf = (text: string): readonly string[] => text.trim().split(/ +/u);
 

@@ -7,11 +7,11 @@ import { present } from "../../../src/base/assert.ts";
 import { EVENTS } from "../fleet/events.ts";
 import { outsideMicrotasks } from "../engine/microtasks.ts";
 import { cellsOfPage, timeIn } from "../episodes/recovery-table.ts";
-import { CURRENT, type Release } from "../upgrade/releases.ts";
+import { CURRENT, LAST_RELEASE, type Release } from "../upgrade/releases.ts";
 import { allowanceOf } from "./accepted.ts";
 import { type Play, Plays } from "./plays.ts";
 import { GRACE_MS, type Step } from "./steps.ts";
-import { LAST_RELEASE, MATURE_MS, play, type Schedule } from "./versions.ts";
+import { MATURE_MS, play, type Schedule } from "./versions.ts";
 import { type Cost, type Shape, Workload } from "./workload.ts";
 
 const TOLERANCE_MS = 300;
@@ -125,7 +125,7 @@ function compareEvent(event: Event, ageMs = 0): Promise<Cost> {
   const schedule = scheduleOf(event, ageMs);
   return compare<keyof Cost>(
     (release, seed) => costOf(schedule, release, seed),
-    (measure) => allowanceOf(measure, schedule, LAST_RELEASE.version),
+    (measure) => allowanceOf(measure, schedule),
   );
 }
 
@@ -155,7 +155,7 @@ describe("the source recovers no worse than the last release", () => {
   it("The mean failover time after the leader dies", async () => {
     const schedule = scheduleOf({ ...LEADER_DIES, shape: { hasLocks: false } });
     const baselineMs = await meanLeaderlessMs(schedule, LAST_RELEASE);
-    const limitMs = baselineMs + MEAN.toleranceMs + allowanceOf("leaderlessMs", schedule, LAST_RELEASE.version);
+    const limitMs = baselineMs + MEAN.toleranceMs + allowanceOf("leaderlessMs", schedule);
     expect(baselineMs).toBeGreaterThan(SHAPE.leaseMs / 2);
     expect(await meanLeaderlessMs(schedule, CURRENT)).toBeLessThanOrEqual(limitMs);
   });
@@ -164,7 +164,7 @@ describe("the source recovers no worse than the last release", () => {
 describe("a small fleet is no worse than in the last release", () => {
   it.for(Object.entries(EVENTS))("%s", async ([, event]) => {
     const measures = await compare<string>((release, seed) => {
-      const template = { maxMembers: 6, ...(release !== CURRENT && { version: release.version }) };
+      const template = { maxMembers: 6, ...(release !== CURRENT && { release }) };
       return event({ seed, pods: 12, template });
     });
     expect(Math.max(...Object.values(measures))).toBeGreaterThan(0);

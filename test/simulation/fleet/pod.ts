@@ -14,7 +14,7 @@ import type { ClusterNode } from "../engine/locations.ts";
 import { Prng } from "../engine/prng.ts";
 import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
 import type { Pod } from "../black-box/pod.ts";
-import { CURRENT, RELEASES } from "../upgrade/releases.ts";
+import { CURRENT, type Release } from "../upgrade/releases.ts";
 import type { Sidecar } from "../black-box/sidecar.ts";
 import type { BlackBoxWorld } from "../black-box/world.ts";
 
@@ -31,8 +31,8 @@ const DEFAULTS = {
 };
 
 export interface Template extends Partial<SidecarOptions> {
-  /** The sidecar's version, if it is a released one. */
-  readonly version?: string;
+  /** The sidecar's version. Defaults to the current source. */
+  readonly release?: Release;
   /** The pod starts as a canary. */
   readonly isUnpromoted?: boolean;
 }
@@ -86,7 +86,6 @@ export class FleetPod {
     return present(this.isGone ? null : this.machine.sidecar, "the sidecar must be running");
   }
 
-  /** The methods that are used here exist from 0.9.0 on. */
   get api(): NodeApplication {
     return this.sidecar.services.application as NodeApplication;
   }
@@ -139,12 +138,10 @@ export class FleetPod {
 
   #start(): void {
     const { machine, template, name } = this;
-    const release =
-      template.version === undefined ? CURRENT : RELEASES.find((each) => each.version === template.version);
     const observe = (event: NodeEvent): void => void (KEPT_EVENTS.has(event.kind) && this.events.push(event));
     machine.name = name;
     machine.node = this.node;
-    machine.image = present(release, "the release must be recorded");
+    machine.image = template.release ?? CURRENT;
     machine.options = {
       ...DEFAULTS,
       addresses: () => this.#owner.addresses(),

@@ -7,7 +7,7 @@ import type { MachineClock } from "../engine/clocks.ts";
 import { outsideMicrotasks } from "../engine/microtasks.ts";
 import { type PodOptions, FeatureWorld } from "../engine/node-world.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import { CURRENT, RELEASES } from "../upgrade/releases.ts";
+import { CURRENT, type Release } from "../upgrade/releases.ts";
 import { createWorld } from "../upgrade/simulate.ts";
 import type { BlackBoxWorld } from "../black-box/world.ts";
 import type { ProgramReports } from "../../../src/features/programs/api.ts";
@@ -31,8 +31,8 @@ export interface Hosts {
   readonly slots: number;
   readonly scheduler: Scheduler;
   readonly events: readonly { readonly name: string; readonly event: NodeEvent }[];
-  /** @param version a released version, or undefined for the current source */
-  create(slot: number, name: string, options: PodOptions, version?: string): Host;
+  /** @param release defaults to the current source */
+  create(slot: number, name: string, options: PodOptions, release?: Release): Host;
 }
 
 export async function advance({ scheduler }: Hosts, durationMs: number): Promise<void> {
@@ -90,18 +90,16 @@ export class MixedHosts implements Hosts {
     return this.world.scheduler;
   }
 
-  create(slot: number, name: string, options: PodOptions, version?: string): Host {
+  create(slot: number, name: string, options: PodOptions, release: Release = CURRENT): Host {
     const pod = present(this.world.machines[slot], "the pod must have a slot");
-    const image = version === undefined ? CURRENT : RELEASES.find((release) => release.version === version);
     const observer = { observe: (event: NodeEvent) => void this.events.push({ name, event }) };
-    pod.image = present(image, "the release must be recorded");
+    pod.image = release;
     pod.options = { ...options, observer } satisfies Partial<SidecarOptions>;
     pod.name = name;
     pod.hasApplication = false;
     this.world.directory.size = this.slots;
     return {
       clock: pod.clock,
-      // These methods exist from 0.8.0 on.
       api: () => (pod.sidecar?.services.application ?? null) as NodeApplication | null,
       programs: () => pod.sidecar?.services.programs ?? null,
       isPaused: () => pod.paused,

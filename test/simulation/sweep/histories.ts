@@ -263,6 +263,5 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   "rollback-election": { ...election, oldPods: ["b", "c"] },
   "rollback-handover": { ...handover, oldPods: ["b", "c"] },
   "rollback-ticket": { ...ticket, oldPods: ["b"] },
-  // The old release has a known fault as a founder, which play.ts recognizes.
   "rollback-release": { ...release, oldPods: ["b"] },
 };

@@ -34,7 +34,7 @@ Faults: ${FAULT_NAMES.join(", ")}.
     sample: { type: "string", takes: "N", about: "inject only N faults for each history and set of conditions" },
     step: { type: "string", takes: "N", about: 'print the replay with one fault at step N; "none" lists the steps' },
   },
-  exit: "0 if no guarantee was violated, apart from the known fault of 0.14.0, otherwise 1",
+  exit: "0 if no guarantee was violated, otherwise 1",
 });
 
 type Filter = "history" | "fault" | keyof typeof CONDITIONS;
@@ -73,15 +73,15 @@ async function showOne(variants: readonly Variant[]): Promise<void> {
   if (fault === undefined || (step !== null && otherFaults.length > 0)) return refuse("--step needs one --fault");
   if (step !== null && step >= steps.length) return refuse(`the last step is ${steps.length - 1}`);
 
-  const { transcript, margins, violation, isKnown } = await replay(variant, step === null ? null : { step, fault });
+  const { transcript, margins, violation } = await replay(variant, step === null ? null : { step, fault });
   console.log(`${transcript()}\n`);
   if (step === null) {
     for (const [index, { atMs, pod, description }] of steps.entries())
       console.log(`step ${index}, after ${atMs.toFixed(1)} ms: ${pod} ${description}`);
   }
   console.log(`margins: leadership ${formatMargin(margins.leadership)}, named lock ${formatMargin(margins.named)}`);
-  if (violation !== null) console.log(`${isKnown ? "the known fault of 0.14.0" : "FAILED"}: ${violation.message}`);
-  if (violation !== null && !isKnown) process.exitCode = 1;
+  if (violation !== null) console.log(`FAILED: ${violation.message}`);
+  if (violation !== null) process.exitCode = 1;
 }
 
 function describeUnmoved(unmoved: number, plays: number): string {
@@ -94,10 +94,8 @@ function countUnmoved(replays: readonly Replay[]): number {
 
 function report(history: string, replays: readonly Replay[]): void {
   const failures = failuresOf(replays);
-  const known = replays.filter(({ outcome }) => outcome.isKnown).length;
-  const knownNote = known === 0 ? "" : `, ${known} with the known fault of 0.14.0`;
   const unmoved = describeUnmoved(countUnmoved(replays), replays.length);
-  console.log(`${history}: ${replays.length} plays, ${unmoved}, ${failures.length} violations${knownNote}`);
+  console.log(`${history}: ${replays.length} plays, ${unmoved}, ${failures.length} violations`);
   for (const kind of ["leadership", "named"] as const) {
     const closest = closestOf(replays, kind);
     if (closest === undefined) continue;

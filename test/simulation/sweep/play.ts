@@ -1,7 +1,6 @@
 /** Plays one history, either without a fault or with one fault at one step. Must be called outside of microtasks. */
 import { assert, present } from "../../../src/base/assert.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../../src/core/lease/timing.ts";
-import type { NodeEvent } from "../../../src/ports/observer.ts";
 import { assertOutsideMicrotasks } from "../engine/microtasks.ts";
 import { DEFAULT_TIMING } from "../configuration/scenario.ts";
 import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
@@ -12,7 +11,7 @@ import { type Conditions, LEASE_FACTORS } from "./conditions.ts";
 import { type Fault, type FaultName, FAULTS } from "./faults.ts";
 import { HISTORIES, type History } from "./histories.ts";
 import type { Margins } from "./ledger.ts";
-import { OLD_RELEASE, Script } from "./script.ts";
+import { Script } from "./script.ts";
 import { describeStep, type Step } from "./steps.ts";
 
 /** Outlasts every grant, so that a lock that has not moved by then no longer can move too early. */
@@ -43,11 +42,6 @@ export interface Outcome {
   /** Whether another application acquired the old holder's lock before the faults ended. If not, little was at risk. */
   readonly hasMoved: boolean;
   readonly violation: Violation | null;
-  /**
-   * Whether the violation is the known fault of 0.14.0: if its first round as a founder requests the long lease, it
-   * does not wait for the named locks of the previous group (N10). No other version can make up for that.
-   */
-  readonly isKnown: boolean;
   readonly transcript: () => string;
 }
 
@@ -69,9 +63,6 @@ class Play {
   #faultEndMs = 0;
   /** Whether the Lease was released when a pod last wrote it. */
   readonly #hasSeenRelease = new Map<Pod, boolean>();
-  /** The pods of the old release that have founded a group, with the time of their first round in it. */
-  readonly #oldFounders = new Map<Pod, number | null>();
-  #hasStalledOldFounder = false;
 
   constructor(variant: Variant, injection: Injection | null) {
     this.#history = present(HISTORIES[variant.history], `${variant.history} must be a history`);
@@ -99,14 +90,12 @@ class Play {
       if (!(error instanceof Violation)) throw error;
       violation = error;
     }
-    const isKnown = violation?.rule === "named exclusion" && this.#hasStalledOldFounder;
     return {
       steps: this.#steps,
       margins: ledger.margins,
       // An overlap ends the play early, and is a move too.
       hasMoved: this.#hasMoved ?? true,
       violation,
-      isKnown,
       transcript: () => world.transcript.text,
     };
   }
@@ -183,7 +172,8 @@ class Play {
     const script = this.#script;
     const { stage } = script;
     script.onActivity(pod, activity);
-    if (activity.kind === "event") this.#onEvent(pod, activity.event);
+    if (activity.kind === "event" && activity.event.kind === "founded")
+      stage.ledger.onNewGroup(activity.event.withTicket === true || this.#hasSeenRelease.get(pod) === true);
     if (activity.kind === "leaseWrite") this.#hasSeenRelease.set(pod, script.isReleased);
 
     if (this.#beganAtMs === Infinity || this.#isOver || script.isDisturbed) return;
@@ -199,18 +189,5 @@ class Play {
     script.isDisturbed = true;
     this.#faultEndMs = stage.nowMs + fault.durationMs;
     fault.inject(stage, pod);
-  }
-
-  #onEvent(pod: Pod, event: NodeEvent): void {
-    const { oldTiming, stage } = this.#script;
-    const { ledger, nowMs } = stage;
-    if (event.kind === "founded") {
-      ledger.onNewGroup(event.withTicket === true || this.#hasSeenRelease.get(pod) === true);
-      if (pod.image === OLD_RELEASE) this.#oldFounders.set(pod, null);
-    }
-    if (event.kind === "roleChanged" && event.role === "leader" && this.#oldFounders.get(pod) === null)
-      this.#oldFounders.set(pod, nowMs);
-    if (event.kind === "leaseStretched" && this.#oldFounders.get(pod) === nowMs)
-      this.#hasStalledOldFounder ||= this.#conditions.lease !== "default" && event.leaseMs >= oldTiming.leaseDurationMs;
   }
 }

@@ -34,11 +34,9 @@ describe("a stall or a crash at each step of a release and the next bootstrap", 
     expect(failuresOf(replays)).toEqual([]);
   });
 
-  // This also shows that the sweep can find a fault that depends on one step.
-  it("reveals the known fault of a founder that runs 0.14.0, and no other", async () => {
+  it("violates no guarantee if the founder runs the last release", async () => {
     const replays = await sweep({ ...DRIFTING, history: "rollback-release" }, { faults: ["stall"] });
     expect(failuresOf(replays)).toEqual([]);
-    expect(replays.filter(({ outcome }) => outcome.isKnown)).not.toEqual([]);
   });
 });
 

@@ -13,17 +13,12 @@ import { GUARD_GROUP_ID, NOTICE_GROUP_ID } from "../../../src/ports/group-lease.
 import { DEFAULT_TIMING, scaledTiming } from "../configuration/scenario.ts";
 import { DEFAULT_LOCK, type Hold } from "../black-box/holds.ts";
 import type { Pod } from "../black-box/pod.ts";
-import { CURRENT, RELEASES } from "../upgrade/releases.ts";
+import { CURRENT, LAST_RELEASE } from "../upgrade/releases.ts";
 import type { Sidecar } from "../black-box/sidecar.ts";
 import type { Activity } from "../black-box/world.ts";
 import { type Conditions, LEASE_FACTORS } from "./conditions.ts";
 import type { History } from "./histories.ts";
 import { Stage } from "./stage.ts";
-
-export const OLD_RELEASE = present(
-  RELEASES.find(({ version }) => version === "0.14.0"),
-  "the release must have been recorded",
-);
 
 /**
  * The stalls that give the first leader its lease. The first of two stalls fixes the time of the next heartbeat, so
@@ -143,7 +138,7 @@ export class Script {
     const pod = this.stage.add({
       // The other members recognize a witness by its name.
       name: witness ? `simulated-${name}` : name,
-      release: oldPods.includes(name) ? OLD_RELEASE : CURRENT,
+      release: oldPods.includes(name) ? LAST_RELEASE : CURRENT,
       clockRate: clocks === "exact" ? 1 : driftingRate,
       options: {
         timing,

@@ -13,7 +13,7 @@ export interface Replay {
   readonly variant: Variant;
   /** Null for the play without a fault. */
   readonly injection: Injection | null;
-  readonly outcome: Pick<Outcome, "margins" | "hasMoved" | "violation" | "isKnown">;
+  readonly outcome: Pick<Outcome, "margins" | "hasMoved" | "violation">;
 }
 
 export interface Selection {
@@ -59,17 +59,17 @@ export function replay(variant: Variant, injection: Injection | null): Promise<O
   });
 }
 
-/** The earliest of the replays with the smallest margin, apart from those that show the known fault. */
+/** The earliest of the replays with the smallest margin. */
 export function closestOf(replays: readonly Replay[], kind: keyof Margins): Replay | undefined {
-  const measured = replays.filter(({ outcome }) => !outcome.isKnown && outcome.margins[kind] < Infinity);
+  const measured = replays.filter(({ outcome }) => outcome.margins[kind] < Infinity);
   return measured.toSorted((a, b) => a.outcome.margins[kind] - b.outcome.margins[kind])[0];
 }
 
-/** Describes each violation other than the known fault, with the command that repeats it. */
+/** Describes each violation, with the command that repeats it. */
 export function failuresOf(replays: readonly Replay[]): readonly string[] {
   return replays.flatMap((each) => {
-    const { violation, isKnown } = each.outcome;
-    return violation === null || isKnown ? [] : [`${violation.message}\n  ${commandOf(each)}`];
+    const { violation } = each.outcome;
+    return violation === null ? [] : [`${violation.message}\n  ${commandOf(each)}`];
   });
 }
 
@@ -80,6 +80,6 @@ export function commandOf({ variant, injection }: Pick<Replay, "variant" | "inje
 
 /** Drops the transcript, which keeps the whole world in memory. */
 function summarize(variant: Variant, injection: Injection | null, outcome: Replay["outcome"]): Replay {
-  const { margins, hasMoved, violation, isKnown } = outcome;
-  return { variant, injection, outcome: { margins, hasMoved, violation, isKnown } };
+  const { margins, hasMoved, violation } = outcome;
+  return { variant, injection, outcome: { margins, hasMoved, violation } };
 }
