@@ -58,9 +58,7 @@ function labelsIn(expr: string): readonly string[] {
 
 describe("alerts and runbooks", () => {
   it("correspond one to one", () => {
-    // The first release has an alert that links to the second of these pages.
-    const others = new Set(["README.md", "TenureRescueNeeded.md"]);
-    const pages = readdirSync(RUNBOOKS).filter((file) => !others.has(file));
+    const pages = readdirSync(RUNBOOKS).filter((file) => file !== "README.md");
     expect(pages.toSorted()).toEqual(names.map((name) => `${name}.md`).toSorted());
   });
 

@@ -57,10 +57,10 @@ export function findBrokenLinks(tree: Tree): readonly Finding[] {
   );
 }
 
-/** Finds code spans that name a missing path. The changelog and decision records may name paths that were removed. */
+/** Finds code spans that name a missing path. The changelogs and decision records may name paths that were removed. */
 export function findMissingPaths(tree: Tree): readonly Finding[] {
   const paths = [...tree.keys()];
-  return filesOf(tree, /^(?!CHANGELOG\.md$|docs\/adr\/).*\.md$/u).flatMap(([page, text]) =>
+  return filesOf(tree, /^(?!.*CHANGELOG\.md$|docs\/adr\/).*\.md$/u).flatMap(([page, text]) =>
     [...text.matchAll(/`(?<path>(?:src|test|scripts|docs|bench|demo|charts|manifests)\/[\w./-]*\w)\/?`/gu)]
       .map(({ index, groups }) => ({ index, path: groups?.["path"] ?? "" }))
       .filter(({ path }) => !tree.has(path) && !paths.some((name) => name.startsWith(`${path}/`)))
@@ -82,7 +82,7 @@ export function findUnlistedPages(tree: Tree): readonly Finding[] {
   const links = [...(tree.get("docs/README.md") ?? "").matchAll(LINK)];
   const listed = new Set(links.map(({ groups }) => posix.join("docs", groups?.["inline"] ?? "")));
   return filesOf(tree, /^docs\/(?!README|adr\/|runbooks\/Tenure).*\.md$/u)
-    .filter(([page, text]) => !listed.has(page) && !text.startsWith("This page has moved"))
+    .filter(([page]) => !listed.has(page))
     .map(([page]) => `${page}:1: is not in docs/README.md`);
 }
 
@@ -156,13 +156,6 @@ describe("documentation", () => {
     expect(addresses).toContain("docs/runbooks/TenureNoHolder.md");
     expect(addresses.filter((address) => problemWithLink(tree, "README.md", address) !== null)).toEqual([]);
   });
-
-  it.each(["docs/install/helm-dependency.md", "docs/operations/upgrading.md"])(
-    "leads from %s to the manifests, as a released error message promises",
-    (page) => {
-      expect(tree.get(page)).toContain("workloads.md#hand-written-manifests");
-    },
-  );
 
   // GitHub treats such a line as HTML, and shows its links and code spans as plain text.
   it("has no line of prose that begins with a comment", () => {

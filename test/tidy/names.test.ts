@@ -2,7 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { type Finding, type Tree, at, filesOf, readTree, treeOf } from "./support/tree.ts";
 
-const PAGES = /\.md$|^examples\//u;
+/** A changelog also names what was removed. */
+const PAGES = /(?<!CHANGELOG)\.md$|^examples\//u;
 /** Variables that applications read: the URL of the lock API, and the variables of tenure-run. */
 const OWN_VARIABLES = new Set([
   "TENURE_URL",
@@ -25,9 +26,8 @@ function namesOfTable(tree: Tree, page: string): ReadonlySet<string> {
 }
 
 export function unknownNames(tree: Tree): readonly Finding[] {
-  const deprecated = namesOfTable(tree, "docs/reference/older-versions.md");
-  const settings = new Set([...namesOfTable(tree, "docs/reference/configuration.md"), ...deprecated]);
-  const metrics = new Set([...namesOfTable(tree, "docs/reference/metrics.md"), ...deprecated]);
+  const settings = namesOfTable(tree, "docs/reference/configuration.md");
+  const metrics = namesOfTable(tree, "docs/reference/metrics.md");
   const codes = namesOfTable(tree, "docs/reference/errors.md");
   const isKnown = (name: string): boolean => {
     if (name.startsWith("TENURE_")) return settings.has(name) || OWN_VARIABLES.has(name);
@@ -62,6 +62,7 @@ describe("names in the documentation", () => {
       "docs/b.md": "`peer_group` `peer_groups`",
       "examples/b.sh": "$TENURE_URL $TENURE_URI",
       "src/c.ts": "TENURE_ANYTHING",
+      "CHANGELOG.md": "TENURE_REMOVED",
     });
     expect(unknownNames(example)).toEqual([
       "docs/a.md:1: unknown name TENURE_NAMES",

@@ -102,7 +102,7 @@ describe("version", () => {
 /** Finds a version beside the project's name in a data file or a page's code. Prose and source code cite history. */
 function findLeftovers(tree: Tree, version: string): readonly Finding[] {
   const mention = new RegExp(`tenure.*(?<![\\d.])${literal(version)}(?![\\d-])`, "gu");
-  return filesOf(tree, /^(?!.*(?:CHANGELOG|upgrading|older-versions)|docs\/adr\/).*\.(?:md|ya?ml|json|mod|toml|diff)$/u)
+  return filesOf(tree, /^(?!.*(?:CHANGELOG|upgrading)|docs\/adr\/).*\.(?:md|ya?ml|json|mod|toml|diff)$/u)
     .filter(([path, text]) => !EXEMPT.test(path) && text.includes(version))
     .flatMap(([path, text]) =>
       [...text.matchAll(path.endsWith(".md") ? /```[^]*?```|`[^`\n]+`|\]\(.+?\)/gu : /^(?!\s*#|.*description).+/gmu)]

@@ -23,7 +23,7 @@ function documentedFields(wireKind: string): Record<string, Field> {
   const table = /^\| Field .*\n.*\n(?<rows>(?:\|.*\n)+)/mu.exec(section ?? "")?.groups?.["rows"] ?? "";
 
   const fields: Record<string, Field> = {};
-  const row = /^\| (?<names>`.*?`) \|(?: `(?<codeName>\w+)` \|| \|)? 0\.\d+\.0 \| (?<meaning>\w*)/gmu;
+  const row = /^\| (?<names>`.*?`) \|(?: `(?<codeName>\w+)` \|| \|)? (?<meaning>\w*)/gmu;
   for (const { groups = {} } of table.matchAll(row)) {
     const isOptional = groups["meaning"] === "Optional" || groups["meaning"] === "Flag";
     for (const [, name = ""] of (groups["names"] ?? "").matchAll(/`(\w+)`/gu))
