@@ -55,10 +55,7 @@ export function readEnvironment(env: Environment): {
   return { given, unknown };
 }
 
-/**
- * The value of the label by which a Deployment, a StatefulSet or a DaemonSet identifies the pod's template. These
- * variables lack the prefix of the settings, so that an older sidecar starts with the same manifest.
- */
+/** The value of the label by which a Deployment, a StatefulSet or a DaemonSet identifies the pod's template. */
 export function podRevisionOf(env: Environment): string | null {
   const values = [env["POD_TEMPLATE_HASH"], env["POD_CONTROLLER_REVISION_HASH"]];
   return values.find((value = "") => value !== "" && value.length <= MAX_POD_REVISION_LENGTH) ?? null;

@@ -77,7 +77,7 @@ function peerCandidacy(view: CoreView, member: Member, peer: PeerView | undefine
   return { eligible: eligible || locksOnly, wantsLeadership: wantsLock && !locksOnly, locksOnly };
 }
 
-/** The member's eligibility according to the Raft leader, or null if the leader does not report it. */
+/** The member's eligibility according to the Raft leader, or null if the leader has not reported it. */
 function reportedEligibility({ ineligible }: CoreView, { id }: Member): boolean | null {
   return ineligible === null ? null : !ineligible.includes(id);
 }

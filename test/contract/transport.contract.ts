@@ -36,6 +36,7 @@ const heartbeat = (round: number): AppendRequest => ({
   commitIndex: logIndex(1),
   leaseDurationMs: 2_000,
   holding: null,
+  ineligible: [],
 });
 
 const reply = (round: number): AppendReply => appendReply(3, { round, matchIndex: 2 });

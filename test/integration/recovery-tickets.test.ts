@@ -182,7 +182,7 @@ describe("a partitioned voter", () => {
     const { world, voter } = await bootstrapWithLateResponse();
     const { replica } = world.node(voter);
     // This simulates a waiver that is processed before the core learns of the write.
-    const policy = { pledgeMs: 10_000, isStoreUnavailable: false, hasLegacyJoiner: false, isTicketInUse: false };
+    const policy = { pledgeMs: 10_000, isStoreUnavailable: false, isTicketInUse: false };
     await world.run(1_000);
     replica?.offer({ kind: "setTicketPolicy", policy });
     world.heal();
@@ -214,7 +214,7 @@ it("removes a voter that begins to shut down while the listing of its ticket is 
   expect(world.members().map((member) => member.id)).not.toContain(id);
 });
 
-it("stores an identity that older versions do not resume", async () => {
+it("stores the pod UID with the suffix of the disk format", async () => {
   const world = new NodeWorld();
   const saved: (string | null)[] = [];
   await world.add(0, DEFAULTS, ({ options: { storage } }) => {
@@ -225,6 +225,5 @@ it("stores an identity that older versions do not resume", async () => {
     });
   });
   await world.run(100);
-  expect(saved).not.toEqual([]);
-  expect(saved).not.toContain(world.node(0).options.podUid);
+  expect(new Set(saved)).toEqual(new Set([`${world.node(0).options.podUid}+tickets`]));
 });

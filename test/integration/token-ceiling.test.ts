@@ -85,7 +85,7 @@ describe("fencing tokens", () => {
     expect(await leaderToken(world)).toBeGreaterThan(seenByStore);
   });
 
-  it("keep the fixed range reserved once an older version has written the Lease", async () => {
+  it("keep the fixed range reserved if the stored Lease has no ceiling", async () => {
     const world = await FeatureWorld.formed(1, DEFAULTS);
     const { tokenCeiling: _, ...legacy } = recordOf(world);
     world.groupLease.put(legacy);

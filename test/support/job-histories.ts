@@ -41,7 +41,7 @@ export function recordOfRuns(runs: readonly Run[]): JobRecord {
       dueAt: due === null ? null : due * MINUTE_MS,
       ...(period !== undefined && { periodMs: period * MINUTE_MS }),
     };
-    record = afterClaim(record, { kind: "claim", name: "report", run, reportsEnd: true, ...times }, "app-0", calledAt);
+    record = afterClaim(record, { kind: "claim", name: "report", run, ...times }, "app-0", calledAt);
   }
   return present(record, "a history has a run");
 }

@@ -101,7 +101,7 @@ export function appendReply(atTerm: number, fields: AppendReplyFields = {}): App
     priority: fields.priority ?? 0,
     leaving: fields.leaving ?? false,
     groupLeaseLeftMs: fields.groupLeaseLeftMs ?? 0,
-    ...(fields.tokenCeiling === undefined ? {} : { tokenCeiling: fields.tokenCeiling }),
+    tokenCeiling: fields.tokenCeiling ?? 0,
     origin: fields.origin ?? originAt(0),
   };
 }

@@ -26,8 +26,8 @@ const release = v.object({
   tokenBase,
   ticket: v.nullable(v.string()),
   inheritance: v.object({ longestLeaseMs: v.exactOptional(duration), jobs }),
-  leaseDurationMs: duration,
-  overhangMs: duration,
+  leaseDurationMs: v.exactOptional(duration),
+  overhangMs: v.exactOptional(duration),
 });
 
 /** The first record. */

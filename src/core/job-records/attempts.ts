@@ -1,6 +1,6 @@
 /**
- * The attempts of an occurrence (J15). Only a job's last run has a count, so a record needs a single number. A version
- * that discards the number can only prevent an attempt.
+ * The attempts of an occurrence (J15). Only a job's last run has a count, so a record needs a single number. A record
+ * that loses the number in a full Lease can only prevent an attempt.
  */
 import { historyOf } from "./history.ts";
 import type { JobClaim } from "./operation.ts";

@@ -29,7 +29,7 @@ export function tokenBaseOf(seconds: number): number {
 /** The tokens that a group has reserved: above the base, up to and including the ceiling. */
 export interface TokenRange {
   readonly tokenBase: number;
-  /** Absent if it comes from a version before 0.6.0, which uses a fixed range. */
+  /** Absent if a version before 0.6.0 stored the range, which then has a fixed length. */
   readonly tokenCeiling?: number | undefined;
 }
 

@@ -22,7 +22,7 @@ type LeaderMessage = Pick<AppendRequest, "term" | "round" | "holding"> & LeaseTe
 
 export function onAppendRequest(state: CoreState, from: Member, request: AppendRequest, now: Now, out: Outbox): void {
   if (!acceptLeaderMessage(state, from, request, now, out)) return;
-  state.ineligible = request.ineligible ?? null;
+  state.ineligible = request.ineligible;
   state.isLeaderIdle = request.isIdle ?? false;
   state.isLeaderGroupLeaseExpired = request.isGroupLeaseExpired ?? false;
   state.leaderCause = request.cause ?? null;

@@ -77,7 +77,7 @@ export class RaftLog {
 
   /**
    * The index at which the member first appeared in this log, or 0 if the log started with it. A node therefore knows
-   * the order of the members that joined after it, whichever version they run.
+   * the order of the members that joined after it.
    */
   joinOrderOf(id: MemberId): number {
     return this.#joinOrder.get(id) ?? 0;

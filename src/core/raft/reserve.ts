@@ -1,4 +1,4 @@
-/** Reserves log indexes as fencing tokens for named locks (N9). It uses no-op entries, which every version supports. */
+/** Reserves log indexes as fencing tokens for named locks (N9), by appending no-op entries. */
 import { assert } from "../../base/assert.ts";
 import { MAX_APPEND_ENTRIES } from "../../base/limits.ts";
 import { logIndex, type Now } from "../../base/types.ts";

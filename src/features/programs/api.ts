@@ -98,7 +98,7 @@ declare module "../../ports/application.ts" {
   interface ClusterResponse {
     /**
      * The leader's program, or the last one to exit while no application leads. Null if the leader's application does
-     * not report its state. Versions before 0.8.0 omit the field.
+     * not report its state.
      */
     readonly program?: LeaderProgram | null;
   }

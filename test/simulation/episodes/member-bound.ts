@@ -23,7 +23,7 @@ export function withMemberBound(swarm: Swarm, prng: Prng): Swarm {
   if (swarm.slowEpisodes > 0 || swarm.roleChangeEveryMs > 0 || !prng.happens(0.1)) return swarm;
   return {
     ...withNodes(swarm, prng.pick([4, 5, 6, 7])),
-    // A group that exists at the start exceeds the bound, as after a rollout from an older version.
+    // A group that exists at the start exceeds the bound, as after a rollout that sets it.
     start: prng.happens(0.7) ? "empty" : swarm.start,
     maxMembers: prng.pick([3, 3, 3, 4]),
     faultPhaseMs: Math.min(swarm.faultPhaseMs, LONGEST_FAULT_PHASE_UNITS * swarm.unitMs),

@@ -1,4 +1,4 @@
-/** Runs the sidecars of a rollout, either in the main simulator or beside the programs of released versions. */
+/** Runs the sidecars of a rollout, either in the main simulator or beside the last release. */
 import { present } from "../../../src/base/assert.ts";
 import type { SidecarOptions } from "../engine/features.ts";
 import type { NodeApplication } from "../../../src/node/services/application.ts";

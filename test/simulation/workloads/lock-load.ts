@@ -122,7 +122,7 @@ export class LockLoad {
     this.#whenRunning(machine, () => this.acquire(machine, INNER_LOCK, { onEnd: () => this.#takeTurns(machine) }));
   }
 
-  /** Queues for the semaphore repeatedly. Some callers use fewer permits, or request a slot by name as 0.6.0 does. */
+  /** Queues for the semaphore repeatedly. Some callers use fewer permits, or request a slot by name. */
   #takePermits(machine: Machine): void {
     const { prng, swarm } = this.#env;
     this.#whenRunning(machine, () => {

@@ -117,8 +117,8 @@ export class GracePeriod {
   }
 
   /**
-   * The initial voters may never report: they may have left first, or run a version without named locks. The reports of
-   * the voters that replaced them reveal nothing about earlier leaders, so this leader's own bound applies as well.
+   * The initial voters may never report, because they may have left first. The reports of the voters that replaced
+   * them reveal nothing about earlier leaders, so this leader's own bound applies as well.
    */
   get #reportedEnd(): MonotonicMs | null {
     const initial = this.#reportedByMajorityOf(this.#initialVoters);

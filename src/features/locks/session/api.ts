@@ -7,7 +7,7 @@ import type { FencingToken } from "../../../base/types.ts";
 import type { JobGrant, JobRun, JobSkip, ReportedOutcome } from "../../jobs/api.ts";
 import type { LockReason, ShareReason } from "../api.ts";
 
-/** The optional parts of the protocol that this version supports. An earlier one would ignore their fields. */
+/** The optional parts of the protocol that the sidecar announces, because it ignores fields that it does not know. */
 export const SESSION_FEATURES: readonly string[] = ["permits"];
 
 export interface AcquireMessage {

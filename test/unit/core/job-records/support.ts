@@ -13,7 +13,7 @@ export const CLOCKS = { wallMs: T, groupMs: T };
 export function claim(run: number, fields: Partial<JobClaim> = {}): JobClaim {
   const calledAt = fields.calledAt ?? T;
   const times = { calledAt, startedAt: calledAt, keepMs: 0, dueAt: null };
-  return { kind: "claim", name: "report", run, reportsEnd: true, ...times, ...fields };
+  return { kind: "claim", name: "report", run, ...times, ...fields };
 }
 
 export function amend(run: number, keepUntil: number): JobOperation {

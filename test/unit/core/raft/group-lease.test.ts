@@ -83,9 +83,9 @@ describe("the group lease", () => {
     expect(node.view.groupLeaseEnd).toBe(sentAt + 900);
   });
 
-  it("raises the token ceiling by a member's reply, but not by the reply of an older version, which has none", () => {
+  it("raises the token ceiling by a member's reply, and never lowers it", () => {
     const node = new CoreFixture({ groupLeaseEnd: holderMs(3_000), tokenBase: 1_000, tokenCeiling: 1_500 }).hold();
-    node.ack(1, { groupLeaseLeftMs: 1_100 });
+    node.ack(1, { groupLeaseLeftMs: 1_100, tokenCeiling: 1_200 });
     expect(node.core.tokenUsage.ceiling).toBe(1_500);
     node.ack(1, { groupLeaseLeftMs: 1_100, tokenCeiling: 1_700 });
     expect(node.core.tokenUsage.ceiling).toBe(1_700);
