@@ -3,95 +3,136 @@
  * polls for leadership. The commands are those of docs/operations/upgrading.md.
  */
 import { beforeAll, describe, expect, it } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
+import type { JobListing, JobListResponse } from "../../src/features/jobs/api.ts";
+import type { ClusterResponse } from "../../src/ports/application.ts";
 import { CHART } from "../support/chart/helm.ts";
-import type { Claim } from "../support/oracle.ts";
-import { releasedPath } from "../support/last-release.ts";
+import { cleanUpAfterAll } from "../support/cleanup.ts";
+import { RELEASED_VERSION, releasedPath } from "../support/last-release.ts";
+import { expectWithin, waitFor } from "../support/timeout.ts";
+import { assertSafety, expectNoViolation } from "../support/violation.ts";
 import { Group } from "./support/group.ts";
 import { CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, loadLastRelease, TIMEOUT_FLAG } from "./support/kubernetes.ts";
-import { expectNoViolation } from "../support/violation.ts";
-import { expectWithin, waitFor } from "../support/timeout.ts";
-import { cleanUpAfterAll } from "../support/cleanup.ts";
 
 const reason = faultSkipReason();
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
-/** The bound in docs/operations/upgrading.md, plus 1 s because API server timestamps are whole seconds. */
-const NEW_GROUP_MS = 10_000 + 1_000;
+const MAX_HANDOVER_MS = 5_000;
+const DUE = new Date().toISOString();
+const UPGRADE = ["upgrade", "app", CHART, "--reset-then-reuse-values", `--set=image.tag=${IMAGE.split(":").at(-1)}`];
 
-describe.skipIf(reason !== null)(`an upgrade from the last release${reason === null ? "" : ` (${reason})`}`, () => {
+/** A line that a program under tenure-run has written to the journal. `atMs` is on the wall clock. */
+interface Entry {
+  readonly lock: string;
+  readonly token: number;
+  readonly atMs: number;
+}
+
+const writeEntry = (lock: string): string =>
+  `fs.appendFileSync(process.env.JOURNAL, JSON.stringify({
+    lock: "${lock}", token: Number(process.env.TENURE_TOKEN), atMs: Date.now() }) + "\\n")`;
+
+describe.skipIf(reason !== null)(`an installation of the last release${reason === null ? "" : ` (${reason})`}`, () => {
   const defer = cleanUpAfterAll();
   let group: Group;
-  const pods = "--selector=tenure/group=app";
+
   const kubectl = (...args: readonly string[]): Promise<string> => group.namespace.kubectl(...args);
-  const identities = (): Promise<string> =>
-    kubectl("get", "statefulset/app", "secret/app-peers-tls", "-o", "jsonpath={.items[*].metadata.uid}");
+  const cluster = async (): Promise<ClusterResponse> =>
+    (await group.namespace.get("app-0", "/cluster")) as ClusterResponse;
+  const jobs = async (): Promise<readonly JobListing[]> =>
+    ((await group.namespace.get("app-0", "/jobs")) as JobListResponse).jobs;
+  const entriesOf = async (lock: string): Promise<readonly Entry[]> =>
+    (await group.records<Entry>("lock")).filter((entry) => entry.lock === lock);
+  const runLocked = (pod: string, options: readonly string[], script: string): Promise<string> =>
+    kubectl("exec", pod, "-c", "app", "--", "tenure-run", ...options, "--", "node", "-e", script);
+  const callJob = (pod: string, job: string): Promise<string> =>
+    runLocked(pod, [`--lock=${job}`, "--try", `--due=${DUE}`], writeEntry(job));
 
-  const upgrade = async (): Promise<void> => {
-    const tag = IMAGE.split(":").at(-1) ?? "";
-    await group.namespace.helm(
-      "upgrade",
-      "app",
-      CHART,
-      "--reset-then-reuse-values",
-      `--set=image.tag=${tag}`,
-      "--wait",
-      TIMEOUT_FLAG,
-    );
-  };
+  async function identities(): Promise<readonly (string | null)[]> {
+    const objects = ["statefulset/app", "secret/app-peers-tls", "lease/app-peers"];
+    return [(await cluster()).groupId, await kubectl("get", ...objects, "-o=jsonpath={.items[*].metadata.uid}")];
+  }
 
-  /**
-   * Returns when the last old pod was gone. A StatefulSet creates a pod only after its predecessor has been deleted.
-   */
-  const replacedMs = async (): Promise<number> => {
-    const made = await kubectl("get", "pods", pods, "-o", "jsonpath={.items[*].metadata.creationTimestamp}");
-    return Math.max(...made.split(" ").map((at) => Date.parse(at))) - Date.now() + nowMs();
-  };
+  /** Runs a new job, and returns the records of all jobs. */
+  async function runJob(job: string): Promise<readonly JobListing[]> {
+    await callJob("app-0", job);
+    return waitFor(async () => {
+      const listings = await jobs();
+      expect(listings[0]).toMatchObject({ name: job, outcome: "succeeded" });
+      return listings;
+    });
+  }
 
-  const holder = (): Promise<Claim> =>
-    waitFor(
+  /** Holds a named lock in the pod that a rollout replaces last, until that pod ends. Returns the token. */
+  async function holdLock(): Promise<number> {
+    const previous = (await entriesOf("held")).at(-1)?.token ?? 0;
+    // The command fails when its container stops.
+    runLocked("app-0", ["--lock=held", "--then=exit"], `setInterval(() => ${writeEntry("held")}, 200)`).catch(() => "");
+    const token = await waitFor(
       async () => {
-        const startMs = nowMs();
-        const claim = (await group.claims()).find(({ untilMs }) => untilMs > startMs);
-        if (claim === undefined) throw new Error("there is no holder");
-        return claim;
+        const latest = (await entriesOf("held")).at(-1)?.token ?? 0;
+        expect(latest).not.toBe(previous);
+        return latest;
       },
       CLUSTER_TIMEOUT_MS,
       500,
     );
+    assertSafety(() => expect(token).toBeGreaterThan(previous));
+    return token;
+  }
 
-  const expectHolder = async (): Promise<void> => {
-    const sinceMs = await replacedMs();
-    expectWithin("electing a leader after the rollout", (await holder()).fromMs - sinceMs, NEW_GROUP_MS);
-    const claims = await group.claims();
+  /** A StatefulSet creates a pod only after its predecessor is gone, and replaces app-1 after app-2. */
+  async function expectHeldWhileOthersWereReplaced(token: number): Promise<void> {
+    const created = await kubectl("get", "pod/app-1", "-o=jsonpath={.metadata.creationTimestamp}");
+    const last = (await entriesOf("held")).findLast((entry) => entry.token === token);
+    expect(last?.atMs).toBeGreaterThan(Date.parse(created));
+  }
+
+  async function expectShortHandovers(): Promise<void> {
+    const startMs = nowMs();
+    const claims = await waitFor(
+      async () => {
+        const all = await group.claims();
+        expect(all.at(-1)?.untilMs).toBeGreaterThan(startMs);
+        return all;
+      },
+      CLUSTER_TIMEOUT_MS,
+      500,
+    );
     const pausesMs = claims.slice(1).map(({ fromMs }, index) => fromMs - (claims[index]?.untilMs ?? 0));
-    expectWithin("the longest handover", Math.max(0, ...pausesMs), 5_000);
-  };
+    expectWithin("the longest handover", Math.max(0, ...pausesMs), MAX_HANDOVER_MS);
+  }
 
   beforeAll(async () => {
     group = await Group.prepare("tenure-upgrade");
     defer(() => group.checkAndRemove());
-    const tag = await loadLastRelease();
-    const chart = releasedPath("chart.tar.gz");
-    await group.installChart(chart, "StatefulSet", `--set=image.tag=${tag}`, "--wait", TIMEOUT_FLAG);
+    const image = `--set=image.tag=${await loadLastRelease()}`;
+    await group.installChart(releasedPath("chart.tar.gz"), "StatefulSet", image, "--wait", TIMEOUT_FLAG);
     await group.nextHolder(null);
   });
 
-  it("preserves the existing objects, and has a leader soon after the last pod is replaced", async () => {
+  it.each([
+    { step: "upgrade", command: UPGRADE, version: manifest.version },
+    { step: "rollback", command: ["rollback", "app", "1"], version: RELEASED_VERSION },
+    { step: "second-upgrade", command: UPGRADE, version: manifest.version },
+  ])("stays one group with its locks and job records in the $step", async ({ step, command, version }) => {
     const before = await identities();
-    await upgrade();
-    await expectHolder();
-    expect(await identities()).toBe(before);
-  });
+    const records = await runJob(`before-${step}`);
+    const token = await holdLock();
 
-  it("can be rolled back", async () => {
-    const last = await group.nextHolder(null);
-    await group.namespace.helm("rollback", "app", "1", "--wait", TIMEOUT_FLAG);
+    await group.namespace.helm(...command, "--wait", TIMEOUT_FLAG);
     await kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
-    await group.nextHolder(last, CLUSTER_TIMEOUT_MS);
-  });
+    const versions = async (): Promise<unknown> => (await cluster()).members.map((member) => member.version);
+    await waitFor(async () => expect(await versions()).toEqual([version, version, version]), CLUSTER_TIMEOUT_MS, 1_000);
 
-  it("succeeds again after the rollback", async () => {
-    await upgrade();
-    await expectHolder();
+    expect(await identities()).toEqual(before);
+    expect(await jobs()).toEqual(records);
+    for (const { name } of records) {
+      await callJob("app-1", name);
+      const runs = await entriesOf(name);
+      assertSafety(() => expect(runs).toHaveLength(1));
+    }
+    await expectHeldWhileOthersWereReplaced(token);
+    await expectShortHandovers();
   });
 
   it("never has two holders or a token that does not increase", async () => {
