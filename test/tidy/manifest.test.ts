@@ -4,6 +4,7 @@ import { type Finding, type Tree, filesOf, readTree, treeOf } from "./support/tr
 
 /** The approved runtime dependencies. Adding one requires a decision record in docs/adr. */
 const RUNTIME = [
+  "@exodus/bytes",
   "@kubernetes/client-node",
   "@peculiar/x509",
   "express",
@@ -88,7 +89,7 @@ describe("package.json and its lock file", () => {
     });
     expect(findManifestProblems(example)).toEqual([
       "package.json:1: lodash is not an approved runtime dependency",
-      "package.json:1: @kubernetes/client-node is missing",
+      "package.json:1: @exodus/bytes is missing",
       "package.json:1: overrides are not allowed",
       "package-lock.json:1: its dependencies differ from package.json",
       'package-lock.json:1: node_modules/a is pinned to the URL "https://example.org/a.tgz"',

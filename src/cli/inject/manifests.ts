@@ -1,5 +1,5 @@
 /** A stream of manifests, in YAML or as consecutive JSON objects. It is split into documents as kubectl splits it. */
-import { isUtf8 } from "node:buffer";
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import * as v from "valibot";
 import { isRecord } from "../../base/json.ts";
 import { fieldOf, invalidInput, ManifestDocument, type Source, toJson, toYaml } from "./document.ts";
@@ -96,13 +96,23 @@ function splitYaml(text: string): string[] {
 
 /** Windows PowerShell writes UTF-16. Files that were concatenated have a byte order mark at the start of any line. */
 function decode(bytes: Buffer): string {
-  const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe;
-  const text = bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/(?<=^|\n)\uFEFF/gu, "");
+  const encoding = getBOMEncoding(bytes) ?? "utf-8";
+  const textOf = (options: { readonly fatal: boolean }): string =>
+    new TextDecoder(encoding, options).decode(bytes).replaceAll(/(?<=^|\n)\uFEFF/gu, "");
+
   if (bytes.length > MAX_INPUT_BYTES) {
-    throw invalidAtEnd(text, `the input exceeds ${MAX_INPUT_BYTES / 2 ** 20} MiB. Apply the CRDs separately`);
+    const problem = `the input exceeds ${MAX_INPUT_BYTES / 2 ** 20} MiB. Apply the CRDs separately`;
+    throw invalidAtEnd(textOf({ fatal: false }), problem);
   }
-  if (!isUtf16 && !isUtf8(bytes)) throw invalidAtEnd(text.slice(0, text.indexOf("\uFFFD")), "expected UTF-8 text");
-  return text;
+
+  try {
+    return textOf({ fatal: true });
+  } catch {
+    // The error has no position, but the first replacement character does.
+    const [wellFormed = ""] = textOf({ fatal: false }).split("\uFFFD", 1);
+    const problem = `expected ${encoding.toUpperCase()} text, but found an invalid byte sequence. Save every file as UTF-8`;
+    throw invalidAtEnd(wellFormed, problem);
+  }
 }
 
 export class Manifests {

@@ -45,6 +45,11 @@ spec:
           secret: { defaultMode: 0644 }
 `;
 
+/** These functions encode a file as PowerShell does, with a byte order mark. */
+const utf8 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`);
+const utf16le = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, "utf16le");
+const utf16be = (text: string): Buffer => utf16le(text).swap16();
+
 async function outputOf(input: string | Buffer): Promise<string> {
   const { status, stdout, stderr } = await runInject(input, SINGLETON);
   expect(status, stderr).toBe(0);
@@ -77,12 +82,32 @@ describe("YAML input", () => {
     });
   });
 
-  it("may have CRLF, byte order marks and UTF-16", async () => {
+  it("may have CRLF", async () => {
     const text = `${OTHER}---\n${DEPLOYMENT}`;
     const expected = await outputOf(text);
     expect(await outputOf(text.replaceAll("\n", "\r\n"))).toBe(expected.replaceAll("\n", "\r\n"));
-    expect(await outputOf(`\uFEFF${OTHER}\uFEFF---\n${DEPLOYMENT}`)).toBe(expected);
-    expect(await outputOf(Buffer.from(`\uFEFF${text}`, "utf16le"))).toBe(expected);
+  });
+
+  it.each([
+    ["UTF-8", utf8],
+    ["UTF-16LE", utf16le],
+    ["UTF-16BE", utf16be],
+  ])("may be %s with a byte order mark, also in concatenated files", async (_, encode) => {
+    const files = [`# Größe 😀 \uFFFD\n${OTHER}`, `---\n${DEPLOYMENT}`].map((text) => text.replaceAll("\n", "\r\n"));
+    const expected = await outputOf(files.join(""));
+    expect(expected).toContain("# Größe 😀 \uFFFD\r\n");
+    expect(await outputOf(encode(files.join("")))).toBe(expected);
+    expect(await outputOf(Buffer.concat(files.map(encode)))).toBe(expected);
+  });
+
+  it.each([
+    ["a lone surrogate", utf16le(`${OTHER}# \uD83D\n`), "UTF-16LE"],
+    ["a lone surrogate", utf16be(`${OTHER}# \uDE00\n`), "UTF-16BE"],
+    ["half a code unit", utf16le(`${OTHER}# a`).subarray(0, -1), "UTF-16LE"],
+    ["a truncated character", utf8(`${OTHER}# ö`).subarray(0, -1), "UTF-8"],
+    ["UTF-16 after UTF-8", Buffer.concat([utf8(OTHER), utf16le(`---\n${DEPLOYMENT}`)]), "UTF-8"],
+  ])("is refused with %s (%#)", async (_, input, encoding) => {
+    expect(await refused(input)).toContain(`line 9: expected ${encoding} text, but found an invalid byte sequence`);
   });
 
   it("may be a List", async () => {
