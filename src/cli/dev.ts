@@ -18,7 +18,7 @@ import { type Settings, VARIABLES } from "../config/variables.ts";
 import { renderConfigErrors } from "./config-errors.ts";
 import { printable, renderTable } from "./format.ts";
 import { renderHelp } from "./help.ts";
-import { EXIT, print, reportErrors, usageError } from "./run-command.ts";
+import { EXIT, print, reportErrors, usageError } from "./output.ts";
 
 const OPTIONS = {
   replicas: { type: "string", default: "1" },

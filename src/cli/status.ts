@@ -20,7 +20,7 @@ const INDENT = " ".repeat(LABEL_WIDTH);
 /** `--json` shows all tenures. */
 const SHOWN_TENURES = 5;
 
-/** @param locks undefined if the sidecar's version predates named locks */
+/** @param locks undefined if the list of named locks could not be read */
 export function renderStatus(
   cluster: ClusterResponse,
   history: HistoryResponse,

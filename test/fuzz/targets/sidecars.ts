@@ -5,7 +5,8 @@
  * terminal control characters.
  */
 import { createServer, type Socket } from "node:net";
-import { EXIT, runCommand } from "../../../src/cli/run-command.ts";
+import { EXIT } from "../../../src/cli/output.ts";
+import { runCommand } from "../../../src/cli/run-command.ts";
 import { printable } from "../../../src/cli/format.ts";
 import { captureConsole } from "../../support/console.ts";
 import { createFakeApplication } from "../../support/fake-application.ts";
@@ -37,7 +38,7 @@ export async function open(): Promise<Target> {
   const standing = { ...application.leader(), remainingMs: 1_463, deadlineMonotonicNs: "3514488514274" };
   const all = { ...standing, ...application.cluster(), standing, ...application.history(), ...locks };
   return {
-    covers: ["src/cli/client.ts", "src/cli/run-command.ts"],
+    covers: ["src/cli/client.ts", "src/cli/commands/status.ts"],
     seeds: [
       seed(all),
       seed(all, "503 Service Unavailable"),

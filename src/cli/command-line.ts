@@ -1,0 +1,102 @@
+/** Parses the command line of every command except `dev` and `inject`, which have options of their own. */
+import { parseArgs } from "node:util";
+import { messageOf } from "../base/errors.ts";
+
+const OPTIONS = {
+  to: { type: "string" },
+  token: { type: "string" },
+  confirm: { type: "string" },
+  json: { type: "boolean" },
+  help: { type: "boolean", short: "h" },
+  version: { type: "boolean", short: "v" },
+} as const;
+
+type Arguments = ReturnType<typeof parseArgs<{ options: typeof OPTIONS; allowPositionals: true }>>;
+
+export type Invocation =
+  | { readonly kind: "invalid"; readonly problem: string }
+  | { readonly kind: "help"; readonly topic: string | undefined }
+  | { readonly kind: "version" }
+  | { readonly kind: "status"; readonly asJson: boolean }
+  | { readonly kind: "jobs" | "locks"; readonly prefix: string; readonly asJson: boolean }
+  | {
+      readonly kind: "jobs forget";
+      readonly name: string;
+      readonly confirm: string | undefined;
+      readonly asJson: boolean;
+    }
+  | { readonly kind: "revoke"; readonly name: string; readonly token: number | null; readonly asJson: boolean }
+  | { readonly kind: "transfer" | "resign"; readonly to: string | undefined; readonly asJson: boolean }
+  | { readonly kind: "recover"; readonly confirm: string | undefined }
+  | { readonly kind: "copy-run"; readonly directory: string };
+
+const COMMANDS_WITH_OPERAND: ReadonlySet<string> = new Set(["copy-run", "jobs", "jobs forget", "locks", "revoke"]);
+
+const invalid = (problem: string): Invocation => ({ kind: "invalid", problem });
+
+export function parseCommandLine(args: readonly string[]): Invocation {
+  let parsed: Arguments;
+  try {
+    parsed = parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
+  } catch (error) {
+    // A request for help succeeds whatever the other arguments are.
+    const words = args.filter((arg) => !arg.startsWith("-"));
+    return helpRequest(words, args.includes("--help") || args.includes("-h")) ?? invalid(messageOf(error));
+  }
+  return helpRequest(parsed.positionals, parsed.values.help === true) ?? invocationOf(parsed);
+}
+
+function helpRequest([first, second]: readonly string[], hasFlag: boolean): Invocation | null {
+  if (first === "help") return { kind: "help", topic: second };
+  return hasFlag ? { kind: "help", topic: first } : null;
+}
+
+function invocationOf({ values, positionals }: Arguments): Invocation {
+  const [kind = "help", ...operands] = withSubcommand(positionals);
+  const misplaced = describeMisplaced(kind, operands, values);
+  if (misplaced !== null) return invalid(misplaced);
+  if (values.version === true) return { kind: "version" };
+
+  const { to, token, confirm, json: asJson = false } = values;
+  const [operand] = operands;
+  switch (kind) {
+    case "help":
+      return { kind, topic: undefined };
+    case "status":
+      return { kind, asJson };
+    case "jobs":
+    case "locks":
+      return { kind, prefix: operand ?? "", asJson };
+    case "jobs forget":
+      return { kind, name: operand ?? "", confirm, asJson };
+    case "revoke":
+      if (operand === undefined) return invalid("revoke requires the name of a lock");
+      if (token !== undefined && !/^[1-9]\d*$/u.test(token)) return invalid("--token must be a positive integer");
+      return { kind, name: operand, token: token === undefined ? null : Number(token), asJson };
+    case "transfer":
+    case "resign":
+      return { kind, to, asJson };
+    case "recover":
+      return { kind, confirm };
+    case "copy-run":
+      return operand === undefined ? invalid("copy-run requires a directory") : { kind, directory: operand };
+    default:
+      return invalid(`unknown command: ${kind}`);
+  }
+}
+
+/** Describes an operand or option that the command does not take. */
+function describeMisplaced(command: string, operands: readonly string[], flags: Arguments["values"]): string | null {
+  const extra = COMMANDS_WITH_OPERAND.has(command) ? operands[1] : operands[0];
+  if (extra !== undefined) return `unexpected argument "${extra}" for ${command}`;
+  if (flags.token !== undefined && command !== "revoke") return "--token applies only to revoke";
+  if (flags.confirm !== undefined && command !== "recover" && command !== "jobs forget") {
+    return "--confirm applies only to recover and jobs forget NAME";
+  }
+  return null;
+}
+
+/** Without a name, `forget` is a prefix like any other. */
+function withSubcommand(words: readonly string[]): readonly string[] {
+  return words[0] === "jobs" && words[1] === "forget" && words.length > 2 ? ["jobs forget", ...words.slice(2)] : words;
+}
