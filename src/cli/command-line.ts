@@ -70,9 +70,7 @@ function invocationOf({ values, positionals }: Arguments): Invocation {
     case "jobs forget":
       return { kind, name: operand ?? "", confirm, asJson };
     case "revoke":
-      if (operand === undefined) return invalid("revoke requires the name of a lock");
-      if (token !== undefined && !/^[1-9]\d*$/u.test(token)) return invalid("--token must be a positive integer");
-      return { kind, name: operand, token: token === undefined ? null : Number(token), asJson };
+      return revocationOf(operand, token, asJson);
     case "transfer":
     case "resign":
       return { kind, to, asJson };
@@ -83,6 +81,12 @@ function invocationOf({ values, positionals }: Arguments): Invocation {
     default:
       return invalid(`unknown command: ${kind}`);
   }
+}
+
+function revocationOf(name: string | undefined, token: string | undefined, asJson: boolean): Invocation {
+  if (name === undefined) return invalid("revoke requires the name of a lock");
+  if (token !== undefined && !/^[1-9]\d*$/u.test(token)) return invalid("--token must be a positive integer");
+  return { kind: "revoke", name, token: token === undefined ? null : Number(token), asJson };
 }
 
 /** Describes an operand or option that the command does not take. */
