@@ -1,7 +1,7 @@
 /**
  * Generates the tables of docs/reference/http-api.md from openapi.yaml. The rest of that page is not generated.
  *
- * A cell shows the first paragraph of a description, so details and notes on older versions belong in a later one.
+ * A cell shows the first paragraph of a description, so details belong in a later one.
  * Links in a description are relative to the root of the repository.
  */
 import { readFileSync } from "node:fs";
@@ -44,7 +44,7 @@ export function withHttpTables(page: string): string {
 function routes(): readonly Row[] {
   return entriesOf(at(API, "paths")).flatMap(([path, operations]) =>
     entriesOf(operations)
-      .filter(([method, operation]) => method !== "head" && at(operation, "deprecated") !== true)
+      .filter(([method]) => method !== "head")
       .map(([method, operation]): Row => [`${method.toUpperCase()} ${path}`, at(operation, "summary")]),
   );
 }

@@ -1,7 +1,7 @@
 /** Describes the group's recovery tickets, for `status` and the status page. */
 import type { ClusterResponse } from "../ports/application.ts";
 
-/** Returns null if the pod is in no group or is its only voter, or if the sidecar's version does not report tickets. */
+/** Returns null if the pod is in no group or is its only voter. */
 export function describeTickets({ groupLease, members }: ClusterResponse): string | null {
   const { recoveryTickets, expectedRecoveryTickets } = groupLease;
   const voters = members.filter(({ voter }) => voter).length;

@@ -9,7 +9,7 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { createChart, createFormerChart } from "./support/created-chart.ts";
+import { createChart, createSeparateChart } from "./support/created-chart.ts";
 import { at, CHART, type KubeObject, podOf, render, Rendering, ROOT } from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
@@ -182,7 +182,6 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     ],
     Kustomize: (namespace) => kustomize(namespace, "workload"),
     "Kustomize, with leader-label": (namespace) => kustomize(namespace, "workload", "leader-label"),
-    "Kustomize, with the former component sidecar": (namespace) => kustomize(namespace, "sidecar"),
   };
 
   beforeAll(async () => {
@@ -190,7 +189,7 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     defer(() => temporary.remove());
     directory = temporary.path;
     created = createChart(directory);
-    separate = createFormerChart(join(directory, "separate"));
+    separate = createSeparateChart(join(directory, "separate"));
 
     server = await ApiServer.start(FLAGS);
     defer(() => server.stop());

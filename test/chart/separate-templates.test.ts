@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { needs, render, Rendering } from "../support/chart/helm.ts";
 import { RELEASED_VERSION, releasedPath } from "../support/last-release.ts";
-import { createChart, createFormerChart, edit, wrap } from "./support/created-chart.ts";
+import { createChart, createSeparateChart, edit, wrap } from "./support/created-chart.ts";
 
 const KINDS = new Set(["Deployment", "Service", "ServiceAccount", "Role", "RoleBinding"]);
 
@@ -22,18 +22,18 @@ describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate t
   afterAll(() => rmSync(directory, { recursive: true }));
 
   let created: string | undefined;
-  const former = (): string => (created ??= createFormerChart(join(directory, "former")));
+  const separate = (): string => (created ??= createSeparateChart(join(directory, "separate")));
   let rendered: Rendering | undefined;
-  const current = (): Rendering => (rendered ??= render({ tool, chart: former() }));
+  const current = (): Rendering => (rendered ??= render({ tool, chart: separate() }));
 
-  function copyOfFormer(name: string): string {
+  function copyOfSeparate(name: string): string {
     const chart = join(directory, name);
-    cpSync(former(), chart, { recursive: true });
+    cpSync(separate(), chart, { recursive: true });
     return chart;
   }
 
   it("renders its pods and their permissions as with the chart of the last release", () => {
-    const chart = copyOfFormer("released");
+    const chart = copyOfSeparate("released");
     rmSync(join(chart, "charts"), { recursive: true });
     cpSync(releasedPath("chart.tar.gz"), join(chart, "charts", `tenure-${RELEASED_VERSION}.tgz`));
     edit(join(chart, "Chart.yaml"), (text) => text.replace(/(?<=name: tenure\n +version: ).*/u, RELEASED_VERSION));
@@ -44,12 +44,12 @@ describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate t
   });
 
   it("renders the same objects if its file is wrapped as it is", () => {
-    const chart = copyOfFormer("wrapped");
+    const chart = copyOfSeparate("wrapped");
     edit(join(chart, "templates", "deployment.yaml"), wrap);
     expect(render({ tool, chart }).objects).toEqual(current().objects);
   });
 
-  it("keeps its pods if it moves to the present page with its serviceAccountName line", () => {
+  it("keeps its pods if it moves to the installation page with its serviceAccountName line", () => {
     const chart = createChart(join(directory, "present"));
     edit(join(chart, "templates", "deployment.yaml"), (text) =>
       text.replace("shop.serviceAccountName", "tenure.serviceAccountName"),

@@ -1,6 +1,6 @@
 /**
  * A canary release with the label tenure/eligible. The test stands in for the Argo Rollouts controller, and scales and
- * relabels ReplicaSets in the order of its source, with the single label of the recipe of 0.13.0.
+ * relabels ReplicaSets in the order of its source, without the label tenure/promoted.
  */
 import { beforeAll, describe, expect, it } from "vitest";
 import { cleanUpAfterAll } from "../support/cleanup.ts";

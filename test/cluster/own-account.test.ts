@@ -6,7 +6,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createFormerChart } from "../chart/support/created-chart.ts";
+import { createSeparateChart } from "../chart/support/created-chart.ts";
 import { recipe } from "../support/chart/recipes.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -27,7 +27,7 @@ const TWO_PODS = "--set=replicaCount=2,tenure.replicas=2";
 describe.skipIf(reason !== null)(`a chart with its own account${reason === null ? "" : ` (${reason})`}`, () => {
   const defer = cleanUpAfterAll();
   let group: Group;
-  let former: readonly string[];
+  let separate: readonly string[];
   let present: readonly string[];
 
   const kubectl = (...args: readonly string[]): Promise<string> => group.namespace.kubectl(...args);
@@ -55,12 +55,12 @@ describe.skipIf(reason !== null)(`a chart with its own account${reason === null 
     defer(() => group.checkAndRemove());
     const directory = await createTemporaryDirectory();
     defer(() => directory.remove());
-    former = await createPollerChart(join(directory.path, "former"), group.journal, createFormerChart);
+    separate = await createPollerChart(join(directory.path, "separate"), group.journal, createSeparateChart);
     present = await createPollerChart(join(directory.path, "present"), group.journal);
   });
 
   it("keeps its group during an upgrade from the separate templates, and a rollback", async () => {
-    await helm("install", "shop", ...former, TWO_PODS);
+    await helm("install", "shop", ...separate, TWO_PODS);
     await group.nextHolder(null);
     const id = await annotation("group");
     expect(id).not.toBe("");

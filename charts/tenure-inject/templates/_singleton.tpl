@@ -54,7 +54,7 @@ backslash escapes only a quote, a space, a line break or another backslash, and 
 
 {{/*
 Takes an annotation. Quotes stay literal if they are unbalanced, or if an option has unquoted JSON, as in
---liveness-probe={"exec":...}, because such pods ran under 0.7.0.
+--liveness-probe={"exec":...}, because removing those quotes would corrupt the JSON.
 */}}
 {{- define "tenure-inject.hasUsableQuotes" -}}
 ({{ include "tenure-inject.isValidCommand" . }} && !{{ . }}.matches(r'(^|\s)--?[a-z-]+(=|\s+)\{"'))
