@@ -32,9 +32,6 @@ active proctype Chain() {
       wait--;
 #endif
       stage = sent; isChained = true }
-#ifdef OLD_SUCCESSORS
-  :: d_step { stage == waiting && wait < 128 -> printf("0.12.0 adds the margin again\n"); wait = MARGIN * wait; stage = sent }
-#endif
   :: d_step {
       stage == waiting && wait == 0 ->
       printf("the successor holds the lock\n");

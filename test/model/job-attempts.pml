@@ -1,7 +1,7 @@
 /*
  * The attempts of one occurrence (rule J15 of docs/internals/jobs.md), with the log and the calls of job-retries.pml.
  * Each call claims any place in the count, at any time. An interruption can be inferred wrongly, the leader can give up
- * at any time, and with OLD_LEADER a version that discards the count can rewrite the record.
+ * at any time, and with PLAIN_CALLS a call may also claim the occurrence without a count.
  *
  * Safety: the occurrence starts at most LIMIT times, and no claim is accepted after a success has been committed.
  * named-locks.pml shows that two attempts cannot overlap.
@@ -47,6 +47,9 @@ active [CALLS] proctype call() {
   bool accepted, isWorking;
   mtype outcome;
   select (wanted : 0 .. LIMIT - 1);
+#ifdef PLAIN_CALLS
+  if :: wanted = NO_COUNT :: skip fi;
+#endif
 end:
   do
   :: atomic {
@@ -128,8 +131,5 @@ end:
      }
   :: atomic { state == running -> state = interrupted }
   :: atomic { HAS_ENDED && left != NO_COUNT -> left = 0 }
-#ifdef OLD_LEADER
-  :: atomic { left = NO_COUNT }
-#endif
   od
 }

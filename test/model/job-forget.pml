@@ -1,22 +1,16 @@
 /*
- * One request to forget a job (rule J14 of docs/internals/jobs.md), with lost replies and leaders of either version.
- * The log is abstracted to the job's last run, and each leadership decides the request at most once (jobs.pml).
+ * One request to forget a job (rule J14 of docs/internals/jobs.md), which is repeated after lost replies. The log is
+ * abstracted to the job's last run, and each leadership decides the request at most once (jobs.pml).
  *
- * Checked: no leader erases a run that started after the request had taken effect, and a current leader erases only the
- * run that the request names.
+ * Checked: no leader erases a run that started after the one that the request names.
  */
 #define FORGOTTEN 0
 #define NAMED 1
 #define LATER 2
 
 byte last = NAMED;
-bool isLeaderOld, wasSent, isInFlight, isDecided, hasTakenEffect;
+bool isInFlight, isDecided;
 
-#ifdef MUTANT_REPEATS_TO_OLD
-#define MAY_SEND true
-#else
-#define MAY_SEND (!isLeaderOld || !wasSent)
-#endif
 #ifdef MUTANT_ANY_RUN
 #define MATCHES true
 #else
@@ -25,17 +19,15 @@ bool isLeaderOld, wasSent, isInFlight, isDecided, hasTakenEffect;
 
 active proctype group() {
   do
-  :: d_step { MAY_SEND -> wasSent = true; isInFlight = true }
+  :: isInFlight = true
   :: d_step {
        isInFlight && !isDecided ->
        isDecided = true;
        if
-       :: isLeaderOld || MATCHES ->
-          assert(last != LATER || (isLeaderOld && !hasTakenEffect));
-          last = FORGOTTEN; hasTakenEffect = true
+       :: MATCHES -> assert(last != LATER); last = FORGOTTEN
        :: else
        fi }
   :: last = LATER
-  :: atomic { isInFlight = false; isDecided = false; if :: isLeaderOld = true :: isLeaderOld = false fi }
+  :: d_step { isInFlight = false; isDecided = false }
   od
 }

@@ -1,5 +1,5 @@
 /*
- * Outcomes and retries of a job (docs/internals/jobs.md): the rules J10, J11 and J13, for one occurrence and three calls.
+ * Outcomes and retries of a job (docs/internals/jobs.md): the rules J10 and J11, for one occurrence and three calls.
  *
  * The record is the occurrence's run and its state, at the commit index and at the end of the leader's log. jobs.pml
  * shows that a pod's operations take effect in order, so here each call has one current operation, which every new
@@ -134,8 +134,8 @@ end:
      }
 #ifdef LOSSY
   /*
-   * An inferred interruption, and a 0.6.0 leader that discards the state. Both hide that a run is a retry, so after its
-   * withdrawal any call may repeat the failed run.
+   * An inferred interruption, and a full Lease that has no room for the state. Both hide that a run is a retry, so after
+   * its withdrawal any call may repeat the failed run.
    */
   :: atomic { state == running || state == retrying -> state = interrupted }
   :: atomic { owner != NONE -> state = unknown }

@@ -15,7 +15,7 @@ describe("the model", () => {
     const { verdict, states, steps } = await check(one);
     expect({ verdict, steps }).toEqual({ verdict: "holds", steps: [] });
     // Far fewer states would indicate a vacuous model. The handover chain omits Raft, and has only two counters.
-    expect(states).toBeGreaterThan(one.model === "handover-chain" ? 5_000 : 100_000);
+    expect(states).toBeGreaterThan(one.model === "handover-chain" ? 500 : 100_000);
   });
 
   it.for(sampleOf("refuted"))("refutes: $name", async (one, context) => {

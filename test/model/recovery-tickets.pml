@@ -12,7 +12,6 @@
  *
  * Switches:
  *   RELAY       A leader relays the pledge in a message that may be delayed.
- *   LEGACY      Pod 2 runs a version that ignores tickets.
  *   LONG_LEASE  Pod 1 grants longer named locks (N10).
  *   RELEASE     Pod 0 may shut down, and release the group with its ticket (R6).
  *   WITHDRAW    A leader removes the ticket from the Lease during its wait, while its predecessor still leads (R4).
@@ -56,8 +55,8 @@ byte groupEnd = T / 2, newPodWait = T;
 bit writeWith, writeWithout, writeRevoke, revokeResponse, writeBootstrap, bootstrapResponse;
 
 /* The leader's configuration, and the set of configurations that the next leader may have. */
-bit listed, hasLegacyMember, termCommitted = 1;
-#define CONFIG (1 << (listed + 2 * hasLegacyMember))
+bit listed, termCommitted = 1;
+#define CONFIG (1 << listed)
 byte possible = 1;
 
 /* The leadership. `acked` is the usable rest of S since the last round that the owner acknowledged. */
@@ -90,19 +89,13 @@ bit withdrawn;
 #define withdrawn 0
 #endif
 
-#ifdef LEGACY
-#define IS_LEGACY(i) ((i) == 2)
-#else
-#define IS_LEGACY(i) false
-#endif
 #define LEADS (leader != 0 || inGroup)
-#define MANAGES (LEADS && !IS_LEGACY(leader))
 
 /* R2 */
 #ifdef MUTANT_QUORUM_SUFFICES
 #define NEEDS_PLEDGE false
 #else
-#define NEEDS_PLEDGE (listed && !revoked && leader != 0 && !IS_LEGACY(leader))
+#define NEEDS_PLEDGE (listed && !revoked && leader != 0)
 #endif
 #define LOCK_COVER (NEEDS_PLEDGE -> MAX(knownPledge, LESS(acked, (S - D) / 2)) : T)
 #ifdef MUTANT_NAMED_UNLIMITED
@@ -157,20 +150,15 @@ inline accept(length) {
 
 inline ownRound(length) { accept(length); acked = S / 2; knownPledge = MAX(knownPledge, length / 2) }
 
-#ifdef MUTANT_DOWNGRADE_KEEPS_MEMBER
-#define ELECTABLE(i, c) true
-#else
-#define ELECTABLE(i, c) (!IS_LEGACY(i) || (c) >= 2)
-#endif
 #define ELECT(i, c) \
-  :: d_step { (possible & (1 << c)) && ELECTABLE(i, c) && (i != 0 || inGroup) -> \
-       printf("pod %d leads; ticket listed: %d\n", i, c % 2); \
-       leader = i; listed = c % 2; hasLegacyMember = c / 2; termCommitted = 0; longGrants = EARLIER_GRANTS; \
+  :: d_step { (possible & (1 << c)) && (i != 0 || inGroup) -> \
+       printf("pod %d leads; ticket listed: %d\n", i, c); \
+       leader = i; listed = c; termCommitted = 0; longGrants = EARLIER_GRANTS; \
        revoking = 0; revoked = listed && withdrawn; ownerHasList = 0; acked = 0; clearReply(); abandonWrite() }
-#define ELECT_ANY(i) ELECT(i, 0) ELECT(i, 1) ELECT(i, 2) ELECT(i, 3)
+#define ELECT_ANY(i) ELECT(i, 0) ELECT(i, 1)
 
 #define HEARTBEAT(length) \
-  :: d_step { MANAGES && leader != 0 && inGroup -> printf("the owner pledges %d and replies\n", length); \
+  :: d_step { leader != 0 && inGroup -> printf("the owner pledges %d and replies\n", length); \
        accept(length); reply = 1; replyAge = 0; replyPledge = pledge; replyHasList = listed; replyDiscarded = !owns }
 
 inline grant() {
@@ -213,16 +201,13 @@ active proctype World() {
   do :: atomic { if
   /* Raft */
   ELECT_ANY(0) ELECT_ANY(1)
-#ifdef LEGACY
-  ELECT_ANY(2)
-#endif
   :: d_step { LEADS -> printf("the log is committed\n"); possible = CONFIG; termCommitted = 1;
        if :: leader == 0 -> ownRound(D) :: else fi } /* A commit takes a round (L3). */
 
   /* R1: list, then publish */
-  :: d_step { MANAGES && termCommitted && !listed && !hasLegacyMember ->
+  :: d_step { LEADS && termCommitted && !listed ->
        printf("the leader lists the ticket\n"); listed = 1; append() }
-  :: d_step { MANAGES && !replaced && KEEPS && (published || (COMMITTED && OWNER_ACKED)) ->
+  :: d_step { LEADS && !replaced && KEEPS && (published || (COMMITTED && OWNER_ACKED)) ->
        printf("the leader sends a write with the ticket\n"); abandonWrite(); writeWith = 1 }
   :: d_step { writeWith -> printf("a write with the ticket succeeds\n"); renewed(1) }
   :: d_step { !replaced -> printf("a follower renews and copies the tickets\n"); renewed(published) }
@@ -270,7 +255,7 @@ active proctype World() {
      }
 
   /* R4: revoke, then unlist */
-  :: d_step { MANAGES && listed && !replaced -> printf("the leader sends a write that revokes the ticket\n");
+  :: d_step { LEADS && listed && !replaced -> printf("the leader sends a write that revokes the ticket\n");
        abandonWrite(); revoking = 1; writeRevoke = 1;
 #ifdef MUTANT_REVOKED_WHEN_SENT
        revoked = 1;
@@ -291,16 +276,16 @@ active proctype World() {
      }
 #endif
 #ifdef MUTANT_REVOKED_BY_READ
-  :: d_step { MANAGES && listed && !published && !replaced -> printf("the leader reads no ticket\n"); revoked = 1 }
+  :: d_step { LEADS && listed && !published && !replaced -> printf("the leader reads no ticket\n"); revoked = 1 }
 #endif
-  :: d_step { MANAGES && termCommitted && revoked ->
+  :: d_step { LEADS && termCommitted && revoked ->
        printf("the leader unlists the ticket\n"); listed = 0; revoking = 0; revoked = 0; append() }
 
   /* R5: waive */
   :: d_step { inGroup && owns -> printf("the owner discards the ticket\n"); owns = 0 }
   :: d_step { LEADS && leader == 0 && listed && !owns -> revoked = 1 }
 #ifdef MUTANT_WAIVER_UNCONFIRMED
-  :: d_step { MANAGES && listed -> printf("the leader requests a waiver and relies on it\n"); revoked = 1 }
+  :: d_step { LEADS && listed -> printf("the leader requests a waiver and relies on it\n"); revoked = 1 }
 #endif
   :: d_step { inGroup && leader != 0 -> printf("the owner restarts\n");
        pledge = 0; bootstrapResponse = 0; accept(0);
@@ -347,18 +332,6 @@ active proctype World() {
 #define MAY_RENEW (SUCCESSOR_HOLDS && hold > 0)
 #endif
   :: d_step { MAY_RENEW -> printf("the successor group renews the owner's named lock\n"); renewedBySuccessor = 1 }
-#endif
-
-#ifdef LEGACY
-#ifdef MUTANT_ADMITS_LEGACY
-#define MAY_ADMIT true
-#else
-#define MAY_ADMIT (!listed)
-#endif
-  :: d_step { MANAGES && termCommitted && !hasLegacyMember && MAY_ADMIT ->
-       printf("the older pod becomes a member\n"); hasLegacyMember = 1; append() }
-  :: d_step { MANAGES && termCommitted && hasLegacyMember ->
-       printf("the older pod is removed\n"); hasLegacyMember = 0; append() }
 #endif
 
   :: d_step { printf("time passes\n");

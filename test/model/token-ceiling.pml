@@ -13,19 +13,15 @@
  *   or from another member, in a step of its own. A release keeps the ceiling, so it is not a separate step.
  * - Without REINSTALL the wall clock stands still, so it never helps.
  *
- * VERSIONS: a pod may restart as a version before 0.6.0 and back. Such a pod ignores the ceiling, leaves it stale when
- * it writes, and starts a new group LEGACY above the previous base. The rule holds under two conditions:
- * - A group has at most LEGACY log entries.
- * - An old pod leads only once the Lease counts as the legacy range for its group. The code does not enforce this,
- *   and EARLY_OLD_LEADER shows the consequence: tokens can fall if the group uses up its headroom before the next
- *   write, and the wall clock is behind the tokens.
+ * OLD_LEASE: the model starts with a stored Lease whose ceiling is stale, because a version before 0.6.0 renewed it last.
+ * Its group has already issued up to LEGACY tokens, whatever the ceiling.
  *
  * REINSTALL: the Lease and all pods are lost, and PAUSE ticks pass before the next bootstrap. The clock advances by one
  * token per tick, and two pods' clocks differ by at most ERROR. The rule holds under these conditions:
  * - PAUSE is at least ERROR + QUICK * HEADROOM.
  * - The log grows no faster than the clock.
  * - At most QUICK groups are replaced before the clock has gained HEADROOM on their log, which takes about a second.
- * - No version before 0.6.0 has written the Lease.
+ * - The ceiling in the Lease is not stale.
  *
  * MUTANT_* breaks one rule and must be refuted. REACH_* denies something that must be possible. See cases.ts.
  */
@@ -58,15 +54,14 @@
 
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
 
-/* The Lease: its group (0: there is no Lease), its ceiling, and whether an old version wrote it last. */
+/* The Lease: its group (0: there is no Lease), its ceiling, and whether that ceiling is stale. */
 byte owner = 1, ceiling = ERROR + HEADROOM;
 bool stale;
-/* Per group, numbered from 1: its token base, its log length, and whether the Lease has shown the legacy range. */
+/* Per group, numbered from 1: its token base and its log length. */
 byte base[GROUPS + 1], entries[GROUPS + 1];
-bool legacy[GROUPS + 1];
-/* Per pod: its group, the highest ceiling that it knows, its version, and whether it has read the current Lease. */
+/* Per pod: its group, the highest ceiling that it knows, and whether it has read the current Lease. */
 byte group[N], known[N];
-bool old[N], current[N];
+bool current[N];
 /* Per pod, the write in flight: the ceiling of a renewal, or 1 + the base of a new group. */
 byte renewing[N], bootstrapping[N];
 byte groups = 1, lastToken, lastGroup, boots;
@@ -90,14 +85,12 @@ byte k;
 
 /* The code also considers the pod's own previous group, which can only raise the base. REINSTALL includes it, because
  * a higher base does harm there. */
-#if defined(VERSION_0_5)
-#define AFTER_LEASE(i) (base[owner] + LEGACY)
-#elif defined(MUTANT_BASE_FROM_OWN_LOG)
+#if defined(MUTANT_BASE_FROM_OWN_LOG)
 #define AFTER_LEASE(i) (group[i] == 0 -> base[owner] + HEADROOM : WANTED(i, USED(i)))
 #elif defined(REINSTALL)
 #define AFTER_LEASE(i) MAX(LEASE_CEILING, (group[i] == 0 -> 0 : WANTED(i, USED(i))))
 #else
-#define AFTER_LEASE(i) (old[i] -> base[owner] + LEGACY : LEASE_CEILING)
+#define AFTER_LEASE(i) LEASE_CEILING
 #endif
 #ifdef MUTANT_IGNORES_CLOCK
 #define NEW_BASE(i, error) (owner == 0 -> 0 : AFTER_LEASE(i))
@@ -105,18 +98,10 @@ byte k;
 #define NEW_BASE(i, error) MAX(clock + (error), (owner == 0 -> 0 : AFTER_LEASE(i)))
 #endif
 
-#if defined(MUTANT_IGNORES_CEILING) || defined(VERSION_0_5)
+#ifdef MUTANT_IGNORES_CEILING
 #define MAY_ISSUE(i) true
-#elif defined(EARLY_OLD_LEADER)
-#define MAY_ISSUE(i) (old[i] || USED(i) < known[i])
 #else
-#define MAY_ISSUE(i) (old[i] -> legacy[group[i]] : USED(i) < known[i])
-#endif
-#ifdef MUTANT_OLD_REPLY_IS_LEGACY
-#define REPLIED(j) (old[j] -> base[group[j]] + LEGACY : known[j])
-#else
-/* The reply of an old pod has no ceiling, and changes nothing. */
-#define REPLIED(j) (old[j] -> 0 : known[j])
+#define MAY_ISSUE(i) (USED(i) < known[i])
 #endif
 #ifdef REINSTALL
 #define CLOCK_ALLOWS_ENTRY (gained > 0)
@@ -134,23 +119,22 @@ inline changeVersion() {
 }
 
 inline write(newCeiling) {
-  stale = old[i];
-  if :: stale -> legacy[owner] = 1 :: else -> ceiling = newCeiling fi;
+  stale = 0; ceiling = newCeiling;
   printf("the write of pod %d is applied: group %d, base %d, ceiling %d\n", i, owner, base[owner], LEASE_CEILING);
   changeVersion()
 }
 
 inline renew(used) {
-  renewing[i] = (old[i] -> 1 : RENEWED(i, used));
+  renewing[i] = RENEWED(i, used);
 #ifdef MUTANT_CEILING_BEFORE_RESPONSE
   known[i] = renewing[i];
 #endif
   printf("pod %d sends a renewal\n", i)
 }
 
-inline restart(isOld) {
-  boots++; old[i] = isOld; known[i] = 0; current[i] = 0; renewing[i] = 0; bootstrapping[i] = 0;
-  printf("pod %d restarts; old version: %d\n", i, old[i])
+inline restart() {
+  boots++; known[i] = 0; current[i] = 0; renewing[i] = 0; bootstrapping[i] = 0;
+  printf("pod %d restarts\n", i)
 }
 
 #define BOOTSTRAP(error) \
@@ -163,11 +147,11 @@ end: /* Reaching the bounds is not a deadlock. */
   do
   :: d_step { !current[i] -> printf("pod %d reads the Lease\n", i); current[i] = 1 }
   :: d_step {
-      !old[i] && current[i] && owner != 0 && group[i] == owner && known[i] < LEASE_CEILING ->
+      current[i] && owner != 0 && group[i] == owner && known[i] < LEASE_CEILING ->
       known[i] = LEASE_CEILING; printf("pod %d takes the ceiling %d from the Lease\n", i, known[i]) }
   :: d_step {
-      !old[i] && group[i] != 0 && group[1 - i] == group[i] && known[i] < REPLIED(1 - i) ->
-      known[i] = REPLIED(1 - i); printf("pod %d takes the ceiling %d from a reply\n", i, known[i]) }
+      group[i] != 0 && group[1 - i] == group[i] && known[i] < known[1 - i] ->
+      known[i] = known[1 - i]; printf("pod %d takes the ceiling %d from a reply\n", i, known[i]) }
   :: d_step { MAY_WRITE(i) && owner != 0 && group[i] == owner -> renew(USED(i)) }
   :: d_step { MAY_WRITE(i) && owner != 0 && group[i] == owner -> renew(base[owner]) }
   :: d_step { renewing[i] != 0 -> write(renewing[i]) }
@@ -195,16 +179,19 @@ end: /* Reaching the bounds is not a deadlock. */
       assert(lastGroup == group[i] || entries[lastGroup] <= HEADROOM);
 #endif
       lastToken = USED(i); lastGroup = group[i] }
-  :: d_step { boots < BOOTS -> restart(0) }
-#ifdef VERSIONS
-  :: d_step { boots < BOOTS -> restart(1) }
-#endif
+  :: d_step { boots < BOOTS -> restart() }
   od
 }
 
 init {
   /* The first group was bootstrapped by the clock that is furthest ahead. */
-  atomic { base[1] = ERROR; group[0] = 1; group[1] = 1; run Pod(0); run Pod(1) }
+  atomic {
+    base[1] = ERROR; group[0] = 1; group[1] = 1;
+#ifdef OLD_LEASE
+    select(k : 0 .. LEGACY); stale = 1; entries[1] = k; lastToken = base[1] + k; lastGroup = 1; k = 0;
+#endif
+    run Pod(0); run Pod(1)
+  }
 #ifdef REINSTALL
 end:
   do
