@@ -181,6 +181,14 @@ function describeStorage(name: string, createFixture: () => Promise<StorageFixtu
       expect(await reopened(storage)).toStrictEqual({ ...EMPTY_STATE, identity: NEXT_IDENTITY });
     });
 
+    it("loads a release without its unused fields", async () => {
+      const { groupId, tokenBase, ticket, inheritance } = RELEASE;
+      const release = { groupId, tokenBase, ticket, inheritance };
+      const storage = await member(LOG_1_TO_4);
+      await storage.saveIdentity(NEXT_IDENTITY, release);
+      expect((await reopened(storage)).release).toStrictEqual(release);
+    });
+
     it("keeps a release until the new incarnation enters a group", async () => {
       const storage = await member(LOG_1_TO_4);
       await storage.saveIdentity(NEXT_IDENTITY, RELEASE);

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import type { Rule } from "../simulation/invariants/violation.ts";
 import { describeKiller, type Killer, type TestKiller } from "./killers.ts";
 import type { Kill } from "./search.ts";
@@ -63,6 +63,9 @@ const FALLBACK_TESTS = [
   "test/unit/adapters/transport/backpressure",
   "test/integration",
 ] as const;
+const VITEST = "node_modules/vitest/vitest.mjs";
+/** The parts whose tests can be killers. */
+const PROJECTS = ["fast", "simulation", "fence", "sockets"].map((project) => `--project=${project}`);
 /** The CPU time limit of one seed, several times that of the slowest. */
 const SEED_CPU_SECONDS = 120;
 /** The CPU time limit of Vitest and its workers, several times their normal usage. */
@@ -198,17 +201,19 @@ export function testsOf({ file }: Pick<Patch, "file">): readonly string[] {
   throw new HarnessError(`no directed tests are known for ${file}; add its directory to DIRECTED_TESTS`);
 }
 
+/** Returns every test that can be a killer. The files are loaded, because many titles are computed. */
+export async function listTests(): Promise<readonly TestKiller[]> {
+  const args = [VITEST, "list", ...PROJECTS, "--staticParse=false", "--json"];
+  const { output, stderr, succeeded } = await run(ROOT, args, DIRECTED_CPU_SECONDS);
+  if (!succeeded) throw new HarnessError(`the tests cannot be listed\n${stderr}`);
+  const tests = JSON.parse(output) as readonly { readonly file: string; readonly name: string }[];
+  return tests.map(({ file, name }) => ({ file: relative(ROOT, file), test: name }));
+}
+
 /** Returns the first test that fails, or null if all pass. */
 async function testIn(root: string, filters: readonly string[]): Promise<TestKiller | null> {
   if (filters.length === 0) return null;
-  const args = [
-    "node_modules/vitest/vitest.mjs",
-    "run",
-    ...["fast", "simulation", "fence", "sockets"].map((project) => `--project=${project}`),
-    "--reporter=./test/mutants/first-failure.ts",
-    "--bail=1",
-    "--maxWorkers=1",
-  ];
+  const args = [VITEST, "run", ...PROJECTS, "--reporter=./test/mutants/first-failure.ts", "--bail=1", "--maxWorkers=1"];
   const { output, stderr, succeeded } = await run(root, [...args, ...filters], DIRECTED_CPU_SECONDS);
   const line = /^\{"file":.*$/mu.exec(output)?.[0];
   // The line comes from first-failure.ts.

@@ -1,8 +1,7 @@
 /** Checks a sample of the mutants against their recorded killers. `npm run verify -- mutants` checks all of them. */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { failsWith, ROOT } from "./evaluate.ts";
+import { present } from "../../src/base/assert.ts";
+import { failsWith } from "./evaluate.ts";
 import { readKillers } from "./killers.ts";
 import { allMutants } from "./mutant.ts";
 
@@ -19,22 +18,6 @@ const stride = Math.ceil(killedByTests.length / SAMPLE_SIZE);
 const sample = killedByTests.filter((_, index) => index % stride === 0);
 
 describe("the recorded killers", () => {
-  it("cover every mutant", () => {
-    const uncovered = allMutants().filter(({ name }) => !killers.has(name));
-    expect(
-      uncovered.map(({ name }) => name),
-      REMEDY,
-    ).toEqual([]);
-  });
-
-  it("are in files that exist", () => {
-    const missing = killedByTests.filter(({ killer }) => !existsSync(join(ROOT, killer.file)));
-    expect(
-      missing.map(({ name }) => name),
-      REMEDY,
-    ).toEqual([]);
-  });
-
   it.each(sample)("kill the mutant: $name", async ({ patches, killer }) => {
     expect(await failsWith(patches, killer), REMEDY).toBe(true);
   });
@@ -42,4 +25,15 @@ describe("the recorded killers", () => {
   it("pass without a mutant", async () => {
     expect(await failsWith([], sample[0]?.killer ?? { seed: 1 })).toBe(false);
   });
+});
+
+it("the sweep finds a fault that depends on a stall at one step", async () => {
+  const mutant = allMutants().find(
+    ({ name }) => name === "a founder's bound on longer grants starts only with a shorter promise",
+  );
+  const sweep = {
+    file: "test/simulation/sweep/sample.test.ts",
+    test: "a stall or a crash at each step of a release and the next bootstrap > violates no guarantee",
+  };
+  expect(await failsWith(present(mutant, "the mutant must exist").patches, sweep)).toBe(true);
 });

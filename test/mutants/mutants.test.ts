@@ -1,10 +1,13 @@
-/** Checks that every mutant still applies and compiles. */
+/** Checks that every mutant still applies and compiles, and that its recorded killer exists. */
 import { describe, expect, it } from "vitest";
 import { RULES } from "../simulation/invariants/violation.ts";
-import { failsWith, HarnessError, ROOT, testsOf } from "./evaluate.ts";
+import { failsWith, HarnessError, listTests, ROOT, testsOf } from "./evaluate.ts";
 import { KILLED_BY } from "./checks.ts";
 import { compileErrors } from "./compile.ts";
+import { describeKiller, readKillers } from "./killers.ts";
 import { allMutants, faultOf, type Mutant, parse } from "./mutant.ts";
+
+const REMEDY = "run `npm run verify -- mutants --only NAME` to record a killer";
 
 /** A mutant that puts a line of code at the top level of a module that every simulation loads. */
 function inserting(code: string): Mutant {
@@ -82,5 +85,20 @@ describe("the mutants", () => {
     const patch = { file: "package.json", find: "no such text", replace: "" };
     expect(faultOf(ROOT, patch)).toContain("0 times");
     expect(faultOf(ROOT, { ...patch, find: '"', replace: "" })).toContain("times");
+  });
+});
+
+describe("the recorded killers", () => {
+  const killers = readKillers();
+
+  it("cover every mutant", () => {
+    const names = allMutants().map(({ name }) => name);
+    expect([...killers.keys()].toSorted(), REMEDY).toEqual(names.toSorted());
+  });
+
+  it("name tests that exist", async () => {
+    const existing = new Set((await listTests()).map(describeKiller));
+    const stale = [...killers].filter(([, killer]) => "test" in killer && !existing.has(describeKiller(killer)));
+    expect(Object.fromEntries(stale), REMEDY).toEqual({});
   });
 });
