@@ -3,7 +3,7 @@ import { describe, it, onTestFinished } from "vitest";
 import { Postgres } from "../process/support/postgres.ts";
 import { DEFAULT_FRAMEWORKS, expectTestsToPass, missing, springWithHibernate } from "./fence/java-cases.ts";
 
-const HIBERNATE_CLASSES = ["SpringFenceTest", "SpringTransactionTest", "JpaFenceTest"];
+const HIBERNATE_CLASSES = ["SpringFenceTest", "SpringTransactionTest"];
 const ECLIPSELINK = "org.eclipse.persistence:org.eclipse.persistence.jpa:5.0.1";
 
 describe.skipIf(missing !== null)("the Java fence (needs javac, mvn and the databases)", () => {

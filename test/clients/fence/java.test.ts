@@ -5,7 +5,7 @@ import { startPgBouncer } from "../../process/support/pgbouncer.ts";
 import { Postgres } from "../../process/support/postgres.ts";
 import { expectTestsToPass, missing } from "./java-cases.ts";
 
-const CLASSES = ["FenceTest", "SpringFenceTest", "SpringTransactionTest", "JpaFenceTest"];
+const CLASSES = ["FenceTest", "SpringFenceTest", "SpringTransactionTest"];
 
 describe.skipIf(missing !== null)("the Java fence (needs javac, mvn and the databases)", () => {
   it("works on PostgreSQL", async () => {

@@ -4,14 +4,15 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import com.zaxxer.hikari.HikariDataSource;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import java.util.logging.Level;
 import javax.sql.DataSource;
+import org.hibernate.Session;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
-import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
@@ -20,20 +21,18 @@ import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
-import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
-import tenure.Fence;
 import tenure.Hold;
 import tenure.SupersededException;
+import tenure.spring.SpringFence;
 
-/** Tests the fence under Spring's transactions. The pool has one connection, so a leaked setting is visible. */
+/** Tests {@link SpringFence} with a pool. The pool has one connection, so a leaked setting is visible. */
 final class SpringFenceTest extends DatabaseTest {
     @EnableTransactionManagement
     static class Transactions {}
 
     static class Accounts {
-        private final Fence fence = new Fence("billing", HOUR);
         private final DataSource dataSource;
 
         Accounts(DataSource dataSource) {
@@ -41,9 +40,8 @@ final class SpringFenceTest extends DatabaseTest {
         }
 
         /** Returns the isolation level of its transaction. */
-        @Transactional(isolation = Isolation.SERIALIZABLE)
-        public String deposit(Hold hold) {
-            fence.join(dataSource, hold);
+        @Transactional
+        public String deposit() {
             JdbcTemplate jdbc = new JdbcTemplate(dataSource);
             jdbc.update(DEPOSIT);
             String sql = IS_POSTGRES ? "SHOW transaction_isolation" : "SELECT lower(@@tx_isolation)";
@@ -53,8 +51,9 @@ final class SpringFenceTest extends DatabaseTest {
 
     private final HikariDataSource pool = new HikariDataSource();
     private final JdbcTemplate jdbc = new JdbcTemplate(pool);
-    private final PlatformTransactionManager manager = new JdbcTransactionManager(pool);
+    private final JdbcTransactionManager manager = new JdbcTransactionManager(pool);
     private final TransactionTemplate template = new TransactionTemplate(manager);
+    private final SpringFence spring = new SpringFence(fence, template, pool);
     private Hold hold;
 
     @BeforeEach
@@ -79,10 +78,11 @@ final class SpringFenceTest extends DatabaseTest {
             context.registerBean(Accounts.class, () -> new Accounts(pool));
             context.refresh();
             Accounts accounts = context.getBean(Accounts.class);
-            assertEquals("serializable", accounts.deposit(hold));
+            template.setIsolationLevel(TransactionDefinition.ISOLATION_SERIALIZABLE);
+            assertEquals("serializable", spring.transaction(hold, accounts::deposit));
             sidecar.drain(LOCK);
             execute(observer, "UPDATE tenure_fence SET token = token + 1");
-            assertThrows(SupersededException.class, () -> accounts.deposit(hold));
+            assertThrows(SupersededException.class, () -> spring.transaction(hold, accounts::deposit));
             assertEquals(1, deposits());
         }
     }
@@ -90,49 +90,30 @@ final class SpringFenceTest extends DatabaseTest {
     @Test
     void commitsTheClaimFirstAndRestoresTheSession() throws Exception {
         String before = idleTimeout();
-        template.executeWithoutResult(status -> {
-            joinAndDeposit();
+        assertThrows(IllegalStateException.class, () -> fenced(() -> {
+            deposit();
             assertEquals(HOUR_AS_SETTING, idleTimeout());
-            status.setRollbackOnly();
-        });
+            throw new IllegalStateException();
+        }));
         assertEquals(0, deposits());
         assertEquals(Long.toString(hold.token()), query(observer, "SELECT token FROM tenure_fence"));
         assertEquals(before, idleTimeout());
-        inTransaction(this::joinAndDeposit);
+        fenced(this::deposit);
         assertEquals(1, deposits());
         assertEquals(before, idleTimeout());
     }
 
     @Test
-    void joinsOncePerTransaction() throws Exception {
-        pool.setMaximumPoolSize(2);
-        TransactionTemplate separate = new TransactionTemplate(manager);
-        separate.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
-        inTransaction(() -> {
-            joinAndDeposit();
-            inTransaction(this::joinAndDeposit);
-            separate.executeWithoutResult(status -> {
-                joinAndDeposit();
-                assertEquals(HOUR_AS_SETTING, idleTimeout());
-            });
-        });
-        assertEquals(3, deposits());
-    }
-
-    @Test
-    void doesNotCommitAfterASwallowedRefusal() throws Exception {
+    void doesNotRunTheBodyAfterTheLockIsLost() throws Exception {
         sidecar.revoke(LOCK);
-        assertRefused("join failed", () -> inTransaction(() -> {
-            assertThrows(SupersededException.class, () -> fence.join(pool, hold));
-            jdbc.update(DEPOSIT);
-        }));
+        assertThrows(SupersededException.class, () -> fenced(this::deposit));
         assertEquals(0, deposits());
     }
 
     @Test
     void doesNotReportSuccessForATransactionThatHasEnded() throws Exception {
-        assertRefused("failed or ended", () -> inTransaction(() -> {
-            joinAndDeposit();
+        assertRefused("failed or ended", () -> fenced(() -> {
+            deposit();
             if (IS_POSTGRES) assertThrows(DataAccessException.class, () -> jdbc.execute("SELECT 1 / 0"));
             else jdbc.execute("ROLLBACK");
         }));
@@ -140,16 +121,9 @@ final class SpringFenceTest extends DatabaseTest {
     }
 
     @Test
-    void refusesTransactionsThatItCannotFence() throws Exception {
-        assertRefused("needs a Spring transaction", this::joinAndDeposit);
-        assertRefused("already in a transaction", () -> inTransaction(() -> {
-            jdbc.queryForList("SELECT * FROM deposits");
-            joinAndDeposit();
-        }));
-        assertRefused("does not use this DataSource",
-                () -> inTransaction(() -> fence.join(new DriverManagerDataSource(URL), hold)));
-        template.setReadOnly(true);
-        assertRefused("read-only", () -> inTransaction(this::joinAndDeposit));
+    void refusesAManagerWithoutSynchronization() throws Exception {
+        manager.setTransactionSynchronization(JdbcTransactionManager.SYNCHRONIZATION_NEVER);
+        assertRefused("SYNCHRONIZATION_NEVER", () -> fenced(this::deposit));
         assertEquals(0, deposits());
     }
 
@@ -157,50 +131,71 @@ final class SpringFenceTest extends DatabaseTest {
     void translatesErrorsOfTheDriver() throws Exception {
         String before = idleTimeout();
         execute(observer, "ALTER TABLE tenure_fence DROP COLUMN token");
-        assertThrows(DataAccessException.class, () -> inTransaction(this::joinAndDeposit));
+        assertThrows(DataAccessException.class, () -> fenced(this::deposit));
         assertEquals(before, idleTimeout());
     }
 
     @Test
     void makesASuccessorWaitUntilAFrozenHolderHasTimedOut() throws Exception {
-        assertSuccessorOutlasts(RuntimeException.class, (impatient, freeze) -> inTransaction(() -> {
-            impatient.join(pool, hold);
-            jdbc.update(DEPOSIT);
-            freeze.run();
-        }));
+        assertSuccessorOutlasts(RuntimeException.class, (impatient, freeze) -> {
+            new SpringFence(impatient, template, pool).transaction(hold, () -> {
+                deposit();
+                freeze.run();
+            });
+        });
     }
 
     @Test
     void fencesAJpaTransaction() throws Exception {
+        try (EntityManagerFactory factory = createFactory()) {
+            template.setTransactionManager(new JpaTransactionManager(factory));
+            EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
+            String before = idleTimeout();
+            Runnable deposit = () -> {
+                entities.createNativeQuery(DEPOSIT).executeUpdate();
+                assertEquals(HOUR_AS_SETTING, entities.createNativeQuery(IDLE_TIMEOUT).getSingleResult().toString());
+            };
+
+            fenced(deposit);
+            assertEquals(1, deposits());
+            assertEquals(before, idleTimeout());
+
+            assertThrows(IllegalStateException.class, () -> fenced(() -> {
+                deposit.run();
+                throw new IllegalStateException();
+            }));
+            assertEquals(1, deposits());
+            assertEquals(before, idleTimeout());
+        }
+    }
+
+    @Test
+    void warnsOfAPlainFenceInsideDoWork() {
+        CapturedLog log = new CapturedLog();
+        try (EntityManagerFactory factory = createFactory(); EntityManager entities = factory.createEntityManager()) {
+            entities.getTransaction().begin();
+            entities.unwrap(Session.class).doWork(connection -> fence.transaction(connection, hold, () -> null));
+            entities.getTransaction().commit();
+        } finally {
+            log.close();
+        }
+        assertEquals(1, log.count(Level.WARNING, "doWork"));
+    }
+
+    private EntityManagerFactory createFactory() {
         LocalContainerEntityManagerFactoryBean bean = new LocalContainerEntityManagerFactoryBean();
         bean.setDataSource(pool);
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
         bean.setPackagesToScan("none");
         bean.afterPropertiesSet();
-        try (EntityManagerFactory factory = bean.getObject()) {
-            template.setTransactionManager(new JpaTransactionManager(factory));
-            EntityManager entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
-            String before = idleTimeout();
-            for (boolean commits : new boolean[] {true, false}) {
-                template.executeWithoutResult(status -> {
-                    fence.join(pool, hold);
-                    entities.createNativeQuery(DEPOSIT).executeUpdate();
-                    Object timeout = entities.createNativeQuery(IDLE_TIMEOUT).getSingleResult();
-                    assertEquals(HOUR_AS_SETTING, timeout.toString());
-                    if (!commits) status.setRollbackOnly();
-                });
-                assertEquals(1, deposits());
-                assertEquals(before, idleTimeout());
-            }
-        }
+        return bean.getObject();
     }
 
-    private void inTransaction(Runnable work) {
-        template.executeWithoutResult(status -> work.run());
+    private void fenced(Runnable work) {
+        spring.transaction(hold, work);
     }
 
-    private void joinAndDeposit() {
-        fence.join(pool, hold);
+    private void deposit() {
         jdbc.update(DEPOSIT);
     }
 

@@ -9,7 +9,6 @@ import jakarta.persistence.Id;
 import jakarta.persistence.Table;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.logging.Level;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -47,7 +46,6 @@ class SpringTransactionTest extends DatabaseTest {
     private final SpringFence spring = new SpringFence(fence, template, source);
     private final SpringFence jdbcFence =
             new SpringFence(fence, new TransactionTemplate(new JdbcTransactionManager(source)), source);
-    private final CapturedLog log = new CapturedLog();
     private EntityManagerFactory factory;
     private EntityManager entities;
     private Hold hold;
@@ -73,10 +71,8 @@ class SpringTransactionTest extends DatabaseTest {
     }
 
     @AfterEach
-    void closeAndExpectNoWarningAboutJoin() {
+    void close() {
         factory.close();
-        log.close();
-        assertEquals(0, log.count(Level.WARNING, "join"));
     }
 
     @Test
@@ -117,13 +113,10 @@ class SpringTransactionTest extends DatabaseTest {
     }
 
     @Test
-    void letsTransactionalCodeAndJoinTakePart() throws Exception {
+    void letsTransactionalCodeTakePart() throws Exception {
         spring.transaction(hold, () -> {
             deposit();
-            template.executeWithoutResult(status -> {
-                fence.join(source, hold);
-                deposit();
-            });
+            template.executeWithoutResult(status -> deposit());
         });
         assertEquals("2", balance());
     }

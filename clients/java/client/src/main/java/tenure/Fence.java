@@ -4,8 +4,6 @@ import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.Arrays;
-import java.util.List;
 import java.util.Objects;
 import javax.sql.DataSource;
 import tenure.internal.FenceAccess;
@@ -39,12 +37,14 @@ public final class Fence {
     static final Duration DEFAULT_IDLE_TIMEOUT = Duration.ofSeconds(10);
     /** PostgreSQL stores the timeout as a 32-bit number of milliseconds. */
     private static final Duration MAX_IDLE_TIMEOUT = Duration.ofDays(24);
+    /** Covers a few helper methods between {@code doWork} and the fence. */
+    private static final int MAX_FRAMES = 16;
 
     static {
         FenceAccess.INSTANCE.set(new FenceAccess() {
             @Override
             public void enter(Fence fence, DataSource dataSource, Hold hold, String resource) {
-                fence.enter(dataSource, hold, resource, false);
+                SpringTransaction.enter(dataSource, connection -> fence.begin(connection, hold, resource));
             }
 
             @Override
@@ -95,7 +95,7 @@ public final class Fence {
      */
     public <T, E extends Exception> T transaction(Connection connection, Hold hold, String resource, Body<T, E> body)
             throws SQLException, E {
-        if (!connection.getAutoCommit()) PersistenceContexts.warnInsideDoWork();
+        if (!connection.getAutoCommit()) warnInsideDoWork();
         try (FencedTransaction transaction = begin(connection, hold, resource)) {
             T result = body.run();
             transaction.verify();
@@ -104,31 +104,14 @@ public final class Fence {
         }
     }
 
-    /** {@linkplain #join(DataSource, Hold, String) Fences Spring's transaction} on the resource of the lock. */
-    public void join(DataSource dataSource, Hold hold) {
-        join(dataSource, hold, null);
-    }
-
-    /**
-     * Fences the transaction that Spring has begun in this thread. Call it before the transaction's first statement.
-     * Repeating the call in the same transaction has no effect. If it throws, Spring cannot commit the transaction.
-     * Errors of the driver are thrown as Spring's {@code DataAccessException}. Entities that Hibernate has loaded
-     * earlier receive the changes of other transactions, and the commit fails if it would lose a write.
-     *
-     * <p>New programs should use {@code SpringFence}, which rules out such entities instead of merging them.
-     *
-     * @param dataSource the data source of the transaction manager
-     * @param resource what the lock protects, or null for the name of the lock
-     * @throws SupersededException if the hold is over
-     * @throws FenceException if the transaction cannot be fenced, for example because it has already run a query
-     */
-    public void join(DataSource dataSource, Hold hold, String resource) {
-        enter(dataSource, hold, resource, true);
-    }
-
-    private void enter(DataSource dataSource, Hold hold, String resource, boolean refreshes) {
-        List<Object> key = Arrays.asList(dataSource, hold, scope, resource);
-        SpringTransaction.join(dataSource, key, refreshes, connection -> begin(connection, hold, resource));
+    /** This is not an error, because a function that uses only JDBC, or flushes, is correct. */
+    private static void warnInsideDoWork() {
+        boolean isInside = StackWalker.getInstance().walk(frames ->
+                frames.limit(MAX_FRAMES).anyMatch(frame -> frame.getClassName().startsWith("org.hibernate.jdbc.")));
+        if (!isInside) return;
+        Log.warnOnce("doWork", "Fence.transaction was called in Hibernate's doWork. It cannot fence entities that are "
+                + "loaded before its function, or flushed after it. Use SpringFence under Spring, or on PostgreSQL "
+                + "call the SQL function tenure_fence in Hibernate's own transaction");
     }
 
     private FencedTransaction begin(Connection connection, Hold hold, String resource) throws SQLException {

@@ -6,10 +6,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.List;
-import java.util.Map;
 import javax.sql.DataSource;
-import tenure.PersistenceContexts.History;
 
 /**
  * Ties a {@link FencedTransaction} to Spring's current transaction, as a {@code TransactionSynchronization}. It calls
@@ -23,43 +20,26 @@ final class SpringTransaction implements InvocationHandler {
     private static final String MANAGER = "transaction.support.TransactionSynchronizationManager";
     private static final String SYNCHRONIZATION = "transaction.support.TransactionSynchronization";
 
-    private final Object key;
-    /** Null if the fence has refused the transaction. */
-    private FencedTransaction transaction;
-    private List<History> histories = List.of();
-    /** Whether {@link #join} has returned normally. */
-    private boolean isJoined;
+    private final FencedTransaction transaction;
 
-    private SpringTransaction(Object key) {
-        this.key = key;
+    private SpringTransaction(FencedTransaction transaction) {
+        this.transaction = transaction;
     }
 
-    /**
-     * Fences the current transaction, unless a call with an equal key has done so.
-     *
-     * @param refreshes whether the thread may have entities from before the transaction
-     */
-    static void join(DataSource dataSource, Object key, boolean refreshes, Begin begin) {
+    /** Fences the transaction that {@code SpringFence} has just begun. The caller must roll back if this throws. */
+    static void enter(DataSource dataSource, Begin begin) {
         if (!(boolean) call(MANAGER, "isActualTransactionActive")) {
-            throw new FenceException("join needs a Spring transaction. Call it in a @Transactional method that is "
-                    + "called from another bean, or in a TransactionTemplate");
+            throw new FenceException("SpringFence needs transaction synchronization, which the transaction manager "
+                    + "has turned off. Remove its setting SYNCHRONIZATION_NEVER");
         }
-        if (hasJoined(key)) return;
-        // Registering first keeps an application that catches the refusal from committing without the fence.
-        SpringTransaction joined = new SpringTransaction(key);
         Class<?> type = load(SYNCHRONIZATION);
-        Object synchronization = Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, joined);
-        call(MANAGER, "registerSynchronization", type, synchronization);
         try {
-            joined.transaction = begin.on(connectionOf(dataSource));
+            SpringTransaction fenced = new SpringTransaction(begin.on(connectionOf(dataSource)));
+            Object synchronization = Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, fenced);
+            call(MANAGER, "registerSynchronization", type, synchronization);
         } catch (SQLException error) {
             throw translate(error);
         }
-        if (refreshes) {
-            Map<?, ?> resources = (Map<?, ?>) call(MANAGER, "getResourceMap");
-            joined.histories = PersistenceContexts.refresh(resources.values(), key);
-        }
-        joined.isJoined = true;
     }
 
     @Override
@@ -71,8 +51,7 @@ final class SpringTransaction implements InvocationHandler {
             }
             // Spring still has the connection at these points.
             case "afterCommit", "afterCompletion" -> {
-                histories.forEach(history -> history.pending.forget());
-                if (transaction != null) transaction.restoreSession();
+                transaction.restoreSession();
                 yield null;
             }
             // The idle timeout must not apply to the application's own callbacks after the commit.
@@ -85,23 +64,11 @@ final class SpringTransaction implements InvocationHandler {
     }
 
     private void verify() {
-        if (!isJoined) {
-            throw new FenceException("the transaction cannot commit, because join failed. Let its exception propagate");
-        }
         try {
             transaction.verify();
         } catch (SQLException error) {
             throw translate(error);
         }
-        histories.forEach(History::verify);
-    }
-
-    private static boolean hasJoined(Object key) {
-        return ((List<?>) call(MANAGER, "getSynchronizations")).stream()
-                .anyMatch(each -> Proxy.isProxyClass(each.getClass())
-                        && Proxy.getInvocationHandler(each) instanceof SpringTransaction joined
-                        && joined.isJoined
-                        && joined.key.equals(key));
     }
 
     private static Connection connectionOf(DataSource dataSource) throws SQLException {
@@ -153,7 +120,7 @@ final class SpringTransaction implements InvocationHandler {
         try {
             return Class.forName("org.springframework." + className);
         } catch (ClassNotFoundException error) {
-            throw new FenceException("join needs spring-jdbc. Without Spring, use Fence.transaction", error);
+            throw new FenceException("SpringFence needs spring-jdbc. Without Spring, use Fence.transaction", error);
         }
     }
 

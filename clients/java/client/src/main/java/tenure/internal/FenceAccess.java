@@ -11,7 +11,7 @@ public interface FenceAccess {
     /** Is set before the first {@link Fence} is created. */
     AtomicReference<FenceAccess> INSTANCE = new AtomicReference<>();
 
-    /** Fences a transaction that Spring has just begun. Unlike {@code join}, it ignores persistence contexts. */
+    /** Fences a transaction that Spring has just begun. */
     void enter(Fence fence, DataSource dataSource, Hold hold, String resource);
 
     FenceException refusal(String message);
