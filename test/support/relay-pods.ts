@@ -59,10 +59,10 @@ export class RelayPods {
   }
 
   /** Starts tenure-run beside the sidecar, and waits until its relay listens. */
-  async run(sidecar: Sidecar, args: readonly string[]): Promise<RelayPod> {
+  async run(sidecar: Sidecar, args: readonly string[], tenureRun = TENURE_RUN): Promise<RelayPod> {
     const { front, peer, program } = RELAY_PORTS;
     const address = this.#addressOf(sidecar.name);
-    const command = [TENURE_RUN, `--relay=${front}:${program}`, `--relay-peer-port=${peer}`, ...args];
+    const command = [tenureRun, `--relay=${front}:${program}`, `--relay-peer-port=${peer}`, ...args];
     const run = new Singleton(command, `http://127.0.0.1:${sidecar.ports.api}`, { TENURE_POD_IP: address });
     const pod = { address, sidecar, run };
     this.all.push(pod);
