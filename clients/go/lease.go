@@ -13,10 +13,6 @@ import (
 // The sidecar rounds the remaining time down.
 const rounding = time.Millisecond
 
-// defaultLease is the sidecar's default. Without an announced lease, a grant that came at the end of one must not pass
-// for all of it.
-const defaultLease = 2 * time.Second
-
 // apply processes an event of the hold's grant.
 func (h *Hold) apply(event backend.Event) {
 	h.mu.Lock()
@@ -62,7 +58,7 @@ func (h *Hold) noteUnusable() (waited, left time.Duration) {
 	if h.unusableSince.IsZero() {
 		h.unusableSince = time.Now()
 	}
-	patience := cmp.Or(h.lease, max(h.longest, defaultLease))
+	patience := h.lease
 	// If the stop time may be too long for the lease, the renewal that proves it comes only after a whole lease.
 	if h.longest > 0 && h.longest <= 2*h.configuredStopTime {
 		patience *= 2
@@ -92,7 +88,7 @@ func (h *Hold) extend(event backend.Event) {
 }
 
 func (h *Hold) stopTime() time.Duration {
-	return cmp.Or(h.configuredStopTime, cmp.Or(h.lease, h.longest)/4)
+	return cmp.Or(h.configuredStopTime, h.lease/4)
 }
 
 func (h *Hold) stopAt() time.Time { return h.deadline.Add(-h.stopTime()) }
@@ -102,10 +98,10 @@ func (h *Hold) checkLease(needed time.Duration) error {
 	most := h.lease
 	// A stretched renewal is temporary, so it never raises the announced lease. Renewals that always fall short of that
 	// lease do lower it, or the caller would wait forever.
-	if h.hasWholeLease && (most == 0 || h.longest < most) {
-		most = h.longest
+	if h.hasWholeLease {
+		most = min(most, h.longest)
 	}
-	if available := most - h.stopTime(); most > 0 && available <= needed {
+	if available := most - h.stopTime(); available <= needed {
 		const format = "tenure: the lease is too short: it leaves %v for work, but %v is required"
 		return &detailedError{message: fmt.Sprintf(format, available, needed)}
 	}
@@ -113,6 +109,6 @@ func (h *Hold) checkLease(needed time.Duration) error {
 }
 
 func (h *Hold) stopTimeError() error {
-	short := backend.ShortLeaseError{Lease: cmp.Or(h.lease, h.longest)}
+	short := backend.ShortLeaseError{Lease: h.lease}
 	return errorOf(short, "%v, but must exceed twice the stop time of %v", short, h.stopTime())
 }

@@ -1,6 +1,5 @@
 # The function does not return during a drain that the sidecar does not extend. The client requests an extension only
 # once, never releases the lock, and exits at the deadline.
-- { versions: [current, 0.6.0] }
 - { sidecar: holds, token: 7 }
 - { program: runs }
 - { seen: held, token: 7 }

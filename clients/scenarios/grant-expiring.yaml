@@ -1,5 +1,4 @@
 # The first grant has no time left. That does not mean that the lease is too short, so the client polls again.
-- { versions: [current, 0.6.0] }
 - { sidecar: is about to expire }
 - { sidecar: holds, token: 7 }
 - { program: runs }

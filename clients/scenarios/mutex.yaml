@@ -15,7 +15,7 @@
 - { seen: [release, failed], call: b, token: 8, kept: false }
 - { sidecar: holds, token: 9 }
 - { seen: held, call: c, token: 9 }
-# The client has not reconnected, or probed an old sidecar again, for each call.
+# The client has not reconnected for each call.
 - { until: { sessionRequests: 1 } }
 - { signal: SIGTERM }
 - { seen: exit, status: 143 }

@@ -1,6 +1,5 @@
 # Many locks share one connection and one stream of renewals. After a reconnect, the client resumes each hold with its
 # token and repeats the request that was waiting. A renewal without any time does not move the deadline back.
-- { transport: session }
 - { sidecar: denies, lock: busy }
 - { sidecar: grants all, token: 7 }
 - { program: locks, call: w, lock: busy }

@@ -1,6 +1,5 @@
 # After a reconnect, one hold is reported as lost, and the other is never confirmed. Renewals on the new connection do
 # not cover a lock until its grant has arrived there.
-- { transport: session }
 - { sidecar: grants all, token: 7 }
 - { program: locks, call: c$N, lock: orders/$N, times: 2 }
 - { seen: held, times: 2 }

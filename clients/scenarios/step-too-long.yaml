@@ -1,5 +1,4 @@
 # A step that needs more time than a whole lease is rejected instead of waiting indefinitely.
-- { versions: [current, 0.6.0] }
 - { sidecar: holds, token: 7 }
 - { program: runs }
 - { seen: held, token: 7 }

@@ -1,5 +1,4 @@
 # Even a renewed lease is shorter than twice the stop time, so `run` fails without calling the function.
-- { versions: [current, 0.6.0] }
 - { sidecar: holds, token: 7 }
 - { program: runs, stopMs: 3000 }
 - { seen: release, token: 7 }

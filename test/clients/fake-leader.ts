@@ -21,20 +21,15 @@ export class FakeLeaderRoutes {
   }
 
   static handles(route: string): boolean {
-    return ["GET /holder", "GET /cluster", "PUT /priority"].includes(route) || EXTEND_ROUTE.test(route);
+    return ["GET /holder", "PUT /priority"].includes(route) || EXTEND_ROUTE.test(route);
   }
 
-  /**
-   * @param isCurrent false for a sidecar older than 0.7.0
-   * @param longPoll waits for a change of the default lock, if the query requests that
-   */
-  async reply(route: string, body: Body, isCurrent: boolean, longPoll: () => Promise<void>): Promise<Reply> {
+  /** @param longPoll waits for a change of the default lock, if the query requests that */
+  async reply(route: string, body: Body, longPoll: () => Promise<void>): Promise<Reply> {
     const extend = EXTEND_ROUTE.exec(route);
-    if (extend !== null) this.extensions += 1;
     const lock = this.#state.lock(null);
-    if (route === "GET /cluster") return [200, { self: OWN_POD, holder: lock.holder, leader: "app-2" }];
-    if (!isCurrent) return failure(404, "not_found");
     if (extend !== null) {
+      this.extensions += 1;
       const name = extend.groups?.["lock"];
       return this.#extend(name === undefined ? lock : this.#state.lock(decodeURIComponent(name)), body);
     }

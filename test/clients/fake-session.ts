@@ -14,8 +14,9 @@ import {
 } from "./session-messages.ts";
 
 const NEWLINE = 0x0a;
-const FEATURES = ["future-feature", "permits"];
 const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tenure-session\r\n\r\n";
+const NO_ROUTE = JSON.stringify({ error: { code: "not_found", message: "the path does not exist" } });
+const NOT_FOUND = `HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: ${NO_ROUTE.length}\r\n\r\n${NO_ROUTE}`;
 const FAILED = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 8\r\n\r\nnot JSON";
 
 interface Hold {
@@ -57,13 +58,10 @@ export class FakeSessions {
     return [...this.#sessions.values()].flatMap((session) => session.waiters);
   }
 
-  hasClient(client: string): boolean {
-    return this.#sessions.has(client);
-  }
-
   async upgrade({ method, url = "", headers }: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     await this.#state.waitWhileHanging();
     if (this.#state.health === "failing") return void socket.end(FAILED);
+    if (this.#state.lacksLockApi) return void socket.end(NOT_FOUND);
     const [path, search] = url.split("?");
     const client = new URLSearchParams(search).get("client") ?? "";
     if (method !== "GET" || path !== "/session" || headers.upgrade !== "tenure-session" || !CLIENT_ID.test(client)) {
@@ -105,13 +103,9 @@ class Session {
     );
   }
 
-  get #isCurrent(): boolean {
-    return this.#state.version === "current";
-  }
-
   open(head: Buffer): void {
     // One write, so that the first messages arrive together with the HTTP response. Clients must ignore the second.
-    const hello = { event: "hello", leaseMs: LEASE_MS, ...(this.#isCurrent && { features: FEATURES }) };
+    const hello = { event: "hello", leaseMs: LEASE_MS };
     this.#socket.write(UPGRADED + encode(hello) + encode({ event: "future-event" }));
     const receive = (data: Buffer): void => {
       this.#input = Buffer.concat([this.#input, data]);
@@ -172,7 +166,6 @@ class Session {
       message.op !== "share" || shares.every((share) => share.message.name !== name),
       "the set has a share already",
     );
-    check(this.#isCurrent || !("permits" in message), "the sidecar has not announced that it supports permits");
     this.#usedIds.add(id);
     this.#state.requests += 1;
     if (message.op === "acquire" && message.job !== undefined) this.#log.jobs.push(message.job);
@@ -254,11 +247,6 @@ class Session {
   }
 
   #serveWaiter(request: Request, { id, name, permits, job, try: isTry = false }: Acquire): void {
-    const deny = (status: object): void => {
-      this.#requests.delete(id);
-      this.#send({ event: "denied", id, ...status });
-    };
-    if (permits !== undefined && this.#state.hasOldLeader) return deny({ holder: null, reason: "old-version" });
     for (let slot = 0; slot < (permits ?? 1); slot += 1) {
       const lock = this.#state.lock(permits === undefined ? name : `${name}/${slot}`);
       if (!lock.isAvailable) continue;
@@ -267,7 +255,8 @@ class Session {
     }
     const lock = this.#firstLock(request);
     if ((!isTry && job === undefined) || lock.reason === "waiting") return;
-    deny({ ...describe(lock), ...(job !== undefined && this.#isCurrent && explainSkip(lock)) });
+    this.#requests.delete(id);
+    this.#send({ event: "denied", id, ...describe(lock), ...(job !== undefined && explainSkip(lock)) });
   }
 
   /** The requested lock, or the first slot of a semaphore. */
@@ -278,9 +267,7 @@ class Session {
   #grant(request: Request, lock: FakeLock): void {
     const { name, token } = lock;
     const ttlMs = this.#state.takeRemainingMs();
-    const { message } = request;
-    const recordsOutcome = ("job" in message && this.#isCurrent && !this.#state.hasOldLeader) || undefined;
-    const granted = { event: "granted", id: message.id, name, token, at: this.#at, ttlMs, recordsOutcome };
+    const granted = { event: "granted", id: request.message.id, name, token, at: this.#at, ttlMs };
     const withheld = this.#state.withholdGrant() ? granted : null;
     lock.owner = this.#client;
     request.isWaiting = false;

@@ -7,16 +7,13 @@ import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { FakePolling } from "./fake-polling.ts";
 import { FakeSessions } from "./fake-session.ts";
-import { type ErrorCode, FakeState, type Health, type ReleaseRecord, type Version } from "./fake-state.ts";
+import { type ErrorCode, FakeState, type Health, type ReleaseRecord } from "./fake-state.ts";
 import type { Job } from "./session-messages.ts";
 
 export type { ReleaseRecord } from "./fake-state.ts";
 
 const HOST = "127.0.0.1";
 const OTHER_PROCESS = "other-17-9f86d081884c7d65";
-
-/** How named locks and shares are served. With `polling`, `/session` returns 404, as in version 0.5.0. */
-export type Transport = "session" | "polling";
 
 /** The partitions that are assigned to the client, with their tokens. */
 export type Share = Readonly<Record<string, number>>;
@@ -39,9 +36,7 @@ type LockAction = keyof typeof LOCK_ACTIONS;
 export type Action =
   | LockAction
   | "grants all"
-  | "has an old leader"
-  | "has a current leader"
-  | "is downgraded"
+  | "lacks the lock API"
   | "forgets the priority"
   | "hangs"
   | "fails"
@@ -49,7 +44,6 @@ export type Action =
   | "recovers"
   | "drops connections"
   | "closes reused connections"
-  | "ignores client IDs"
   | "rejects the next release"
   | "is about to expire"
   | "withholds grants"
@@ -91,17 +85,15 @@ export class FakeSidecar {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  private constructor(onRelease: (release: ReleaseRecord) => void, transport: Transport) {
+  private constructor(onRelease: (release: ReleaseRecord) => void) {
     this.#state = new FakeState(onRelease);
-    this.#polling = new FakePolling(this.#state, transport === "session");
+    this.#polling = new FakePolling(this.#state);
     this.#sessions = new FakeSessions(this.#state);
     // Idle connections stay open, so a closed connection was closed by the client.
     this.#server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
       void this.#polling.handle(request, response);
     });
-    if (transport === "session") {
-      this.#server.on("upgrade", (request, socket, head) => void this.#sessions.upgrade(request, socket, head));
-    }
+    this.#server.on("upgrade", (request, socket, head) => void this.#sessions.upgrade(request, socket, head));
     this.#server.on("connection", (socket: Socket) => {
       this.#sockets.add(socket);
       socket.on("error", () => {}).once("close", () => this.#sockets.delete(socket));
@@ -112,13 +104,8 @@ export class FakeSidecar {
   }
 
   /** @param onRelease called when a client releases a lock that it was granted */
-  static async start(
-    onRelease: (release: ReleaseRecord) => void,
-    transport: Transport = "session",
-    version: Version = "current",
-  ): Promise<FakeSidecar> {
-    const sidecar = new FakeSidecar(onRelease, transport);
-    sidecar.#state.version = version;
+  static async start(onRelease: (release: ReleaseRecord) => void): Promise<FakeSidecar> {
+    const sidecar = new FakeSidecar(onRelease);
     await once(sidecar.#server.listen(0, HOST), "listening");
     return sidecar;
   }
@@ -186,7 +173,7 @@ export class FakeSidecar {
   isAbandoned(name: string | null): boolean {
     const { owner, isAbandoned } = this.#state.lock(name);
     if (owner === null) return false;
-    return name !== null && this.#sessions.hasClient(owner) ? isAbandoned : !this.#polling.isConnected(owner);
+    return name === null ? !this.#polling.isConnected(owner) : isAbandoned;
   }
 
   /** The time until the last deadline that was issued for the lock. It is negative after the deadline. */
@@ -256,13 +243,9 @@ export class FakeSidecar {
     switch (action) {
       case "grants all":
         return state.grantAll(token);
-      case "has an old leader":
-      case "has a current leader":
-        state.hasOldLeader = action === "has an old leader";
+      case "lacks the lock API":
+        state.lacksLockApi = true;
         return;
-      case "is downgraded":
-        state.version = "0.6.0";
-        return this.#dropConnections();
       case "forgets the priority":
         this.#polling.leaderRoutes.priority = 0;
         return;
@@ -278,9 +261,6 @@ export class FakeSidecar {
         return this.#dropConnections();
       case "closes reused connections":
         this.#polling.closesReusedConnections = true;
-        return;
-      case "ignores client IDs":
-        this.#polling.ignoresClientIds = true;
         return;
       case "rejects the next release":
         this.#polling.rejectsNextRelease = true;

@@ -20,7 +20,6 @@ export const ERRORS = {
 } as const;
 
 export type ErrorCode = keyof typeof ERRORS;
-export type Version = "current" | "0.6.0";
 export type Health = "healthy" | "hanging" | "unreachable" | "failing";
 
 /** A release by the client: `POST /resign`, or `release` in a session. */
@@ -100,12 +99,11 @@ export class FakeState {
   readonly violations: string[] = [];
   readonly onRelease: (release: ReleaseRecord) => void;
   health: Health = "healthy";
-  version: Version = "current";
-  /** Whether the group's Raft leader is older than this sidecar. */
-  hasOldLeader = false;
+  /** Whether `/session` returns 404, and `/leader` announces no lease. */
+  lacksLockApi = false;
   /** Counts new requests for locks, so that a scenario can wait until a call has reached the sidecar. */
   requests = 0;
-  /** Counts the requests to open a session, whether or not sessions are supported. */
+  /** Counts the requests to open a session. */
   sessionRequests = 0;
   rejection: { readonly code: ErrorCode; readonly isOnce: boolean } | null = null;
   isAboutToExpire = false;

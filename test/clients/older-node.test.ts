@@ -46,7 +46,7 @@ describe.skipIf(node === undefined)("the TypeScript client on Node 20 (needs Nod
     await play(scenario, driver);
   });
 
-  it.concurrent.for(["session", "polling"] as const)("runs a job with a step over %s", async (transport) => {
+  it.concurrent("runs a job with a step", async () => {
     const scenario = [
       { lock: "report" },
       { sidecar: "holds", token: 7 },
@@ -60,6 +60,6 @@ describe.skipIf(node === undefined)("the TypeScript client on Node 20 (needs Nod
       { seen: "ran" },
       { seen: "exit", status: 0 },
     ] as const;
-    await play(scenario, driver, { transport });
+    await play(scenario, driver);
   });
 });

@@ -42,7 +42,7 @@ const CLOCK_AHEAD: readonly Line[] = [
   { seen: "held", token: 8 },
 ];
 
-const SAMPLE = /^(?:mutex|function-returns|sidecar-crashes|try-runs)(?: |$)/u;
+const SAMPLE = /^(?:mutex|function-returns|sidecar-crashes|try-runs)$/u;
 
 describe.each(LANGUAGES.filter(({ name }) => name in IMITATIONS))("outside Linux, the client for $name", (language) => {
   const missing = missingProgram(language.needs);
@@ -59,9 +59,9 @@ describe.each(LANGUAGES.filter(({ name }) => name in IMITATIONS))("outside Linux
   });
 
   const scenarios = readScenarios().filter(({ title }) => SAMPLE.test(title));
-  it.concurrent.for(scenarios)("passes $title", async ({ lines, transport, version }, context) => {
+  it.concurrent.for(scenarios)("passes $title", async ({ lines }, context) => {
     context.skip(missing !== null, `needs ${missing}`);
-    await play(lines, driver, { transport, version });
+    await play(lines, driver);
   });
 });
 

@@ -71,7 +71,7 @@ export class RealControls {
     if (known !== undefined) return known;
     const [waiting, granted] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const request = transportFor(`127.0.0.1:${this.#sidecar.port}`).open(
-      { name, isFifo: true, startedMs: performance.now() },
+      { name, isFifo: true },
       {
         granted: () => granted.resolve(),
         waiting: () => waiting.resolve(),

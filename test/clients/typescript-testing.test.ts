@@ -271,7 +271,7 @@ describe("a misspelled option", () => {
     expect(() => elect(unchecked("a"))).toThrow("an options object, but received a string");
   });
 
-  it("is logged once by the calls of 0.5.0, which still run", async () => {
+  it("is logged once by the calls that proceed despite it", async () => {
     const logged = vi.spyOn(console, "error").mockImplementation(noop);
     const work = (hold: Hold): Promise<string> => hold.step(() => "done", unchecked({ atLeast: 1 }));
     for (const job of ["a", "b"]) {

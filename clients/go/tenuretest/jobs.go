@@ -24,7 +24,7 @@ type jobRecord []*run
 
 // refusal returns the event with which the record ends a request for the job, if it does.
 func (r jobRecord) refusal(job *backend.Job) (event backend.Event, isRefused bool) {
-	event = backend.Event{Kind: backend.Denied, Holder: ownPod, Reason: backend.AlreadyRan, IsRoutine: new(bool)}
+	event = backend.Event{Kind: backend.Denied, Holder: ownPod, Reason: "already-ran"}
 	if job.DueAt.IsZero() {
 		if len(r) == 0 {
 			return event, false
@@ -57,7 +57,7 @@ func (r jobRecord) refusal(job *backend.Job) (event backend.Event, isRefused boo
 		event.Message = "this occurrence has already started and was interrupted"
 	default:
 		event.Message = "this occurrence has already started"
-		*event.IsRoutine = outcome != backend.Unknown || !job.RetryFailed
+		event.IsRoutine = outcome != backend.Unknown || !job.RetryFailed
 	}
 	return event, true
 }

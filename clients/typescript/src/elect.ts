@@ -68,7 +68,7 @@ export function elect(options: ElectOptions = {}): Election {
     const closed = new Condition();
     onAbort(signal, closed.notify);
     while (!signal.aborted) {
-      const spec = { name: lock, stopMs, isContinuous: continuous, startedMs: performance.now() };
+      const spec = { name: lock, stopMs, isContinuous: continuous };
       // The loop handles lost locks itself. It returns only when the election is closed or a term has failed.
       await serveLock(transport, spec, lead, { signal, maxHoldMs, onOverrun: logOverrun });
       if (signal.aborted) return;

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
 import { parse } from "node:path";
 import { text } from "node:stream/consumers";
-import { SidecarError } from "./errors.ts";
+import { SidecarError, unsupportedSidecar } from "./errors.ts";
 
 /** How long a response may take, in addition to the wait that the request specifies. */
 export const RESPONSE_TIMEOUT_MS = 3_000;
@@ -50,6 +50,7 @@ export async function readResponse(response: IncomingMessage): Promise<object> {
   if (body === null) throw new Error(`unexpected response: ${statusCode} ${statusMessage}`);
   const { error } = body as { readonly error?: { readonly code?: unknown; readonly message?: unknown } | null };
   if (typeof error?.code !== "string") return body;
+  if (error.code === "not_found") throw unsupportedSidecar();
   const rejection = new SidecarError(error.code, String(error.message));
   // An internal error of the sidecar is no verdict on the request, so it counts as an outage.
   throw statusCode < 500 || rejection.isTemporary ? rejection : new Error(`${error.code}: ${String(error.message)}`);

@@ -13,7 +13,7 @@ export function rejectUnknownOptions(call: string, options: unknown, valid: obje
   if (problem !== null) throw invalidArgument(problem);
 }
 
-/** For calls that ignored unknown options in 0.5.0, and so must keep working with them. Logs each problem once. */
+/** For calls that proceed despite an unknown option. Logs each problem once. */
 export function warnOfUnknownOptions(call: string, options: unknown, valid: object): void {
   const problem = findProblem(call, options, valid);
   if (problem !== null) logOnce(problem);

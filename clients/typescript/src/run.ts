@@ -74,7 +74,7 @@ export async function run<T>(
   const unsubscribe = options.signal === undefined ? onShutdown(() => shutdown.abort()) : undefined;
   const onOverrun = options.onOverrun ?? (transport.isFake === true ? undefined : exitProcess);
   const supervision = { signal: options.signal ?? shutdown.signal, maxHoldMs, onOverrun };
-  const spec = { name: share ?? lock, of, stopMs, isContinuous: continuous, startedMs: performance.now() };
+  const spec = { name: share ?? lock, of, stopMs, isContinuous: continuous };
   try {
     if (share !== undefined) {
       await serveShare(transport, spec, work, supervision);

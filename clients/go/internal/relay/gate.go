@@ -36,7 +36,7 @@ const (
 	flagMoreEnded
 	// flagRecent marks a held connection that arrived less than noticeTime ago.
 	flagRecent
-	// flagExtended means that the requesting relay understands statusWorkload and statusOvertaking.
+	// flagExtended is set in every request. Without it, a relay of 0.16.0 omits statusWorkload and statusOvertaking.
 	flagExtended
 )
 

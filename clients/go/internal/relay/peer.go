@@ -3,8 +3,7 @@
 // A request consists of the magic string, the program's port as two big-endian bytes, and one byte of flags. The
 // response is one status byte. After statusConnected, the connection carries the client's data unchanged.
 //
-// If the request has flagExtended, the name of the responding pod's workload may precede the status. The request cannot
-// carry a name, because a relay of version 0.7.0 would forward the additional bytes to its program.
+// The name of the responding pod's workload may precede the status.
 
 package relay
 
@@ -202,16 +201,13 @@ func (r *Relay) servePeer(peer *net.TCPConn, _ time.Time) *upstream {
 		server.isForPeer = true
 	}
 	// If the write fails, so does the first attempt to forward data.
-	_, _ = peer.Write(r.encodeResponse(err, a))
+	_, _ = peer.Write(r.encodeResponse(err))
 	return server
 }
 
-func (r *Relay) encodeResponse(err error, a attempt) []byte {
+func (r *Relay) encodeResponse(err error) []byte {
 	status, workload := statusOf(err), r.config.Workload
-	if !a.has(flagExtended) && status == statusOvertaking {
-		status = statusNotReady
-	}
-	if !a.has(flagExtended) || workload == "" {
+	if workload == "" {
 		return []byte{status}
 	}
 	return append(append([]byte{statusWorkload + byte(len(workload))}, workload...), status)

@@ -89,6 +89,6 @@ final class JobRecord {
     }
 
     private static Denial duplicate(String message, boolean isRoutine) {
-        return new Denial(FakeSidecar.THIS_POD, Denial.ALREADY_RAN, message, isRoutine);
+        return new Denial(FakeSidecar.THIS_POD, "already-ran", message, isRoutine);
     }
 }

@@ -1,0 +1,6 @@
+# The client cannot derive a stop time without the length of the lease, so `run` fails without calling the function.
+- { sidecar: lacks the lock API }
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seenOneOf: [failed, unknown, invalid] }
+- { logs: needs the lock API of tenure }
