@@ -2,5 +2,5 @@
 - { sidecar: lacks the lock API }
 - { sidecar: holds, token: 7 }
 - { program: runs }
-- { seenOneOf: [failed, unknown, invalid] }
+- { seen: failed }
 - { logs: needs the lock API of tenure }

@@ -59,26 +59,30 @@ func TestComparesTheWorkloadsAgainAfterAnAddressIsReassigned(t *testing.T) {
 	wiki.waitForObstacle(errOtherWorkload)
 }
 
-func TestServesARelayOfVersion070(t *testing.T) {
+func TestTheFormatOfAResponse(t *testing.T) {
 	leader, standby, _ := startPair(t, "wiki", "")
 	conn := connect(t, standby.address, at(leader.address, peerPort))
-	_, _ = conn.Write([]byte("tenure-relay/1\n\x55\x78\x01data"))
+	_, _ = conn.Write([]byte("tenure-relay/1\n\x55\x78\x21data"))
 	_ = conn.CloseWrite()
-	expectAll(t, conn, "+data")
+	expectAll(t, conn, "\x84wiki+data")
 }
 
-func TestForwardsToARelayOfVersion070(t *testing.T) {
+func TestTheFormatOfARequest(t *testing.T) {
 	_, standby, _ := startPair(t, "wiki", "wiki")
-	old := newAddress()
-	startServer(t, at(old, peerPort), func(conn *net.TCPConn) {
+	other := newAddress()
+	startServer(t, at(other, peerPort), func(conn *net.TCPConn) {
 		request := make([]byte, 18)
-		if _, _ = io.ReadFull(conn, request); !strings.HasPrefix(string(request), "tenure-relay/1\n\x55\x78") {
+		_, _ = io.ReadFull(conn, request)
+		if request[17]&0x20 == 0 {
+			t.Error("the request lacks flagExtended")
+		}
+		if !strings.HasPrefix(string(request), "tenure-relay/1\n\x55\x78") {
 			greet("p")(conn)
 			return
 		}
 		greet("+")(conn)
 		echo(conn)
 	})
-	standby.report(old)
+	standby.report(other)
 	expectEcho(t, standby.client())
 }
