@@ -198,11 +198,12 @@ describe("4.2.1 catching up new servers", () => {
 
   it("4.2.1: a promoted server counts toward the quorum immediately", () => {
     const node = leaderOf([0, 1], [2]);
+    const { commitIndex } = node.view;
     node.change(promote(2));
     node.persisted();
-    expect(node.view.commitIndex).toBe(2);
+    expect(node.view.commitIndex).toBe(commitIndex);
     node.ack(2);
-    expect(node.view.commitIndex).toBe(3);
+    expect(node.view.commitIndex).toBe(commitIndex + 1);
   });
 });
 

@@ -10,7 +10,7 @@ import type { Configuration, CoreSnapshot, Entry } from "../../src/core/raft/ent
 import type { Message } from "../../src/core/raft/message.ts";
 import { CoreDriver, nextToWake } from "./core-driver.ts";
 import { type Disk, EMPTY_DISK } from "./disk.ts";
-import { FOREVER } from "./timing.ts";
+import { FOREVER, WITHOUT_FAST_RECOVERY } from "./timing.ts";
 
 export interface ClusterOptions {
   readonly size: number;
@@ -65,6 +65,7 @@ export class Cluster {
         seed: seed * 1_000 + position,
         base: { index: logIndex(0), term: term(0), configuration: this.configuration },
         tokenBase: TOKEN_BASE,
+        ticketPolicy: WITHOUT_FAST_RECOVERY,
         groupLeaseEnd: FOREVER,
       });
       const { hardState, entries, snapshot = null } = stored?.[position] ?? EMPTY_DISK;

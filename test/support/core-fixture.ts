@@ -15,7 +15,7 @@ import type { CoreView } from "../../src/core/raft/view.ts";
 import { memberAt, TOKEN_BASE } from "./cluster.ts";
 import { baseOf, hardStateOf, nowOf, votersOf } from "./entries.ts";
 import { type AppendReplyFields, appendReply, preVoteReply, voteReply, voteRequest } from "./messages.ts";
-import { FOREVER, TIMING } from "./timing.ts";
+import { FOREVER, TIMING, WITHOUT_FAST_RECOVERY } from "./timing.ts";
 
 export interface CoreFixtureOptions {
   /** The number of voters, at positions from 0. Ignored if `base` is given. */
@@ -75,7 +75,7 @@ export class CoreFixture {
       bootedAt: nowOf(this.nowMs),
       groupLeaseEnd: options.groupLeaseEnd === undefined ? FOREVER : options.groupLeaseEnd,
       tokenCeiling: options.tokenCeiling,
-      ticketPolicy: options.ticketPolicy,
+      ticketPolicy: options.ticketPolicy ?? WITHOUT_FAST_RECOVERY,
     });
   }
 
@@ -138,9 +138,7 @@ export class CoreFixture {
     return this.step({ kind: "planWritten", plan: present(this.ticketPlan, "the leader must have a ticket plan") });
   }
 
-  /** Proposes a membership change, after the write of the Lease that two voters may need for it. */
   change(change: MemberChange): Effects {
-    if (this.ticketPlan?.mustWrite === true) this.writeLease();
     return this.step({ kind: "change", change });
   }
 

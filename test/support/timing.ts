@@ -4,6 +4,7 @@
  */
 import { holderMs } from "../../src/base/types.ts";
 import type { LeaseTiming } from "../../src/core/lease/timing.ts";
+import type { TicketPolicy } from "../../src/core/raft/ticket-state.ts";
 
 /** The lease duration that voters promise, in ms. */
 export const D = 1_100;
@@ -18,3 +19,6 @@ export const WINDOW = 200;
 export const FOREVER = holderMs(Number.MAX_SAFE_INTEGER);
 
 export const TIMING: LeaseTiming = { leaseDurationMs: D, clockDrift: 0.1, heartbeatIntervalMs: H };
+
+/** Three or more voters use no recovery tickets. Two voters always do. */
+export const WITHOUT_FAST_RECOVERY: TicketPolicy = { pledgeMs: null, isStoreUnavailable: false, isTicketInUse: false };

@@ -25,7 +25,7 @@ import {
   voteRequest,
   originAt,
 } from "../../support/messages.ts";
-import { FOREVER } from "../../support/timing.ts";
+import { FOREVER, WITHOUT_FAST_RECOVERY } from "../../support/timing.ts";
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { require, type Target } from "../engine/target.ts";
 import { MESSAGE_SCHEMAS } from "../../support/codec.ts";
@@ -88,6 +88,7 @@ function coreIn(state: number): { readonly core: Core; readonly nowMs: number } 
     seed: SEED,
     base: baseOf(configurationOf([0, 1, 2])),
     tokenBase: TOKEN_BASE,
+    ticketPolicy: WITHOUT_FAST_RECOVERY,
     lock: [],
     removed: [],
     hardState: hardStateOf(3, null, 1_000),

@@ -1,7 +1,7 @@
 /** `cluster`: creates the group that the script runs against. */
 import { baseOf, configurationOf } from "../../support/entries.ts";
 import { TOKEN_BASE } from "../../support/cluster.ts";
-import { FOREVER } from "../../support/timing.ts";
+import { FOREVER, WITHOUT_FAST_RECOVERY } from "../../support/timing.ts";
 import { memberNamed } from "../harness/args.ts";
 import type { Verb } from "../harness/verb.ts";
 
@@ -29,6 +29,7 @@ export const cluster: Verb = {
         seed: seed * 1_000 + position,
         base,
         tokenBase: TOKEN_BASE,
+        ticketPolicy: WITHOUT_FAST_RECOVERY,
         groupLeaseEnd,
       })),
     );

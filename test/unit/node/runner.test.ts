@@ -11,7 +11,7 @@ import type { Effects } from "../../../src/core/raft/effect.ts";
 import { memberAt, TOKEN_BASE } from "../../support/cluster.ts";
 import { noop } from "../../support/entries.ts";
 import { appendReply, appendRequest as anyAppendRequest } from "../../support/messages.ts";
-import { FOREVER } from "../../support/timing.ts";
+import { FOREVER, WITHOUT_FAST_RECOVERY } from "../../support/timing.ts";
 
 const TIMING = { leaseDurationMs: 1_000, clockDrift: 0.1, heartbeatIntervalMs: 100 };
 
@@ -69,6 +69,7 @@ function createFixture(voters = 3, largestPromiseMs = 0): Fixture {
     seed: 1,
     base: { index: logIndex(0), term: term(0), configuration: { voters: members, learners: [] } },
     tokenBase: TOKEN_BASE,
+    ticketPolicy: WITHOUT_FAST_RECOVERY,
     lock: [],
     removed: [],
     hardState: { term: term(0), votedFor: null, largestPromiseMs },

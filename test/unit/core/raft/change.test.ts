@@ -88,7 +88,7 @@ describe("a membership change", () => {
     expect(appended(node, promote(3))).toBeNull();
     commit(node);
     node.ack(2);
-    expect(appended(node, promote(3))).toEqual(configurationOf([0, 2, 3]));
+    expect(appended(node, promote(3))).toMatchObject(configurationOf([0, 2, 3]));
   });
 });
 
@@ -191,11 +191,15 @@ describe("the lease", () => {
     node.after(50).persisted();
     expect(node.view.held?.end, "the leader can no longer renew alone").toBeCloseTo(node.nowMs - 50 + U);
     node.ack(1);
-    expect(node.view.commitIndex).toBe(node.view.lastIndex);
+    expect(node.view.commitIndex).toBe(3);
+
+    // The leader of two voters lists its recovery ticket in entry 4.
+    node.persisted();
+    node.ack(1);
     node.change(remove(1));
     expect(node.view).toMatchObject({ configuration: votersOf(1), held: { tenure } });
     node.persisted();
-    expect(node.view.commitIndex).toBe(node.view.lastIndex);
+    expect(node.view.commitIndex).toBe(5);
   });
 
   /** Issues a deadline, then shortens the lease by promoting m3, which has acknowledged nothing. */

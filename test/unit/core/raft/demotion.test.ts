@@ -10,13 +10,17 @@ describe("a demoted voter", () => {
   it("is not needed for commits, still receives appends, and can be promoted again", () => {
     const node = new CoreFixture({ base: baseOf(configurationOf([0, 1])) }).hold();
     node.change(demote(1));
+    const demotionIndex = node.view.lastIndex;
     node.persisted();
-    expect(node.view).toMatchObject({ commitIndex: 3, configuration: configurationOf([0], [1]) });
+    expect(node.view).toMatchObject({ commitIndex: demotionIndex, configuration: configurationOf([0], [1]) });
     expect(node.core.removed).toEqual([]);
+
+    // A sole voter unlists its recovery ticket in a further entry.
+    node.persisted();
     expect(sentTo(node.after(100).tick(), 1)).toHaveLength(1);
     node.ack(1);
     node.change({ kind: "promote", id: memberAt(1).id });
-    expect(node.view.configuration).toEqual(votersOf(2));
+    expect(node.view.configuration).toMatchObject(votersOf(2));
   });
 
   it("does not cost the leader the lock, even if it is unresponsive", () => {
