@@ -5,7 +5,7 @@ import type { ClusterResponse } from "../ports/application.ts";
 export function describeTickets({ groupLease, members }: ClusterResponse): string | null {
   const { recoveryTickets, expectedRecoveryTickets } = groupLease;
   const voters = members.filter(({ voter }) => voter).length;
-  if (recoveryTickets === undefined || voters < 2) return null;
+  if (voters < 2) return null;
   if (recoveryTickets.length === 0) {
     if (expectedRecoveryTickets === 0) return "disabled; quorum loss would last for the group lease";
     return "none yet; a healthy group has them within 30 s";

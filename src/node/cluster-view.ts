@@ -58,7 +58,7 @@ export function membersOf(view: CoreView, sources: ClusterSources, pod: OwnRole,
   });
 }
 
-type Candidacy = Required<Pick<ClusterMember, "eligible" | "wantsLeadership" | "locksOnly">>;
+type Candidacy = Pick<ClusterMember, "eligible" | "wantsLeadership" | "locksOnly">;
 
 function ownCandidacy({ wantsLock }: CoreView, pod: OwnRole): Candidacy {
   const { eligible, locksOnly } = pod;

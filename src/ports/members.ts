@@ -1,7 +1,7 @@
 /** Classifies the members of a `/cluster` response, so that `status` and the metrics agree. */
 import type { ClusterMember } from "./application.ts";
 
-export type MemberFacts = Pick<ClusterMember, "name" | "eligible" | "locksOnly">;
+export type MemberFacts = Pick<ClusterMember, "name" | "eligible"> & Partial<Pick<ClusterMember, "locksOnly">>;
 
 /** The peer protocol shows a witness only as ineligible, so it is recognized by the name that the chart gives it. */
 export function isWitnessOf(group: string, { name, eligible }: MemberFacts): boolean {

@@ -267,7 +267,16 @@ function clusterResponse(status: LeaderResponse): ClusterResponse {
     leaseDurationMs: 2_000,
     currentLeaseDurationMs: 2_000,
     maxLeaseDurationMs: 8_000,
-    groupLease: { leftMs: 287_000, trouble: null },
+    groupLease: {
+      leftMs: 287_000,
+      trouble: null,
+      wholeMs: null,
+      bootstrap: null,
+      recoveryTickets: [],
+      expectedRecoveryTickets: 0,
+    },
+    wait: null,
+    faults: [],
     trouble: holder === null ? "no quorum of voters is reachable" : null,
     standing: status,
     members: NAMES.map((name) => ({
@@ -281,6 +290,12 @@ function clusterResponse(status: LeaderResponse): ClusterResponse {
       version: name === "app-2" ? null : "0.1.0",
       matchIndex: holder === self ? 41 : null,
       eligible: name === "app-2" ? null : true,
+      wantsLeadership: null,
+      locksOnly: null,
+      priority: null,
+      address: null,
+      node: null,
+      zone: null,
     })),
   };
 }
@@ -292,6 +307,7 @@ function historyResponse(): HistoryResponse {
     token: fencingToken(token),
     term: term(12),
     end,
+    cause: null,
     firstSeenMs,
     lastSeenMs: firstSeenMs === null ? null : 17,
   });

@@ -9,7 +9,7 @@ export function bootstrapWaitOf(
   observed: ObservedLease | null,
   plan: BootstrapPlan | null,
   now: Now,
-): BootstrapWait | null {
+): Omit<BootstrapWait, "survivors" | "probedAgoMs"> | null {
   const record = observed?.record ?? null;
   if (observed === null || plan === null || record === null || record.isReleased) return null;
   const overdueAt = observed.watchedSince + record.durationMs * MAX_RENEWAL_GAP;

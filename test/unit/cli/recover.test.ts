@@ -6,6 +6,7 @@ import type { BootstrapWait, ClusterMember, ClusterResponse, Survivor } from "..
 import type { GroupRecord } from "../../../src/ports/group-lease.ts";
 
 const GROUP_ID = "a".repeat(32);
+const NO_GROUP_LEASE = { leftMs: null, trouble: null, wholeMs: null, recoveryTickets: [], expectedRecoveryTickets: 0 };
 /** Pod 0 was the last leader. */
 const RECORD: GroupRecord = {
   groupId: GROUP_ID,
@@ -34,8 +35,10 @@ function replacement(responding: readonly number[], changes: Partial<BootstrapWa
     leaseDurationMs: 2_000,
     currentLeaseDurationMs: 2_000,
     maxLeaseDurationMs: 2_000,
-    groupLease: { leftMs: null, trouble: null, bootstrap: { ...wait, ...changes } },
+    groupLease: { ...NO_GROUP_LEASE, bootstrap: { ...wait, ...changes } },
     trouble: null,
+    wait: null,
+    faults: [],
     standing: { ...identity, ...noLock, reason: "joining", index: 0, leaseMs: 1_636, address: null },
   };
 }
@@ -45,7 +48,8 @@ function member(voters: readonly number[], connected: readonly number[] = []): C
   const members = [0, 1, 2, 3, 4].map((pod): ClusterMember => {
     const state = { voter: voters.includes(pod), self: pod === 1, connected: pod === 1 || connected.includes(pod) };
     const unknown = { lastContactMs: null, version: null, matchIndex: null, eligible: null };
-    return { ...survivor(pod), ...state, ...unknown, role: "unknown" };
+    const details = { wantsLeadership: null, locksOnly: null, priority: null, node: null, zone: null };
+    return { ...survivor(pod), ...state, ...unknown, ...details, role: "unknown" };
   });
   return { ...replacement(connected), groupId: GROUP_ID, members };
 }
@@ -84,7 +88,7 @@ function refusal(text: string): object {
 
 describe("recover", () => {
   it("explains that a pod that waits outside needs an overdue renewal", async () => {
-    const groupLease = { leftMs: null, trouble: null, bootstrap: null };
+    const groupLease = { ...NO_GROUP_LEASE, bootstrap: null };
     expect(await run([{ ...replacement([]), groupLease, waitingOutside: true }])).toEqual(refusal("is overdue"));
   });
 
