@@ -1,4 +1,4 @@
-/** Archives the client libraries of a release, and their tests, in test/clients/released. */
+/** Archives the client libraries of a release, and their tests. */
 import { execFileSync } from "node:child_process";
 import { globSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -19,20 +19,6 @@ const TESTS = [
 ];
 /** These test programs, internal packages or the packaging, which are not the API of a library. */
 const OTHER_TESTS = ["clients/go/**/{cmd,internal}/**", "test/clients/typescript-{git,runtimes}.test.ts"];
-
-/** The path of an archive of a release. */
-export function clientArchivePath(version: string, part: "libraries" | "tests"): string {
-  return join(
-    import.meta.dirname,
-    "../../test/clients/released",
-    `${version}${part === "tests" ? "-tests" : ""}.tar.gz`,
-  );
-}
-
-/** Unpacks a release's client libraries and their drivers into `directory`, in the layout of the repository. */
-export function unpackClients(version: string, directory: string): void {
-  execFileSync("tar", ["-xzf", clientArchivePath(version, "libraries"), "-C", directory]);
-}
 
 /** Writes the libraries of the source tree `root`, with their scenario drivers, to `archive`. */
 export function archiveLibraries(root: string, archive: string): void {

@@ -1,44 +1,28 @@
 /**
  * `npm run record`: dates the version in the changelogs. Unless it is a pre-release, also records it for the
- * compatibility tests of later versions, in test/compat/released and test/clients/released, and regenerates
- * docs/playground.html. The tests find the recorded releases by themselves.
- *
- * A recorded release must never change, so each has a checksum in test/compat/released/checksums.json.
+ * compatibility tests of the next version, and regenerates docs/playground.html. The record replaces
+ * test/compat/last-release, and adds the data that the version stores to test/compat/formats.
  */
-import { execFileSync, spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { brotliCompressSync } from "node:zlib";
 import { build } from "esbuild";
 import { PLAYGROUND, writePlayground } from "../../playground/build.ts";
 import { messageOf } from "../../src/base/errors.ts";
 import { buildDist } from "../build.ts";
-import { archiveLibraries, archiveTests, clientArchivePath } from "./client-archives.ts";
-import { checksums, record, RELEASED } from "./history.ts";
+import { archiveLibraries, archiveTests } from "./client-archives.ts";
 import { readNames, ROOT } from "./names.ts";
 import { surfaceOf } from "./surface.ts";
 import { readTree } from "./tree.ts";
 
 const CHANGELOGS = ["CHANGELOG.md", "charts/tenure/CHANGELOG.md"].map((path) => join(ROOT, path));
-const CHECKSUMS = join(RELEASED, "checksums.json");
-const RECORD_DIRECTORY = join(ROOT, "test/compat/record-directory.ts");
+const COMPAT = join(ROOT, "test/compat");
 const MAIN = join(ROOT, "dist/main.js");
-
-/**
- * Hashes the paths and contents of all files under a release's directory, and its share of the data that history.ts
- * stores. A file may link to an earlier release's.
- */
-export function checksumOf(folder: string, surface: readonly unknown[], frames: readonly unknown[]): string {
-  const hash = createHash("sha256").update(JSON.stringify([surface, frames]));
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => !entry.isDirectory());
-  const paths = files.map(({ parentPath, name }) => join(parentPath, name).slice(folder.length + 1));
-  for (const path of paths.toSorted()) {
-    const bytes = readFileSync(join(folder, path));
-    hash.update(`${path}\0${bytes.length}\0`).update(bytes);
-  }
-  return hash.digest("hex");
-}
+const NO_BREAKS = `# The facts of surface.json that no longer hold. Each break has its upgrade step in a changelog.
+# An entry has the keys facts, which is a regular expression, and reason.
+`;
 
 /** Returns a script that defines `simulation` as the exports of the adapter for simulated rolling updates. */
 async function bundleSimulation(): Promise<string> {
@@ -55,38 +39,37 @@ async function bundleSimulation(): Promise<string> {
   return outputFiles.map(({ text }) => text).join("");
 }
 
-async function writeRelease(folder: string): Promise<void> {
-  await buildDist();
-  writeFileSync(join(folder, "main.js.br"), brotliCompressSync(readFileSync(MAIN)));
-  writeFileSync(join(folder, "simulation.js.br"), brotliCompressSync(await bundleSimulation()));
-  execFileSync(process.execPath, [RECORD_DIRECTORY, join(folder, "directory")]);
-  const { status, stderr } = spawnSync("tar", [
-    "-czf",
-    join(folder, "chart.tar.gz"),
-    "-C",
-    join(ROOT, "charts"),
-    "tenure",
-  ]);
-  if (status !== 0) throw new Error(`tar: ${String(stderr)}`);
+async function writeRelease(folder: string, version: string): Promise<void> {
+  const write = (name: string, content: string | Buffer): void => writeFileSync(join(folder, name), content);
+  const archiveChart = (name: string, chart: string): unknown =>
+    execFileSync("tar", ["-czf", join(folder, name), "-C", join(ROOT, "charts"), chart]);
+
+  mkdirSync(folder);
+  write("version", `${version}\n`);
+  write("main.js.br", brotliCompressSync(readFileSync(MAIN)));
+  write("simulation.js.br", brotliCompressSync(await bundleSimulation()));
+  archiveChart("chart.tar.gz", "tenure");
+  archiveChart("inject-chart.tar.gz", "tenure-inject");
+  archiveLibraries(ROOT, join(folder, "clients.tar.gz"));
+  archiveTests(ROOT, join(folder, "client-tests.tar.gz"));
+
+  const surface = [...surfaceOf(readTree())].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  write("surface.json", `[\n${surface.map((fact) => JSON.stringify(fact)).join(",\n")}\n]\n`);
+  write("frames.json", readFileSync(join(ROOT, "test/golden/wire.json")));
+  write("breaks.yaml", NO_BREAKS);
 }
 
 async function recordFixtures(version: string): Promise<void> {
-  const folder = join(RELEASED, version);
-  if (existsSync(folder)) throw new Error(`${folder} already exists, and a recorded release must not change`);
-  // Write to a temporary directory and rename it, so that a failure leaves no partial release.
-  const unfinished = mkdtempSync(join(RELEASED, "unfinished-"));
-  process.once("exit", () => rmSync(unfinished, { recursive: true, force: true }));
+  // Everything is written elsewhere first, so that a failure leaves the previous release in place.
+  const staging = mkdtempSync(join(tmpdir(), "tenure-record-"));
+  process.once("exit", () => rmSync(staging, { recursive: true, force: true }));
+  await buildDist();
+  await writeRelease(join(staging, "last-release"), version);
+  execFileSync(process.execPath, [join(COMPAT, "support/record-formats.ts"), MAIN, join(staging, "formats", version)]);
   await writePlayground(PLAYGROUND);
-  await writeRelease(unfinished);
-  archiveLibraries(ROOT, clientArchivePath(version, "libraries"));
-  archiveTests(ROOT, clientArchivePath(version, "tests"));
-  const surface = [...surfaceOf(readTree())].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  const frames = JSON.parse(readFileSync(join(ROOT, "test/compat/golden/wire.json"), "utf8")) as unknown[];
-  renameSync(unfinished, folder);
-  record("surface", version, surface);
-  record("frames", version, frames);
-  const all = { ...checksums(), [version]: checksumOf(folder, surface, frames) };
-  writeFileSync(CHECKSUMS, `${JSON.stringify(all, null, 2)}\n`);
+
+  rmSync(join(COMPAT, "last-release"), { recursive: true });
+  cpSync(staging, COMPAT, { recursive: true, force: false, errorOnExist: true });
 }
 
 /** Returns the changelog with today's date in the heading of the version, whose section must have entries. */

@@ -11,10 +11,10 @@ export type Rule = readonly [files: RegExp, edit: (text: string, path: string) =
 
 export const EVERY_FILE = /./u;
 
-/** The records of earlier releases, and the files that define or test the rules. */
+/** The records of releases, and the files that define or test the rules. */
 export const EXEMPT = new RegExp(
   [
-    /^test\/(?:compat\/(?:released\/(?!.*\.ts$)|golden\/)|fuzz\/corpus\/)|\.(?:gz|br|png)$/u.source,
+    /^test\/(?:compat\/(?:formats|last-release)\/|golden\/|fuzz\/corpus\/)|\.(?:gz|br|png)$/u.source,
     /^scripts\/release\/(?:names|set-owner|set-version)\.ts$|^test\/tidy\/(?:owner|versions)\.test\.ts$/u.source,
   ].join("|"),
   "u",

@@ -2,8 +2,8 @@
  * Extracts the public interface of a version as a list of facts. The sources are the reference pages, openapi.yaml, the
  * chart and its alerting rules, the Dockerfile and the clients, all of which other tests compare with the code.
  *
- * scripts/release/record.ts records the facts of each release, and test/compat/released checks the current
- * version against them. The wording of each subject is therefore a stored format and must not change.
+ * scripts/release/record.ts records the facts of the last release, and test/compat checks the current version against
+ * them. The wording of each subject is therefore a stored format and must not change.
  */
 import { parse } from "yaml";
 import { httpFacts } from "./surface-http.ts";
@@ -22,6 +22,8 @@ export function surfaceOf(tree: Tree): Surface {
       path.startsWith(folder) ? (pattern.exec(path.slice(folder.length))?.[1] ?? []) : [],
     );
   const templates = [...tree].filter(([path]) => path.startsWith("charts/tenure/templates/")).map(([, text]) => text);
+  const pages = [...tree].filter(([path]) => /(?<!CHANGELOG)\.md$/u.test(path)).map(([, text]) => text);
+  const documented = new Set(pages.flatMap((text) => namesOf(text, /\b(tenure\.\w+)/gu)));
   const named = (kind: string, names: readonly string[]): readonly Fact[] =>
     names.map((name) => fact(`${kind} ${name}`));
   // Only the final stage is public. Build stages may change freely.
@@ -49,7 +51,7 @@ export function surfaceOf(tree: Tree): Surface {
     ...chartFacts(JSON.parse(read("charts/tenure/values.schema.json")), parse(read("charts/tenure/values.yaml")), []),
     ...named(
       "chart template",
-      templates.flatMap((text) => namesOf(text, /define "(tenure\.\w+)"/gu)),
+      templates.flatMap((text) => namesOf(text, /define "(tenure\.\w+)"/gu)).filter((name) => documented.has(name)),
     ),
     ...named("chart preset", namesIn("charts/tenure/", /^(values-.*\.yaml)$/u)),
     ...named("manifests", namesIn("manifests/", /^([^/]+)\/kustomization\.yaml$/u)),

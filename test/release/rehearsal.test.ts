@@ -96,7 +96,7 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
       expect.stringContaining(`--build-arg=VERSION=${version} --build-arg=REVISION=${revision} `),
     ]);
     expect(inClone("dist/release/notes.md")).toMatch(/^News of /u);
-    expect(inClone("test/compat/released/checksums.json")).not.toContain(version);
+    expect(inClone("test/compat/last-release/version")).not.toContain(version);
   });
 
   it("reports a newer build of a base image", async () => {
@@ -378,7 +378,7 @@ func main() {
   it.each(FINALS)("passes the tests as $version, is recorded, and becomes the latest version", async (names) => {
     await prepare(names);
     await (names === FINALS[0] ? rehearsal.publishFirst(names) : rehearsal.publish(names));
-    expect(inClone("test/compat/released/checksums.json")).toContain(`"${names.version}"`);
+    expect(inClone("test/compat/last-release/version")).toBe(`${names.version}\n`);
     // The first final version inherits the notes of its candidate.
     expect(inClone("dist/release/notes.md").includes(`News of ${version}.`)).toBe(names === FINALS[0]);
     for (const name of [names.npmClient, names.npmCommand]) {

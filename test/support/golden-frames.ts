@@ -1,4 +1,4 @@
-/** The frames of test/compat/golden/wire.json, in file order, and their decoders. */
+/** The frames of test/golden/wire.json, in file order, and their decoders. */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
 import type { PeerMessage } from "../../src/ports/transport.ts";
@@ -30,7 +30,7 @@ export type GoldenFrame = v.InferOutput<typeof framesSchema>[number];
 export const messageOf = ({ value }: GoldenFrame) => fromWire(value) as PeerMessage;
 
 export function goldenFrames(): readonly GoldenFrame[] {
-  return readFrames(readFileSync(new URL("../compat/golden/wire.json", import.meta.url), "utf8"));
+  return readFrames(readFileSync(new URL("../golden/wire.json", import.meta.url), "utf8"));
 }
 
 export function readFrames(json: string): readonly GoldenFrame[] {

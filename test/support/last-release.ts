@@ -17,7 +17,8 @@ type Artifact =
   | "clients.tar.gz"
   | "client-tests.tar.gz"
   | "frames.json"
-  | "surface.json";
+  | "surface.json"
+  | "breaks.yaml";
 
 export const releasedPath = (artifact: Artifact): string => join(LAST_RELEASE, artifact);
 

@@ -1,7 +1,7 @@
 /**
  * Corruption of a data directory (src/adapters/storage).
  *
- * An input is a JSON list of edits to a known directory: test/compat/golden/disk, or one that a member's lifecycle
+ * An input is a JSON list of edits to a known directory: test/golden/disk, or one that a member's lifecycle
  * wrote. The field `life`, which the corpus uses, selects the directory. Invariant: the directory either loads as
  * exactly the acknowledged state or is rejected with an error code. Data may be missing only if the log looks torn by a
  * crash, that is, truncated or ending in zeros.
@@ -16,7 +16,7 @@ import { EMPTY_STATE, statesOf, type StorageCall } from "../../support/storage-m
 import { mutateJson, tryParseJson } from "../engine/json.ts";
 import { expectedError, require, same, type Target } from "../engine/target.ts";
 
-const GOLDEN = join(import.meta.dirname, "../../compat/golden");
+const GOLDEN = join(import.meta.dirname, "../../golden");
 const CODES = ["storage_corrupt", "storage_version", "storage_unreadable"] as const;
 const WAL = "wal";
 const SECTOR_BYTES = 512;

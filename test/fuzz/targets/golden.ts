@@ -1,4 +1,4 @@
-/** The frames of test/compat/golden as inputs. */
+/** The frames of test/golden as inputs. */
 import { type GoldenFrame, goldenFrames } from "../../support/golden-frames.ts";
 
 /** The golden frame bodies for the given decoders. */

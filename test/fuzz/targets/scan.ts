@@ -36,7 +36,7 @@ const repair: Mutator = (input) => {
 const mutateBytes = bytesMutator(["TENUREWL", "\0".repeat(512), "\0\0\0\u0001", "{}", "null", '{"entries":[]}']);
 
 export function open(): Target {
-  const wal = readFileSync(new URL("../../compat/golden/disk/wal", import.meta.url));
+  const wal = readFileSync(new URL("../../golden/disk/wal", import.meta.url));
   return {
     covers: ["src/adapters/storage/wal"],
     seeds: [wal, Buffer.concat([wal, Buffer.alloc(600)]), wal.subarray(0, wal.length - 5)],

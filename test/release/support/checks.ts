@@ -7,7 +7,7 @@ import { IS_FULL_SIZE } from "../../support/full-size.ts";
 const CHART_TESTS = testFiles(["chart/{defaults,documented,generated,image,render}"]);
 /** The tests of `npm test` that read a file which `set-version`, `base-images` or `record` writes. */
 const FAST_TESTS = testFiles(["{tidy,compat,unit/cli/inject}/**/*"]).filter((file) => PART_OF.get(file) === "fast");
-/** These suites repeat their tests for each recorded release. */
+/** These suites test upgrades from the recorded release. */
 const UPGRADE_TESTS = testFiles(["chart/released", "integration/{notice,rolling-update,stretched-rollback}"]);
 
 const test = (files: readonly string[]): string => `npm test -- ${files.join(" ")}`;
@@ -16,7 +16,7 @@ const test = (files: readonly string[]): string => `npm test -- ${files.join(" "
 export const OWNER_CHECKS = ["npm test", test(CHART_TESTS)].join("\n");
 
 /** The full run before the recording. The workflow's checks follow, so this covers only what the recording changes. */
-export const EARLY_CHECKS = test(testFiles(["compat/released/unchanged"]));
+export const EARLY_CHECKS = test(testFiles(["compat/formats"]));
 
 /** The job `test` of the release workflow. */
 export function releaseChecks(version: string): string {

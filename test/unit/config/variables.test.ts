@@ -1,4 +1,4 @@
-/** The table of settings has valid defaults. test/compat/released checks that it keeps the released names. */
+/** The table of settings has valid defaults. test/compat checks that it keeps the released names. */
 import { describe, expect, it } from "vitest";
 import { KEYS, VARIABLES } from "../../../src/config/variables.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Compares against test/compat/golden/disk, which the calls in disk.calls.json produced. If this test fails, the disk
+ * Compares against test/golden/disk, which the calls in disk.calls.json produced. If this test fails, the disk
  * format has changed and needs a new version.
  */
 import { cp, readdir, readFile } from "node:fs/promises";
@@ -9,7 +9,7 @@ import { openDiskStorage } from "../../../../src/adapters/storage/disk-storage.t
 import { applyCall, statesOf, type StorageCall } from "../../../support/storage-model.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../../support/temporary-directory.ts";
 
-const GOLDEN = join(import.meta.dirname, "../../../compat/golden");
+const GOLDEN = join(import.meta.dirname, "../../../golden");
 const FILES = ["wal"];
 const OBSERVER = {
   synced: () => undefined,
