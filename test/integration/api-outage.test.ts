@@ -48,7 +48,7 @@ async function shareAgainDuringOutage(alsoByName: boolean) {
   await poll(12_000, share);
   for (const pod of world.ordinals()) world.setApiTiming(pod, UNREACHABLE);
   // The client pauses for the last 5 s of the group lease, polls once after it has expired, and then stops.
-  const leftMs = world.node(leader).replica?.groupLeaseLeftMs(world.clock.now()) ?? 0;
+  const leftMs = world.node(leader).replica?.groupLease.leftMs(world.clock.now()) ?? 0;
   await poll(leftMs - 5_000, share);
   await world.run(5_100);
   share();

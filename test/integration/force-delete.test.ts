@@ -126,7 +126,7 @@ it("a leader that resigned steps down if it cannot remove a leaving member", asy
   await world.run(3_000);
   const { token } = world.status(leader);
   const { replica } = world.node(leader);
-  if (replica !== null) vi.spyOn(replica, "reconcileMembership").mockReturnValue();
+  if (replica !== null) vi.spyOn(replica.membership, "reconcile").mockReturnValue();
   void world.leave(follower);
   await world.run(POLL_MS);
   void new NodeApplication(world.node(leader)).resign(null, null);

@@ -320,7 +320,7 @@ it("a crash is a failure even if a stretched deadline outlasts the activity of t
   expect(remainingMs).toBeGreaterThan(2 * timing.leaseDurationMs);
   candidate.crash();
   await world.until("another leader", () => (world.holders()[0] ?? leader) !== leader);
-  expect(world.node(world.leader()).replica?.cause).toBe("failure");
+  expect(world.node(world.leader()).replica?.tenures.cause).toBe("failure");
   expect(world.node(leader).pod.failure?.token).toBe(token);
 });
 

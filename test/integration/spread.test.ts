@@ -299,7 +299,7 @@ it("a pod gets no vote for its location while its disk is slow, and gets one aft
   await cluster.add("1 1 1");
   world.syncMs = (pod) => (pod === 3 ? 9_000 : 0);
   await cluster.add("2");
-  const isKnownSlow = () => world.members().some(({ id }) => world.node(0).replica?.seats.isSlow(id));
+  const isKnownSlow = () => world.members().some(({ id }) => world.node(0).replica?.membership.seats.isSlow(id));
   await world.until("a promotion shows the slow disk", isKnownSlow, 90_000);
   await world.run(SPREAD_MS, 100);
   const voters = () =>

@@ -25,7 +25,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ["features/operator"],
   ["features/index.ts"],
   ["cli"],
-  ["compat", "cli/inject", "cli/page"],
+  ["cli/inject", "cli/page"],
   ["sidecar.ts"],
   ["main.ts", "make-certificates.ts"],
 ].map((modules) => modules.map((name) => `src/${name}`));
@@ -52,6 +52,8 @@ const NODE_LAYERS: readonly (readonly string[])[] = [
   ["membership"],
   ["pod-state.ts"],
   ["default-lock"],
+  ["tenure-reporter.ts"],
+  ["group-lease-state.ts"],
   ["replica.ts"],
   ["replica-manager.ts"],
   ["parts.ts"],
@@ -131,8 +133,8 @@ describe("imports", () => {
   it("do not lead from the election to a feature", () => {
     expect(featuresInElection(readTree())).toEqual([]);
     const example = treeOf({
-      "src/sidecar.ts": 'import "./compat/a.ts";',
-      "src/compat/a.ts": 'import type { B } from "../features/jobs/b.ts";',
+      "src/sidecar.ts": 'import "./cli/a.ts";',
+      "src/cli/a.ts": 'import type { B } from "../features/jobs/b.ts";',
       "src/features/jobs/b.ts": "",
     });
     expect(featuresInElection(example)).toEqual(["src/features/jobs/b.ts"]);

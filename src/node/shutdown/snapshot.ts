@@ -13,11 +13,12 @@ export function applicationFacts({ lock }: Replica, usesNamedLocks: boolean, now
 }
 
 export function groupFacts(replica: Replica, node: NodeOptions, drainTimeoutMs: number, now: Now): GroupFacts {
-  const { core, lock, hasLeft, joinRequests } = replica;
+  const { core, lock, hasLeft, membership } = replica;
   const view = core.view(now);
   const { role, peers, revoked } = view;
   const learners = peers.filter(({ member }) => view.configuration.learners.some(({ id }) => id === member.id));
-  const silences = learners.map((learner) => sinceContactMsOf(learner, { view, addedAt: joinRequests.addedAt, now }));
+  const { addedAt } = membership.joinRequests;
+  const silences = learners.map((learner) => sinceContactMsOf(learner, { view, addedAt, now }));
 
   return {
     hasLeft,
@@ -48,7 +49,7 @@ export function leaseFacts(replica: Replica, groupLease: GroupLeaseManager, now:
   const isUsable = !isTicketInUse && nowMs >= Math.max(pledgeEnd, recoveryAt);
   return {
     hasGroupEnded: groupLease.hasGroupEnded(now),
-    leftMs: replica.groupLeaseLeftMs(now) ?? 0,
+    leftMs: replica.groupLease.leftMs(now) ?? 0,
     sinceResponseMs: nowMs - (observed?.lastResponseAt ?? -Infinity),
     hasError: groupLease.lastError !== null,
     failingMs: groupLease.failingMs(now),
