@@ -16,7 +16,7 @@ const LINE_OVERHEAD_BYTES = 64;
 const RENEW = /"op"\s*:\s*"renew"/u;
 const RELEASE = /"op"\s*:\s*"release"/u;
 
-const NON_ASCII = /\P{ASCII}/u;
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
 export interface InputBatch {
   readonly messages: readonly ClientMessage[];
@@ -107,6 +107,12 @@ function parse(line: string): ClientMessage | TenureError | null {
   if (line.length > MAX_SESSION_MESSAGE_BYTES) {
     return new TenureError("message_invalid", `the message is longer than ${MAX_SESSION_MESSAGE_BYTES} bytes`);
   }
-  const text = NON_ASCII.test(line) ? Buffer.from(line, "latin1").toString("utf8") : line;
+
+  let text: string;
+  try {
+    text = UTF8.decode(Buffer.from(line, "latin1"));
+  } catch (cause) {
+    return new TenureError("message_invalid", "the message is not valid UTF-8", { cause });
+  }
   return text.trim() === "" ? null : parseClientMessage(text);
 }

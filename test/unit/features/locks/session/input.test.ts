@@ -56,3 +56,17 @@ it("parses one line of a chunk ahead of its turn, however many renewals and rele
   input.keepReleases();
   expect([whenRead, parse.mock.calls.length]).toEqual([1, 0]);
 });
+
+it("decodes a character that two chunks share", () => {
+  const message = { ...acquire(1), name: "bücher/😀" };
+  const input = new SessionInput();
+  for (const byte of Buffer.from(`${JSON.stringify(message)}\n`)) input.append(Buffer.of(byte));
+  expect(input.take(TURN)).toMatchObject({ messages: [message], error: null });
+});
+
+it("rejects a line that is not UTF-8, because two such names would otherwise be one lock", () => {
+  const input = inputOf([acquire(1)]);
+  input.append(Buffer.from(`${JSON.stringify({ ...acquire(2), name: "bücher" })}\n`, "latin1"));
+  const error = { code: "message_invalid", message: "the message is not valid UTF-8" };
+  expect(input.take(TURN)).toMatchObject({ messages: [acquire(1)], error });
+});
