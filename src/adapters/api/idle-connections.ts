@@ -5,7 +5,7 @@
 import { HTTP_KEEP_ALIVE_TIMEOUT_MS, MAX_KEEP_ALIVE_TIMEOUT_MS } from "../../base/limits.ts";
 import { pickEvictionVictim } from "../net/eviction.ts";
 import type { HttpConnection } from "../net/http-port.ts";
-import { holdersOn, lastClientOf } from "./request.ts";
+import { holdersOn, lastClientOf } from "./client-connections.ts";
 
 /** Connection pools close a connection a few seconds before the announced time. */
 const POOL_MARGIN_MS = 5_000;

@@ -5,7 +5,8 @@
  */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type ClientTracker, createClientTracker, type LongPollQuery } from "../../../src/adapters/api/request.ts";
+import { type ClientTracker, createClientTracker } from "../../../src/adapters/api/client-connections.ts";
+import type { LongPollQuery } from "../../../src/adapters/api/request.ts";
 import type { LockQuery } from "../../../src/features/locks/parameters.ts";
 import { handleLockRequest, handleShareRequest } from "../../../src/features/locks/long-poll.ts";
 import { createWaiters, type Waiters } from "../../../src/adapters/api/waiters.ts";
