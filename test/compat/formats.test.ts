@@ -40,7 +40,9 @@ async function loadDisk(fixture: string): Promise<StoredState> {
   const directory = join(await copyOf(fixture), DATA);
   const load = async (): Promise<StoredState> => {
     const storage = await openDiskStorage({ directory, observer: NO_OBSERVER });
-    return storage.load().finally(() => storage.close());
+    const state = await storage.load();
+    await storage.close();
+    return state;
   };
   const state = await load();
   expect(await load(), "the rewritten directory").toEqual(state);

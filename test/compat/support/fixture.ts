@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 export const FORMATS = join(import.meta.dirname, "../formats");
 
-/** A data directory, the directory of a file-based group lease, and a Lease object. A fixture has one or two of them. */
+/** A data directory, the directory of a file-based group lease, and a Lease object. A fixture has one or two. */
 export const DATA = "data";
 export const LEASE_DIRECTORY = "group";
 export const LEASE_OBJECT = "lease.json";

@@ -32,7 +32,7 @@ export class Recording {
   /** Starts no member. */
   static async create(
     lease: typeof LEASE_DIRECTORY | typeof LEASE_OBJECT,
-    settings: GroupSettings & { readonly env?: Readonly<Record<string, string>> },
+    settings: Omit<GroupSettings, "env"> & { readonly env?: Readonly<Record<string, string>> },
   ): Promise<Recording> {
     const env: Record<string, string> = { ...settings.env };
     const group = await LocalGroup.create({ ...settings, env: () => env });
