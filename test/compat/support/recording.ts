@@ -54,14 +54,15 @@ export class Recording {
     const dueAt = Math.floor(Date.now() / 60_000) * 60_000;
     assert((await run(name, { dueAt, ...fields }, outcome)) === "started", "the job must start");
 
-    let job: ObservedJob = { name, dueAt };
+    let listedOutcome: string | null = null;
     for (const member of this.group.members) {
       const listed = await this.group.until(`the end of ${name}`, async () => {
         const { jobs } = JSON.parse((await member.request("GET", "/jobs")).text) as JobListResponse;
         return jobs.find((each) => each.name === name && each.outcome !== "running") ?? null;
       });
-      if (typeof listed.outcome === "string") job = { ...job, outcome: listed.outcome };
+      listedOutcome = listed.outcome;
     }
+    const job: ObservedJob = { name, dueAt, ...(listedOutcome !== null && { outcome: listedOutcome }) };
     this.#observed = { ...this.#observed, jobs: [...this.#observed.jobs, job] };
   }
 
