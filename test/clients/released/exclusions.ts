@@ -12,6 +12,10 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
     reason: "Uses internals: builds a hold on an internal backend.",
   },
   {
+    name: "clients/go/job_wait_test.go",
+    reason: "Uses internals: submit and awaitJob.",
+  },
+  {
     name: "clients/go/gocron/scheduler_test.go",
     reason: "Uses internals: schedulerLocker and lockName.",
   },
@@ -19,3 +23,14 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
 
 /** Keyed by the name of the runner. */
 export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {};
+
+/**
+ * Parts of the titles of Vitest tests whose fake imitates an unsupported sidecar. These tests are skipped, because some
+ * would fail only at their time limit.
+ */
+export const SKIPPED_TITLES: readonly string[] = [
+  "over polling",
+  "with the polling transport",
+  "an old sidecar's semaphore",
+  "keeps the interpreter lock past the deadline",
+];
