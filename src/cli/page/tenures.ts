@@ -20,6 +20,13 @@ function endOf({ end, lapsed, program }: PastTenure, next: PastTenure | undefine
   return program?.exit?.cause === "stop" ? "handed over" : "released";
 }
 
+/** @param outcome null for the current tenure */
+function describeDuration(outcome: string | null, heldMs: number, isWhole: boolean): string {
+  const duration = formatElapsed(heldMs);
+  if (outcome === null) return `${isWhole ? "held" : "known"} for ${duration}`;
+  return isWhole ? `${outcome} after ${duration}` : `${outcome}, known for ${duration}`;
+}
+
 /** @param elapsedMs the time since the response was received */
 export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapsedMs: number): readonly HTMLElement[] {
   const shown = tenures.slice(0, MAX_ROWS);
@@ -38,11 +45,12 @@ export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapse
     bar.style.right = `${((100 * endMs) / timelineMs).toFixed(1)}%`;
 
     const isSeen = firstSeenMs !== null;
+    // Unless this pod has observed its predecessor, the tenure may have begun before this pod saw it.
+    const isWhole = typeof tenures[index + 1]?.firstSeenMs === "number";
     const cells = [
       name,
-      isCurrent ? `held for ${formatElapsed(heldMs)}` : isSeen ? `${outcome} after ${formatElapsed(heldMs)}` : outcome,
-      // The oldest observed tenure may have begun before this pod saw it, so its bar is open-ended.
-      isSeen ? element("em", tenure === oldest ? "open" : "", bar) : "not observed by this pod",
+      isSeen ? describeDuration(isCurrent ? null : outcome, heldMs, isWhole) : outcome,
+      isSeen ? element("em", isWhole ? "" : "open", bar) : "not observed by this pod",
       String(token),
       tenure.cause ?? "",
     ];

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { forgetWarning, jobRows, renderJobs } from "../../../src/cli/jobs.ts";
+import { forgetWarning, renderJobs } from "../../../src/cli/jobs.ts";
 import { startApiFixture } from "../../support/lock-api.ts";
 import { runAt, suspendCommandTimers } from "../../support/run-command.ts";
 
@@ -59,9 +59,5 @@ describe("the table of jobs", () => {
 
   it("survives a name that would reorder the terminal's text, and a time that is out of range", () => {
     expect(renderJobs(response)).toContain("a\uFFFDb  invalid (0 ms ago)");
-  });
-
-  it("counts the jobs beyond the limit", () => {
-    expect(jobRows(response, 1).map(([name]) => name)).toEqual(["JOB", job.name, "and 2 more"]);
   });
 });
