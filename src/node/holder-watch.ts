@@ -8,7 +8,7 @@ import type { Tenure } from "../core/lease/register.ts";
 import type { Core } from "../core/raft/core.ts";
 import type { ChangeCause, PastTenure } from "../ports/application.ts";
 
-/** Why the current tenure began. Null if this node has not learned the cause, for example because it has just joined. */
+/** Why the current tenure began. Null if this node has not learned the cause, as when it has just joined. */
 export function causeOfChange(core: Core, current: Tenure, now: Now): ChangeCause | null {
   const previous = core.view(now).history.find(({ claim }) => claim < current.claim);
   if (previous === undefined) return core.handoverCause ?? "bootstrap";

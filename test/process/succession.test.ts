@@ -96,7 +96,7 @@ it("moves leadership once in a rollout with surge of more pods than voters, and 
   expect([...applications.tenures.values()]).toHaveLength(4);
 });
 
-it("lets a priority that is set at run time take over, and hands over to a preferred pod of the last release", async () => {
+it("lets a priority set at run time take over, and hands over to a preferred pod of the last release", async () => {
   const directory = await createTemporaryDirectory();
   onTestFinished(() => directory.remove());
   const released = await unpackProgram(directory.path);
