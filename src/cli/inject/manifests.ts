@@ -110,7 +110,8 @@ function decode(bytes: Buffer): string {
   } catch {
     // The error has no position, but the first replacement character does.
     const [wellFormed = ""] = textOf({ fatal: false }).split("\uFFFD", 1);
-    const problem = `expected ${encoding.toUpperCase()} text, but found an invalid byte sequence. Save every file as UTF-8`;
+    const expected = encoding.toUpperCase();
+    const problem = `expected ${expected} text, but found an invalid byte sequence. Save every file as UTF-8`;
     throw invalidAtEnd(wellFormed, problem);
   }
 }
