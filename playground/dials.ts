@@ -2,16 +2,21 @@
 import { type Dial, ROLE_LABELS } from "../src/cli/page/ring.ts";
 import type { GroupLeaseState, PodState } from "./recorded.ts";
 
+type PodStates = readonly (PodState | null)[];
+
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 
-/** @param leaseMs The duration that a full ring represents. */
-export function dialOfPod(name: string, state: PodState | null, nowMs: number, leaseMs: number): Dial {
+/**
+ * @param all The states of all pods.
+ * @param leaseMs The duration that a full ring represents.
+ */
+export function dialOfPod(name: string, state: PodState | null, all: PodStates, nowMs: number, leaseMs: number): Dial {
   if (state === null) return { name, note: "not started", detail: "", tone: "off", lease: 0, promise: 0 };
   const leftMs = Math.max(0, state.actsUntilMs - nowMs);
   const isUnresponsive = state.phase === "dead" || state.phase === "paused";
   return {
     name,
-    note: noteOf(state),
+    note: noteOf(state, all),
     detail: leftMs > 0 ? `may act ${seconds(leftMs)}` : faultOf(state),
     tone: leftMs > 0 ? "acts" : isUnresponsive ? "off" : faultOf(state) === "" ? "calm" : "trouble",
     lease: leftMs / leaseMs,
@@ -19,11 +24,14 @@ export function dialOfPod(name: string, state: PodState | null, nowMs: number, l
   };
 }
 
-function noteOf({ phase, role, term }: PodState): string {
-  if (phase === "dead") return "sidecar down";
+function noteOf({ phase, role, term, tokenBase, isDeleted }: PodState, all: PodStates): string {
+  if (phase === "dead") return isDeleted ? "deleted" : "sidecar down";
   if (phase === "paused") return "frozen";
   if (role === null) return "finding a group";
-  return `${ROLE_LABELS[role]}, term ${term}`;
+
+  const isSuccessor = (other: PodState | null): boolean =>
+    other?.role === "leader" && (other.tokenBase === tokenBase ? other.term > term : other.tokenBase > tokenBase);
+  return `${role === "leader" && all.some(isSuccessor) ? "replaced" : ROLE_LABELS[role]}, term ${term}`;
 }
 
 function faultOf({ isIsolated, rate, phase }: PodState): string {

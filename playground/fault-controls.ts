@@ -6,27 +6,28 @@ import type { PodState } from "./recorded.ts";
 import type { ActionKind } from "./scenarios.ts";
 import { SLOW_RATE, type LiveSimulation } from "./live-simulation.ts";
 
+interface Target extends PodState {
+  readonly mayAct: boolean;
+  readonly isPartitioned: boolean;
+}
+
 interface Control {
   readonly kind: ActionKind;
   readonly key: string;
-  readonly label: (pod: PodState, mayAct: boolean) => string;
-  readonly isPossible: (pod: PodState, mayAct: boolean) => boolean;
+  readonly label: (pod: Target) => string;
+  readonly isPossible: (pod: Target) => boolean;
 }
 
 const isAlive = ({ phase }: PodState): boolean => phase !== "dead";
 
 const CONTROLS: readonly Control[] = [
-  { kind: "kill", key: "k", label: (pod) => (isAlive(pod) ? "Kill" : "Start"), isPossible: () => true },
+  // A deleted pod's replacement starts by itself.
+  { kind: "kill", key: "k", label: (pod) => (isAlive(pod) ? "Kill" : "Start"), isPossible: (pod) => !pod.isDeleted },
   { kind: "pause", key: "p", label: ({ phase }) => (phase === "paused" ? "Resume" : "Freeze"), isPossible: isAlive },
-  {
-    kind: "cut",
-    key: "c",
-    label: ({ isIsolated }) => (isIsolated ? "Reconnect" : "Partition"),
-    isPossible: () => true,
-  },
+  { kind: "cut", key: "c", label: (pod) => (pod.isPartitioned ? "Reconnect" : "Partition"), isPossible: () => true },
   { kind: "clock", key: "s", label: ({ rate }) => clockLabel(rate), isPossible: isAlive },
   { kind: "lose", key: "d", label: () => "Wipe disk", isPossible: isAlive },
-  { kind: "handover", key: "h", label: () => "Hand over", isPossible: (pod, mayAct) => mayAct && isAlive(pod) },
+  { kind: "handover", key: "h", label: () => "Hand over", isPossible: (pod) => pod.mayAct && isAlive(pod) },
 ];
 
 function clockLabel(rate: number): string {
@@ -75,13 +76,14 @@ export class FaultControls {
     for (const [position, button] of this.#ring.pods.entries())
       setAttributes(button, { "aria-pressed": String(position === this.#selected) });
     if (pod === null) return;
-    const mayAct = pod.actsUntilMs > atMs;
+    const isPartitioned = this.#simulation.isPartitioned(this.#selected, atMs);
+    const target = { ...pod, mayAct: pod.actsUntilMs > atMs, isPartitioned };
     for (const [position, { label, isPossible }] of CONTROLS.entries()) {
       const button = this.#buttons[position];
       const text = button?.firstElementChild ?? null;
       if (button === undefined || text === null) continue;
-      setText(text, label(pod, mayAct));
-      button.disabled = !isPossible(pod, mayAct);
+      setText(text, label(target));
+      button.disabled = !isPossible(target);
     }
   }
 

@@ -26,6 +26,9 @@ const JITTER_MS = 8;
 export const SLOW_RATE = 0.9;
 export const BROKEN_RATE = 0.4;
 const REPLACEMENT_DELAY_MS = 600;
+/** An event may be due at this very instant, and nothing changes any more once every pod is down. */
+const MIN_STEP_MS = 0.001;
+const MAX_STEP_MS = 2_000;
 
 function swarmOf(drawn: Swarm, pods: number): Swarm {
   const nodes = Array.from({ length: pods }, () => ({ timing: TIMING, priority: 0 }));
@@ -50,7 +53,7 @@ export interface PlaybackSource {
   /** The message of the invariant violation that ended the simulation, if any. */
   readonly violation: string | null;
   runUntil(untilMs: number): void;
-  /** Runs until the next visible change. */
+  /** Runs until the next visible change, or for a short time if there is none. */
   runToNextChange(): void;
 }
 
@@ -93,8 +96,9 @@ export class LiveSimulation implements PlaybackSource {
 
   runToNextChange(): void {
     const { length } = this.#recording.moments;
-    while (this.#violation === null && this.#recording.moments.length === length)
-      this.runUntil(this.#world.scheduler.nextMs);
+    const limitMs = this.nowMs + MAX_STEP_MS;
+    while (this.#violation === null && this.#recording.moments.length === length && this.nowMs < limitMs)
+      this.runUntil(Math.min(Math.max(this.#world.scheduler.nextMs, this.nowMs + MIN_STEP_MS), limitMs));
   }
 
   /** Rewinds to `atMs` and discards all later actions. */
@@ -130,6 +134,12 @@ export class LiveSimulation implements PlaybackSource {
       if (on === "second other") chosen = (holder + 2) % this.pods;
       this.perform(kind, chosen);
     }
+  }
+
+  /** Whether the user has partitioned this pod. A pod is also isolated once all others have been partitioned. */
+  isPartitioned(pod: number, atMs: number): boolean {
+    const toggles = this.#actions.filter((each) => each.kind === "cut" && each.pod === pod && each.atMs <= atMs);
+    return toggles.length % 2 === 1;
   }
 
   /** The index of the pod whose application may act, or -1 if there is none. */

@@ -87,8 +87,9 @@ class Page {
   draw(): void {
     const { source, atMs, isPlaying, rate } = this.#player;
     const { recording } = source;
-    const pods = recording.pods.map((track, position) =>
-      dialOfPod(this.#names[position] ?? "", track.at(atMs), atMs, this.#leaseMs),
+    const states = recording.pods.map((track) => track.at(atMs));
+    const pods = states.map((state, position) =>
+      dialOfPod(this.#names[position] ?? "", state, states, atMs, this.#leaseMs),
     );
     this.#ring.draw(pods, dialOfGroupLease(recording.groupLease.at(atMs), atMs));
     this.#messages.draw(recording, atMs, reducedMotion.matches);
@@ -107,7 +108,7 @@ class Page {
       const link = element("a", "", title);
       link.href = href;
       // Clicking the current scenario restarts it, although the hash does not change.
-      link.addEventListener("click", () => location.hash === href && this.openScenario());
+      link.addEventListener("click", () => (location.hash || "#") === href && this.openScenario());
       byId("scenarios").append(link);
     }
     addEventListener("hashchange", () => this.openScenario());

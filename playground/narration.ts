@@ -3,13 +3,13 @@ import { byId, createButton, element, setAttributes, setText } from "../src/cli/
 import type { Player } from "./player.ts";
 import type { TimedCaption } from "./recorded.ts";
 import { ruleOf } from "./rules.ts";
-import { STEADY_STATE, TWO_HOLDERS } from "./captions.ts";
+import { captionOfState, TWO_HOLDERS } from "./captions.ts";
 import { firstAfter } from "./track.ts";
 
 declare const DOCS: string;
 
 const TIMELINE_LENGTH = 6;
-/** How long an event remains the current caption while some pod holds the lock. */
+/** How long an event remains the current caption. */
 const CAPTION_DURATION_MS = 3_000;
 
 export class Narration {
@@ -26,12 +26,14 @@ export class Narration {
 
   draw(): void {
     const { atMs, source, isOver } = this.#player;
-    const { timeline } = source.recording;
+    const { timeline, pods } = source.recording;
     setText(byId("time"), this.#time(atMs));
     const past = timeline.slice(firstAfter(timeline, this.#zeroMs), firstAfter(timeline, atMs));
     const last = past.at(-1) ?? null;
-    const now =
-      last !== null && (this.#player.holder < 0 || atMs - last.atMs < CAPTION_DURATION_MS) ? last : STEADY_STATE;
+    const holders = pods.filter((track) => (track.at(atMs)?.actsUntilMs ?? 0) > atMs).length;
+    // That two pods may act is a state, and no later event must hide it.
+    const isRecent = last !== null && last.text !== TWO_HOLDERS.text && atMs - last.atMs < CAPTION_DURATION_MS;
+    const now = isRecent && holders < 2 ? last : captionOfState(holders);
     const { text, rule } = isOver ? { text: `Invariant violated: ${source.violation}`, rule: "" } : now;
     const caption = byId("caption");
     setText(caption, text);

@@ -94,6 +94,12 @@ class DeterministicPromise {
     });
   }
 
+  static race(values: readonly unknown[]): DeterministicPromise {
+    return new DeterministicPromise((resolve, reject) => {
+      for (const value of values) DeterministicPromise.resolve(value).then(resolve, reject);
+    });
+  }
+
   static allSettled(values: readonly unknown[]): DeterministicPromise {
     return DeterministicPromise.all(
       values.map((each) =>

@@ -7,6 +7,10 @@ export interface PodState {
   /** Null while the pod is not in a group. */
   readonly role: Role | null;
   readonly term: number;
+  /** The token base of the pod's group, which is higher in a later group. */
+  readonly tokenBase: number;
+  /** The pod has been deleted with its disk, and its replacement has not started. */
+  readonly isDeleted: boolean;
   /** The last token that the application received. */
   readonly token: number | null;
   readonly actsUntilMs: number;

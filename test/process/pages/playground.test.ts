@@ -96,6 +96,74 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
     expect(await page.locator(".dial").nth(1).textContent()).toContain("frozen");
   });
 
+  /** Selects a pod by its key, and presses a fault's button. */
+  async function inject(page: Page, pod: number, button: string): Promise<void> {
+    await page.keyboard.press(String(pod + 1));
+    await page.locator("#controls").getByRole("button", { name: button }).click();
+  }
+
+  async function openFast(hash = ""): Promise<Page> {
+    const page = await openPage(browser, url + hash, REDUCED_MOTION);
+    await page.getByRole("button", { name: "1×" }).click();
+    return page;
+  }
+
+  it("steps on when every pod is down, and says that no pod may act", async () => {
+    const page = await openFast();
+    for (const pod of [0, 1, 2]) await inject(page, pod, "Kill");
+    await page.locator("#caption", { hasText: "No pod may act" }).waitFor();
+    await page.click("#step");
+    const before = await page.locator("#time").textContent();
+    await page.click("#step");
+    expect(await page.locator("#time").textContent()).not.toBe(before);
+  });
+
+  it("lets a wiped pod join as a new member", async () => {
+    const page = await openFast();
+    await inject(page, 0, "Wipe disk");
+    for (const text of ["app-0 is deleted with its disk", "A new pod replaces app-0", "app-0 joins the group"])
+      await waitFor(page, text);
+    await page.locator(".dial", { hasText: "app-0" }).getByText("follower").waitFor();
+  });
+
+  it("starts afresh at each click on No faults", async () => {
+    const page = await openFast();
+    for (let click = 0; click < 2; click += 1) {
+      await inject(page, 0, "Kill");
+      await page.getByRole("link", { name: "No faults" }).click();
+      await page.getByText("sidecar down").waitFor({ state: "hidden" });
+    }
+    expect(await page.locator("#timeline li").count()).toBe(0);
+  });
+
+  it("offers to reconnect only a pod that the user has partitioned", async () => {
+    const page = await openFast();
+    for (const pod of [0, 1]) await inject(page, pod, "Partition");
+    await page.keyboard.press("3");
+    expect(await page.locator("#controls").getByText("Reconnect").count()).toBe(0);
+    for (const pod of [0, 1]) await inject(page, pod, "Reconnect");
+    expect(await page.locator(".dial", { hasText: "partitioned" }).count()).toBe(0);
+  });
+
+  it("labels a leader that does not know of its successor as replaced", async () => {
+    const page = await openFast("#broken-clock");
+    await page.locator("#caption", { hasText: "Two pods may act" }).waitFor();
+    await page.click("#play");
+    const notes = await page.locator(".dial .note").allTextContents();
+    expect(notes.map((note) => note.replace(/,.*/u, "")).toSorted()).toEqual([
+      "API server",
+      "follower",
+      "leader",
+      "replaced",
+    ]);
+  });
+
+  it("keeps explaining the recovery ticket once the survivor holds the lock", async () => {
+    const page = await openFast("#two-lost");
+    await page.locator("#caption", { hasText: "with its ticket. It acquires the lock" }).waitFor();
+    expect(await acting(page)).toHaveLength(1);
+  });
+
   it("shows the applicable rule with its text and a link", async () => {
     const page = await openPage(browser, `${url}#crash`, REDUCED_MOTION);
     await page.locator("#rule summary").click();

@@ -1,8 +1,10 @@
 /** Checks the narration of the playground's scenarios by running them without a browser. */
 import { describe, expect, it } from "vitest";
 import { isScenarioName, WARM_UP_MS, SCENARIOS } from "../../../playground/scenarios.ts";
+import { dialOfPod } from "../../../playground/dials.ts";
 import { LiveSimulation } from "../../../playground/live-simulation.ts";
 import { outsideMicrotasks } from "../../simulation/engine/microtasks.ts";
+import { Prng } from "../../simulation/engine/prng.ts";
 import { filesOf, readTree } from "../../tidy/support/tree.ts";
 
 /** Long enough for the slowest scenario, which waits for a new group. */
@@ -27,12 +29,12 @@ function narrate(
 
 describe("playground scenarios", () => {
   it.each([
-    ["crash", ["may act for", "wins the election", "acquires the lock"]],
+    ["crash", ["must wait", "wins the election", "acquires the lock"]],
     ["handover", ["releases the lock", "hands over", "acquires the lock"]],
     ["pause", ["is frozen", "acquires the lock", "resumes", "The store rejects"]],
     ["cut", ["is partitioned", "acquires the lock", "is reconnected"]],
-    ["two-lost", ["steps down", "bootstraps a new group with its ticket", "acquires the lock"]],
-    ["api-away", ["is unavailable", "The group lease has expired", "renews its lease", "acquires the lock"]],
+    ["two-lost", ["steps down", "bootstraps a new group with its ticket. It acquires the lock"]],
+    ["api-away", ["is unavailable", "The group lease has expired", "can be renewed", "acquires the lock"]],
     ["broken-clock", ["within the drift bound", "no longer guaranteed", "is partitioned", "Two pods may act"]],
   ])("narrate the expected events in order: %s", async (name, parts) => {
     expect(isScenarioName(name)).toBe(true);
@@ -65,3 +67,25 @@ describe("playground scenarios", () => {
     expect(replayed).toBe(first);
   });
 });
+
+it.each([1, 2, 3, 4, 5, 6, 7, 8])("random faults %i never show two leaders, or stop a step", (seed) =>
+  outsideMicrotasks(() => {
+    const [prng, simulation] = [new Prng(seed), new LiveSimulation(3, 3)];
+    simulation.runUntil(WARM_UP_MS);
+    for (let fault = 0; fault < 30; fault += 1) {
+      const pod = prng.happens(0.5) ? Math.max(0, simulation.holder) : prng.pick([0, 1, 2]);
+      simulation.perform(prng.pick(["kill", "pause", "cut", "clock", "lose", "handover", "api"] as const), pod);
+      simulation.runUntil(simulation.nowMs + prng.between(0, 4_000));
+      const beforeMs = simulation.nowMs;
+      simulation.runToNextChange();
+      expect([simulation.violation, simulation.nowMs > beforeMs]).toEqual([null, true]);
+    }
+
+    const { pods, moments } = simulation.recording;
+    const leadersAt = (atMs: number): number => {
+      const states = pods.map((track) => track.at(atMs));
+      return states.filter((state) => dialOfPod("", state, states, atMs, 2_000).note.startsWith("leader")).length;
+    };
+    expect(moments.filter(({ atMs }) => leadersAt(atMs) > 1)).toEqual([]);
+  }),
+);
