@@ -5,7 +5,7 @@ import { TenureError } from "../../src/base/errors.ts";
 import { NodeWorld, FeatureWorld } from "../simulation/engine/node-world.ts";
 import { IMMEDIATE, type RequestTiming, UNREACHABLE } from "../simulation/engine/ports/memory-group-lease.ts";
 import { DEFAULTS, lockClient } from "./support/lock-clients.ts";
-import { leaderlessMs, loseAllBut, published, setApi, settled } from "./support/tickets.ts";
+import { leaderlessMs, loseAllBut, published, setApi, settled, TIMING } from "./support/tickets.ts";
 
 const BLACK_HOLE: RequestTiming = { ...UNREACHABLE, timeoutMs: 20_000 };
 const TYPICAL: RequestTiming = { requestMs: 25, responseMs: 25, timeoutMs: 20_000 };
@@ -226,4 +226,12 @@ it("stores the pod UID with the suffix of the disk format", async () => {
   });
   await world.run(100);
   expect(new Set(saved)).toEqual(new Set([`${world.node(0).options.podUid}+tickets`]));
+});
+
+it("recovers from quorum loss in four leases if the lease is 5 s", async () => {
+  const world = await settled(3, { timing: { ...TIMING, leaseDurationMs: 5_000, heartbeatIntervalMs: 1_000 } });
+  await loseAllBut(world, world.follower());
+  const withoutMs = await leaderlessMs(world, 30_000);
+  expect(withoutMs).toBeGreaterThan(18_000);
+  expect(withoutMs).toBeLessThanOrEqual(20_000);
 });

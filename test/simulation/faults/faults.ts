@@ -239,7 +239,7 @@ export class FaultInjector {
     if (survivor === undefined || (owners.length < Math.min(3, swarm.replicas) && prng.happens(0.9))) return false;
     const others = machines.filter((machine) => machine !== survivor && machine.running);
     // The fault ends at about the time of the bootstrap, when the old group can still interfere with it.
-    const pledgeMs = owners.length > 2 ? Math.max(swarm.minPledgeMs, 3 * swarm.unitMs) : swarm.unitMs;
+    const pledgeMs = owners.length > 2 ? Math.max(swarm.minPledgeMs, 4 * swarm.unitMs) : swarm.unitMs;
     const durationMs = pledgeMs * prng.between(0.8, 1.3) + prng.exponential(swarm.unitMs / 2);
     this.#quorumLostUntilMs = scheduler.nowMs + durationMs;
     const undoLater = (undo: () => void): true => this.#undoAfter(undo, durationMs + prng.exponential(pledgeMs / 10));
