@@ -16,7 +16,7 @@ import {
 const NEWLINE = 0x0a;
 const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tenure-session\r\n\r\n";
 const NO_ROUTE = JSON.stringify({ error: { code: "not_found", message: "the path does not exist" } });
-const NOT_FOUND = `HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: ${NO_ROUTE.length}\r\n\r\n${NO_ROUTE}`;
+const NOT_FOUND = `HTTP/1.1 404 Not Found\r\nContent-Length: ${NO_ROUTE.length}\r\n\r\n${NO_ROUTE}`;
 const FAILED = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 8\r\n\r\nnot JSON";
 
 interface Hold {
