@@ -1,5 +1,5 @@
 /** Computes the dials that show a pod and the group lease at one instant. */
-import { type Dial, ROLE_LABELS } from "../src/cli/page/ring.ts";
+import { type Dial, ROLE_LABELS } from "../src/cli/page/dial.ts";
 import type { GroupLeaseState, PodState } from "./recorded.ts";
 
 type PodStates = readonly (PodState | null)[];

@@ -1,30 +1,11 @@
 /** Draws the pods in a circle, each with its remaining lease and promise, and the group lease in the center. */
+import type { Dial } from "./dial.ts";
 import { element, setAttributes, setText, svgElement } from "./dom.ts";
-
-export interface Dial {
-  readonly name: string;
-  /** A short description, such as the pod's role. */
-  readonly note: string;
-  readonly detail: string;
-  /** `acts`: the pod's application may act now. `calm`: the normal state. `off`: the pod is unreachable. */
-  readonly tone: "acts" | "calm" | "off" | "trouble";
-  /** The remaining fractions of the lease and of the promise, from 0 to 1. */
-  readonly lease: number;
-  readonly promise: number;
-}
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
-
-export const ROLE_LABELS: Readonly<Record<string, string>> = {
-  leader: "leader",
-  follower: "follower",
-  preCandidate: "candidate",
-  candidate: "candidate",
-  learner: "learner",
-};
 
 /** The radius of the circle, in a 100 by 100 square. */
 const RADIUS = 36;
