@@ -1,4 +1,5 @@
 /** Tests that framing is independent of chunk boundaries, and that an invalid length is rejected cheaply. */
+import { queryObjects } from "node:v8";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TenureError } from "../../../../src/base/errors.ts";
@@ -49,6 +50,18 @@ describe("framing", () => {
     const stream = Buffer.concat(["a", "bc", "d".repeat(5_000)].map(rawFrame));
     const chunks = [...stream].map((byte) => Buffer.from([byte]));
     expect(readAll(new FrameReader(LIMIT), chunks)).toEqual(["a", "bc", "d".repeat(5_000)]);
+  });
+
+  it("does not keep a chunk that it has consumed", () => {
+    const reader = new FrameReader(LIMIT);
+    class Marker {
+      readonly name = "chunk";
+    }
+    const read = (): string[] => readAll(reader, [Object.assign(rawFrame("a"), { marker: new Marker() })]);
+    expect(read()).toEqual(["a"]);
+    // This collects the garbage first.
+    expect(queryObjects(Marker, { format: "count" })).toBe(0);
+    expect(reader.hasPartialFrame).toBe(false);
   });
 
   it("prefixes a frame with its length in bytes, not characters", () => {
