@@ -1,40 +1,58 @@
-/** A healthy pod keeps its locks and shares, and so its jobs, when any one other pod fails. */
+/** A healthy pod keeps its locks, shares and jobs when any one other pod crashes, whenever that pod returns. */
 import { describe, expect, it } from "vitest";
-import { type GroupSettings, settledGroup, startHolder } from "./support/healthy-holder.ts";
+import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
+import { leastMarginMs, type Trial } from "../simulation/episodes/healthy-holders.ts";
+import { IS_FULL_SIZE } from "../support/full-size.ts";
 
-interface Crash extends GroupSettings {
-  readonly victim: "leader" | "follower";
-  readonly disk: "kept" | "lost";
-  /** How long after its crash the pod returns, or null if it stays down. */
-  readonly returnMs: number | null;
+type Crash = Omit<Trial, "seed" | "returnMs">;
+
+const FINE_STEP_MS = 50;
+const TIMEOUT_MS = 900_000;
+const CRASHES = (["leader", "follower"] as const).flatMap((victim) =>
+  (["crashes", "loses its disk"] as const).map((failure) => ({ victim, failure })),
+);
+
+/** Each trial has another seed, so that the crash falls on another part of the heartbeat interval. */
+async function stoppingTrials(crash: Crash, returns: readonly (number | null)[]): Promise<readonly Trial[]> {
+  const stopping = [];
+  for (const [nth, returnMs] of returns.entries()) {
+    const trial = { ...crash, seed: nth + 1, returnMs };
+    if (!((await outsideMicrotasks(() => leastMarginMs(trial))) >= 0)) stopping.push(trial);
+  }
+  return stopping;
 }
 
-const GOLDEN_RATIO = 0.618;
-
-async function stopsHealthyWork(crash: Crash): Promise<boolean> {
-  const { leaseMs, seed, disk, returnMs } = crash;
-  const world = await settledGroup(crash);
-  const victim = crash.victim === "leader" ? world.leader() : world.follower();
-  const margins = [];
-  for (const pod of world.ordinals()) if (pod !== victim) margins.push(await startHolder(world, pod, leaseMs));
-
-  // Each seed crashes the pod in another part of the heartbeat interval.
-  await world.run(leaseMs / 2 + ((seed * GOLDEN_RATIO) % 1) * (leaseMs / 5), leaseMs);
-  await world.kill(victim, disk);
-  await world.run(returnMs ?? 2 * leaseMs, leaseMs);
-  if (returnMs !== null) await world.start(victim);
-  await world.run(3.5 * leaseMs, leaseMs);
-  return !margins.every((marginMs) => marginMs() >= 0);
+/** The times of return, until the failover is over. Only a pair's leader with its disk can disturb a bootstrap. */
+function returnsOf({ pods, victim, failure, leaseMs }: Crash): readonly number[] {
+  const isCritical = pods === 2 && victim === "leader" && failure === "crashes";
+  const stepMs = isCritical || IS_FULL_SIZE ? FINE_STEP_MS : leaseMs / 2;
+  return Array.from({ length: 1 + (1.5 * leaseMs) / stepMs }, (_, step) => step * stepMs);
 }
 
 describe.each([3, 5])("the other pods of %i keep their locks", (pods) => {
-  it.each([2_000, 3_000, 4_000, 5_000, 10_000, 15_000])("if one stays down, with a lease of %i ms", async (leaseMs) => {
-    const stopped = [];
-    for (const victim of ["leader", "follower"] as const)
-      for (let seed = 1; seed <= 8; seed += 1) {
-        const crash = { pods, leaseMs, apiMs: 20, seed, victim, disk: "lost", returnMs: null } as const;
-        if (await stopsHealthyWork(crash)) stopped.push(crash);
-      }
-    expect(stopped).toEqual([]);
+  describe.each([2_000, 3_000, 4_000, 5_000, 15_000])("with a lease of %i ms", { timeout: TIMEOUT_MS }, (leaseMs) => {
+    it.each(["leader", "follower"] as const)("if the %s stays down", async (victim) => {
+      const crash = { pods, leaseMs, apiMs: 20, victim, failure: "loses its disk" } as const;
+      expect(await stoppingTrials(crash, [null, null, null, null])).toEqual([]);
+    });
+
+    it.each(CRASHES)("if the $victim $failure and returns", async (how) => {
+      const crash = { pods, leaseMs, apiMs: 20, ...how };
+      expect(await stoppingTrials(crash, returnsOf(crash))).toEqual([]);
+    });
+  });
+});
+
+describe.each([2_000, 5_000])("the survivor of a pair keeps its locks with a lease of %i ms", (leaseMs) => {
+  describe.each([20, 100, 200])("and API requests of %i ms", { timeout: TIMEOUT_MS }, (apiMs) => {
+    it.each(["leader", "follower"] as const)("if the %s stays down", async (victim) => {
+      const crash = { pods: 2, leaseMs, apiMs, victim, failure: "loses its disk" } as const;
+      expect(await stoppingTrials(crash, [null, null, null, null])).toEqual([]);
+    });
+
+    it.each(CRASHES)("if the $victim $failure and returns", async (how) => {
+      const crash = { pods: 2, leaseMs, apiMs, ...how };
+      expect(await stoppingTrials(crash, returnsOf(crash))).toEqual([]);
+    });
   });
 });

@@ -126,6 +126,22 @@ describe("two voters", () => {
     expect(world.holders()).toEqual([other]);
   });
 
+  it.each([500, 1_000, 1_500, 2_000, 3_000])(
+    "elect a leader during an API server outage if the holder restarts after %i ms",
+    async (downMs) => {
+      const { world, holder, other } = await paired(DEFAULTS);
+      await world.run(2_000);
+      // The survivor can read the Lease, but never learns the result of its bootstrap write.
+      vi.spyOn(world.node(other).options.groupLease, "write").mockReturnValue(new Promise(() => {}));
+      world.setApiTiming(holder, UNREACHABLE);
+      await world.kill(holder);
+      await world.run(downMs);
+      await world.start(holder);
+      await world.until("a pod holds the lock", () => world.holders().length === 1, 2_500);
+      expect(world.node(other).groupLease.isTicketInUse).toBe(true);
+    },
+  );
+
   it("fail over soon after an API server outage during which the holder was lost", async () => {
     const { world, holder, other } = await paired();
     world.setApiTiming(other, UNREACHABLE);

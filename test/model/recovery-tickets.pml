@@ -29,7 +29,8 @@
  *   because a delay only lengthens the owner's wait. All leaders share the best known pledge.
  * - The old group's lease stays full until a bootstrap write succeeds (group-lease.pml covers its expiry).
  * - The leader issues the longest deadlines that the rules allow, after every step.
- * - Policy is nondeterministic: when to list, revoke, waive and bootstrap, and how long to pledge.
+ * - Policy is nondeterministic: when to list, revoke, waive and bootstrap, and how long to pledge. That includes the
+ *   messages after which one of two voters postpones its ticket, and the elections that it stays out of.
  */
 #define D 2
 #ifndef SHORT_S

@@ -58,6 +58,7 @@ export const KILLED_BY: Readonly<Record<Rule, string>> = {
   "named token": "a token is issued twice, without the assertion",
   "key token": "a new partition count continues the tokens of each partition",
   "named liveness": "the grace period never ends",
+  "healthy holder": "a pledge lasts only three leases",
   starvation: "waiters that have disconnected are still granted the lock",
   "keep time": "a keep time is ignored",
   "lock limit": "a follower forgets a refusal before the client receives it",

@@ -1,6 +1,7 @@
 /** Runs one seed and returns its outcome. Equal seeds give equal outcomes. */
 import { compareWitnesses, drawWitnessSchedule } from "../comparison/witnesses.ts";
 import { injectOfferFaults } from "../episodes/election-offers.ts";
+import { checkHealthyHolders } from "../episodes/healthy-holders.ts";
 import { WIRE_CHECKS } from "../invariants/wire-checks.ts";
 import type { LivenessResult } from "../invariants/liveness.ts";
 import { withMemberBound } from "../episodes/member-bound.ts";
@@ -63,6 +64,7 @@ export function simulate(seed: number, alter: (swarm: Swarm) => Swarm = (swarm) 
     if (world.swarm.takeoverDelayMs > 0) injectOfferFaults(seed, world.counters);
     if (world.swarm.operatorEveryMs > 0) injectPlannedFaults(seed, world.counters);
     playRace(seed, world.counters);
+    checkHealthyHolders(seed, world.counters);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error;

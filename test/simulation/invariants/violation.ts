@@ -53,6 +53,7 @@ export const RULES = [
   "named token",
   "key token",
   "named liveness",
+  "healthy holder",
   "starvation",
   "keep time",
   "lock limit",
