@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { parse } from "yaml";
+import { parse, stringify } from "yaml";
 import { at, needs, podSpecOf, render, renderError, type Rendering, sidecarOf } from "../support/chart/helm.ts";
 import { recipe } from "../support/chart/recipes.ts";
 import { wrap } from "./support/created-chart.ts";
@@ -78,6 +78,52 @@ describe.each(["helm3", "helm"] as const)("under %s, tenure.addSidecar refuses",
     const [remedy = ""] = refuse("is in the namespace apps, but its group is in default", files);
     const binding = accept(files, { tenure: parse(remedy) as object }).get("RoleBinding", "app-tenure:web:own");
     expect(binding).toMatchObject({ metadata: { namespace: "apps" }, subjects: [{ namespace: "apps" }] });
+  });
+
+  it("an init container that would wait for a plain sidecar", () => {
+    const files = web({
+      pod: { initContainers: [{ name: "migrate", image: "app", command: ["tenure-run", "migrate"] }] },
+    });
+    const [remedy = ""] = refuse("in the init container migrate", files, { tenure: { sidecar: { native: false } } });
+    const pod = podSpecOf(accept(files, { tenure: { sidecar: parse(remedy) as object } }).get("Deployment"));
+    expect(at(pod, "initContainers")).toMatchObject([{ name: "tenure" }, { name: "migrate" }]);
+  });
+
+  it("a NetworkPolicy only if it selects the pods, and no policy has a rule for the peers", () => {
+    const policy = (spec: object, metadata: object = {}): string =>
+      stringify({
+        apiVersion: "networking.k8s.io/v1",
+        kind: "NetworkPolicy",
+        metadata: { name: "own", ...metadata },
+        spec,
+      });
+    const beside = (...policies: readonly string[]): Files => ({
+      "web.yaml": wrap(documents(workload("web"), ...policies)),
+    });
+    const matching = (operator: string): object => ({ matchExpressions: [{ key: "app", operator, values: ["web"] }] });
+    const monitoring = { namespaceSelector: { matchLabels: { name: "monitoring" } } };
+
+    refuse("no ingress rule", beside(policy({ podSelector: matching("In"), ingress: [{ from: [monitoring] }] })));
+    refuse("no ingress rule", beside(policy({ podSelector: { matchLabels: { "tenure/group": "app-tenure" } } })));
+    refuse(
+      "no ingress rule",
+      beside(policy({ podSelector: {}, ingress: [{ ports: [{ port: 7400, protocol: "UDP" }] }] })),
+    );
+    refuse(
+      "no egress rule",
+      beside(policy({ podSelector: {}, ingress: [{}], egress: [{ ports: [{ port: "dns" }] }] })),
+    );
+
+    const opening = policy(
+      { podSelector: matching("In"), ingress: [{ ports: [{ port: 7000, endPort: 8000 }] }] },
+      { name: "peers" },
+    );
+    for (const files of [
+      beside(policy({ podSelector: {} }), opening),
+      beside(policy({ podSelector: matching("NotIn") }), policy({ podSelector: {} }, { namespace: "other" })),
+    ]) {
+      expect(sidecarOf(accept(files).get("Deployment"))).toBeDefined();
+    }
   });
 
   it("hostNetwork", () => {

@@ -82,12 +82,14 @@ const isOwn = (item: unknown): boolean => !String(at(item, "name")).startsWith("
 
 /** Removes from `after` whatever `before` lacks, but only where tenure may add something. */
 function withoutAdditions(after: unknown, before: unknown, key = ""): unknown {
+  if (key === "affinity" && before === null) return null;
   if (key === EVICTABLE) return String(after).replace(",tenure-data,tenure-run", "");
   if (key === "terminationGracePeriodSeconds") return Math.min(Number(after), Number(before));
   if (["initContainers", "volumes"].includes(key) && Array.isArray(after)) return before && after.filter(isOwn);
   if (typeof after !== "object" || after === null || Array.isArray(after)) return after;
 
-  const added = /^(?:tenure\/group|.*evict.*|annotations|initContainers|volumes|termination.*|minReady.*|topology.*)$/u;
+  const added =
+    /^(?:tenure\/group|annotations|initContainers|volumes|affinity)$|evict|^(?:termin|minReady|topo|podAnti)/u;
   const kept = Object.entries(after).filter(([name]) => at(before, name) !== undefined || !added.test(name));
   return Object.fromEntries(kept.map(([name, value]) => [name, withoutAdditions(value, at(before, name), name)]));
 }
@@ -132,6 +134,24 @@ describe.each(["helm3", "helm"] as const)("tenure.addSidecar under %s", (tool) =
     const names = ["plain", "patient", "hasty"];
     expect(names.map((name) => fieldOf(name, "terminationGracePeriodSeconds"))).toEqual([39, 600, 39]);
     expect(names.map((name) => at(named(name), "spec", "minReadySeconds"))).toEqual([10, 0, 3]);
+  });
+
+  it("prefers another zone only for the pods that it spreads, and names the revision where that is possible", () => {
+    const termOf = (name: string): unknown =>
+      at(
+        fieldOf(name, "affinity"),
+        "podAntiAffinity",
+        "preferredDuringSchedulingIgnoredDuringExecution",
+        0,
+        "podAffinityTerm",
+      );
+    const zone = { topologyKey: "topology.kubernetes.io/zone", labelSelector: { matchLabels: { app: "set" } } };
+    expect(termOf("set")).toEqual(zone);
+    expect(termOf("large")).toMatchObject({ topologyKey: zone.topologyKey, matchLabelKeys: ["pod-template-hash"] });
+    expect(["zoned", "together", "agent"].map(termOf)).toEqual([undefined, undefined, undefined]);
+
+    const older = render({ tool, chart: writeChart(directory, {}), kubernetes: "1.30.0" }).get("Deployment");
+    expect(JSON.stringify(at(podSpecOf(older), "affinity"))).toMatch(/^(?!.*matchLabelKeys).*zone/u);
   });
 
   it("spreads only the pods that have no such rule", () => {

@@ -191,7 +191,7 @@ describe.skipIf(skipReason !== null)(
           "--no-hooks",
           group,
           CHART,
-          "--set=inject=true",
+          "--set=inject=true,serviceAccount.name=default",
           `--values=${join(server.directory, group)}`,
         );
       }

@@ -1,6 +1,6 @@
 /** Compares the tables of permissions in SECURITY.md with what a real API server grants for each route. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { pathOf, toolSkipReason } from "../../scripts/tools.ts";
@@ -9,7 +9,7 @@ import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { WAIT_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { createChart, createSeparateChart } from "./support/created-chart.ts";
+import { createChart, createSeparateChart, useLastRelease } from "./support/created-chart.ts";
 import { at, CHART, type KubeObject, podOf, render, Rendering, ROOT } from "../support/chart/helm.ts";
 import { parentChart } from "./support/parent-chart.ts";
 
@@ -34,6 +34,9 @@ function permissionsIn(cell: string, group: string): ReadonlySet<string> {
   const sets = cell === "None" ? [] : cell.split(", ");
   return new Set(sets.flatMap((set) => SETS.get(set)?.[0]?.replaceAll("NAME", group).split(", ") ?? set));
 }
+
+const ELECTION = permissionsIn("Election", "app-shop-tenure");
+const NOT_ONLY_SIDECAR = "--set=tenure.serviceAccount.sidecarOnly=false";
 
 let server: ApiServer;
 let directory = "";
@@ -165,8 +168,6 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     Dependency: (namespace) => dependency(namespace, {}),
     "Dependency, with a leader Service": (namespace) =>
       dependency(namespace, { leaderService: { ports: [{ port: 80 }] } }),
-    "Dependency, without serviceAccount.sidecarOnly": (namespace) =>
-      dependency(namespace, { serviceAccount: { sidecarOnly: false } }),
     "Separate templates": (namespace) => helm(namespace, separate),
     "Separate templates, with several workloads": (namespace) => helm(namespace, shop()),
     "Separate templates, with your own account": (namespace) => [
@@ -212,16 +213,33 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     await waitFor(() => expectDocumented(route, namespace, objects), WAIT_TIMEOUT_MS, 1_000);
   });
 
-  it("are taken from the default account by one upgrade, and stay so after an uninstall", async () => {
+  /** Installs a copy of the chart with the last release, which binds the default account. */
+  async function installReleased(chart: string): Promise<string> {
     const namespace = await createNamespace();
-    const election = permissionsIn("Election", "app-shop-tenure");
-    server.helm(namespace, "install", "app", created, "--set=tenure.serviceAccount.sidecarOnly=false");
-    await expect.poll(() => permissionsOf("default", namespace)).toEqual(election);
+    const released = join(directory, namespace);
+    cpSync(chart, released, { recursive: true });
+    useLastRelease(released);
+    server.helm(namespace, "install", "app", released, NOT_ONLY_SIDECAR);
+    await expect.poll(() => permissionsOf("default", namespace)).toEqual(ELECTION);
+    return namespace;
+  }
 
-    server.helm(namespace, "upgrade", "app", created, "--set=tenure.serviceAccount.sidecarOnly=true");
+  it("are taken from the default account by an upgrade, and stay so after an uninstall", async () => {
+    const namespace = await installReleased(created);
+    server.helm(namespace, "upgrade", "app", created);
     server.helm(namespace, "uninstall", "app");
     await expect.poll(() => permissionsOf("default", namespace)).toEqual(new Set());
-    expect(await permissionsOf("app-shop-tenure", namespace)).toEqual(election);
-    expect(await permissionsOf("app-shop", namespace)).toEqual(election);
+    expect(await permissionsOf("app-shop-tenure", namespace)).toEqual(ELECTION);
+    expect(await permissionsOf("app-shop", namespace)).toEqual(ELECTION);
+  });
+
+  it.each([
+    ["unnamed: { serviceAccount: default }", "workloads.unnamed.serviceAccount=default", ELECTION],
+    ["serviceAccount.sidecarOnly to true", "serviceAccount.sidecarOnly=true", new Set()],
+  ])("of the default account need a decision with the separate templates: %s", async (remedy, value, permissions) => {
+    const namespace = await installReleased(separate);
+    expect(() => server.helm(namespace, "upgrade", "app", separate, NOT_ONLY_SIDECAR)).toThrow(remedy);
+    server.helm(namespace, "upgrade", "app", separate, NOT_ONLY_SIDECAR, `--set=tenure.${value}`);
+    await expect.poll(() => permissionsOf("default", namespace)).toEqual(permissions);
   });
 });

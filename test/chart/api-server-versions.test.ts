@@ -68,7 +68,14 @@ describe.skipIf(skipReason !== null).each(POLICIES)(
 
       server.helm(NAMESPACE, "install", "tenure-inject", policy);
       for (const { group, chart, tag } of GROUPS) {
-        server.helm(NAMESPACE, "install", "--no-hooks", group, chart, `--set=inject=true,image.tag=${tag}`);
+        server.helm(
+          NAMESPACE,
+          "install",
+          "--no-hooks",
+          group,
+          chart,
+          `--set=inject=true,serviceAccount.name=default,image.tag=${tag}`,
+        );
       }
 
       // The API server loads policies and their parameters asynchronously.

@@ -42,7 +42,10 @@ describe("the pods", () => {
     const copies = ["manifests/group/patch.yaml", "src/cli/inject/default-group.json"].map((path) =>
       readFileSync(new URL(`../../${path}`, import.meta.url), "utf8"),
     );
-    const rendered = [render().get("StatefulSet"), render({ values: { inject: true } }).get("PodTemplate")];
+    const rendered = [
+      render().get("StatefulSet"),
+      render({ values: { inject: true, serviceAccount: { name: "web" } } }).get("PodTemplate"),
+    ];
     for (const text of [...rendered.map((object) => JSON.stringify(object)), ...copies]) {
       expect(new Set(text.match(/(?<=expirationSeconds"?: ?)\d+/gu))).toEqual(new Set(["3607"]));
     }
@@ -317,9 +320,9 @@ describe("the sidecar's RBAC permissions", () => {
   it.each([
     ["a Deployment", { workload: { kind: "Deployment" } }, "auto", "pods/status"],
     ["an unknown workload", { workload: { enabled: false } }, "auto", "pods/status"],
-    ["injected pods", { inject: true }, "auto", "pods/status"],
+    ["injected pods", { inject: true, serviceAccount: { name: "web" } }, "auto", "pods/status"],
     ["a Deployment", { workload: { kind: "Deployment" } }, "pods", "pods"],
-    ["injected pods", { inject: true }, "none", null],
+    ["injected pods", { inject: true, serviceAccount: { name: "web" } }, "none", null],
   ])("for labeling pods follow labelPermission: %s, %j, %s", (_, values, labelPermission, resource) => {
     const rules = rulesOf({ ...values, leaderService: { ports: [{ port: 80 }], labelPermission } });
     const expected = resource === null ? [] : [`[["patch"],["${resource}"],null]`];

@@ -78,7 +78,7 @@ describe("the lease that is recommended for a singleton", () => {
     const output = install("--set=workload.singleton=true,workload.image=a,workload.command={a}");
     expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');
     expect(output).toContain(`restarts the singleton. Set ${advice}.`);
-    expect(install("--set=inject=true,lease.duration=4999ms")).toContain(advice);
+    expect(install("--set=inject=true,serviceAccount.name=default,lease.duration=4999ms")).toContain(advice);
     expect(install()).not.toContain(advice);
   });
 });

@@ -86,7 +86,9 @@ describe("networkPolicy.egress", () => {
   });
 
   it("leaves ingress alone without networkPolicy.enabled", () => {
-    const policies = render({ values: { networkPolicy: { egress: { enabled: true } } } }).all("NetworkPolicy");
+    const policies = render({
+      values: { networkPolicy: { egress: { enabled: true, apiServer: { anywhere: true } } } },
+    }).all("NetworkPolicy");
     expect(new Set(policies.flatMap((policy) => at(policy, "spec", "policyTypes")))).toEqual(new Set(["Egress"]));
   });
 

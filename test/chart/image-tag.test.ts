@@ -58,7 +58,10 @@ describe("a tag that looks like a version of tenure", () => {
   it.each<readonly [string, (tag: string) => string | Promise<string>]>([
     ["the standalone chart", (tag) => standalone(tag, { ...GROUP, maxMembers: 16 })],
     ["the chart's singleton", (tag) => standalone(tag, SINGLETON)],
-    ["a group for the admission policy", (tag) => standalone(tag, { ...GROUP, inject: true, verifyRollouts: true })],
+    [
+      "a group for the admission policy",
+      (tag) => standalone(tag, { ...GROUP, inject: true, serviceAccount: { name: "web" }, verifyRollouts: true }),
+    ],
     ["a dependency", (tag) => dependency(tag, createChart(join(directory, tag)))],
     ["the separate templates, with Jobs", (tag) => dependency(tag, shop())],
     ["the Kustomize components", kustomize],

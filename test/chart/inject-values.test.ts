@@ -81,7 +81,7 @@ describe("--values", () => {
     const input = [workload(), service({ targetPort: "http" }), denial];
     expect(findingsOf((await withValues({}, input, "--network-policy")).report)).toEqual(["egress", "job-egress"]);
 
-    const egress = { enabled: true, apiServer: { ports: [8443] } };
+    const egress = { enabled: true, apiServer: { anywhere: true, ports: [8443] } };
     const values = { witness: { enabled: true }, networkPolicy: { enabled: true, egress } };
     expect(findingsOf((await withValues(values, input)).report)).toEqual([]);
   });

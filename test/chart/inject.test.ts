@@ -25,7 +25,11 @@ describe("a group's PodTemplate", () => {
     };
     const workload = { singleton: true, image: "shop:1", command: ["shop"] };
     const own = podSpecOf(render({ values: { ...common, workload } }).get("StatefulSet"));
-    const template = at(render({ values: { ...common, inject: true } }).get("PodTemplate"), "template", "spec");
+    const template = at(
+      render({ values: { ...common, inject: true, serviceAccount: { name: "web" } } }).get("PodTemplate"),
+      "template",
+      "spec",
+    );
     for (const key of ["initContainers", "volumes", "imagePullSecrets", "terminationGracePeriodSeconds"]) {
       expect(at(template, key), key).toEqual(at(own, key));
     }
@@ -38,22 +42,23 @@ describe("a group's PodTemplate", () => {
   });
 
   it("replaces the workload, and comes with permissions for the pods' service account", () => {
-    const rendering = render({ release: "lock", values: { inject: true } });
+    const rendering = render({ release: "lock", values: { inject: true, serviceAccount: { name: "web" } } });
     expect(rendering.all("StatefulSet")).toEqual([]);
     expect(rendering.get("PodTemplate").metadata.labels).toMatchObject({ "tenure/inject": "lock" });
     const accountsOf = (values: object): unknown =>
       at(render({ release: "lock", values }).get("RoleBinding", "lock"), "subjects");
-    expect(accountsOf({ inject: true })).toMatchObject([{ name: "default" }]);
     expect(accountsOf({ inject: true, serviceAccount: { name: "web" } })).toMatchObject([{ name: "web" }]);
     expect(render().all("PodTemplate")).toEqual([]);
   });
 
   it("requires a native sidecar", () => {
-    expect(renderError({ values: { inject: true, sidecar: { native: false } } })).toContain("set sidecar.native=true");
+    expect(
+      renderError({ values: { inject: true, serviceAccount: { name: "web" }, sidecar: { native: false } } }),
+    ).toContain("set sidecar.native=true");
   });
 
   it.each(KUBERNETES_VERSIONS.slice(1))("matches the schemas of Kubernetes %s, as do the policies", (kubernetes) => {
-    const group = render({ kubernetes, values: { inject: true } });
+    const group = render({ kubernetes, values: { inject: true, serviceAccount: { name: "web" } } });
     const policy = render({ chart: INJECT, kubernetes, args: [BETA] });
     for (const { text } of [group, policy]) expect(conform(kubernetes, text)).toMatchObject({ status: 0 });
   });
@@ -78,7 +83,10 @@ describe("the injection policy", () => {
     const copied = /"params.template" (?<levels>\d+)/u.exec(
       readFileSync(join(INJECT, "templates/inject.yaml"), "utf8"),
     );
-    const template = at(render({ values: { inject: true } }).get("PodTemplate"), "template");
+    const template = at(
+      render({ values: { inject: true, serviceAccount: { name: "web" } } }).get("PodTemplate"),
+      "template",
+    );
     expect(levelsOf(template)).toBe(Number(copied?.groups?.["levels"]));
   });
 

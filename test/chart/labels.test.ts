@@ -26,7 +26,13 @@ describe("the pod labels", () => {
   it("reach the sidecar on every installation route", async () => {
     const routes = [
       runHelm(["template", "app", CHART]).stdout,
-      runHelm(["template", "app", CHART, "--set=inject=true", "--show-only=templates/inject.yaml"]).stdout,
+      runHelm([
+        "template",
+        "app",
+        CHART,
+        "--set=inject=true,serviceAccount.name=default",
+        "--show-only=templates/inject.yaml",
+      ]).stdout,
       JSON.stringify(await injected([workload()], GROUP)),
       readFileSync(new URL("../../manifests/group/patch.yaml", import.meta.url), "utf8"),
     ];

@@ -30,7 +30,7 @@ describe("the sidecar's node and zone", () => {
   });
 
   it("reach the template that the admission policy copies", () => {
-    const template = render({ values: { inject: true } }).get("PodTemplate");
+    const template = render({ values: { inject: true, serviceAccount: { name: "web" } } }).get("PodTemplate");
     expect(locationOf(at(template, "template", "spec", "initContainers", 1))).toEqual([NODE, ZONE]);
   });
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { needs, render, Rendering } from "../support/chart/helm.ts";
-import { RELEASED_VERSION, releasedPath } from "../support/last-release.ts";
-import { createChart, createSeparateChart, edit, wrap } from "./support/created-chart.ts";
+import { RELEASED_VERSION } from "../support/last-release.ts";
+import { createChart, createSeparateChart, edit, useLastRelease, wrap } from "./support/created-chart.ts";
 
 const KINDS = new Set(["Deployment", "Service", "ServiceAccount", "Role", "RoleBinding"]);
 
@@ -13,7 +13,13 @@ function withoutVersion({ text }: Rendering): readonly object[] {
   const { objects } = new Rendering(
     text.replaceAll(/(?<=tenure[-:]|kubernetes\.io\/version: )0\.\d+\.\d[\w.-]*/gu, "X"),
   );
-  return objects.filter(({ kind }) => KINDS.has(kind));
+  // The last release does not label the objects that survive an uninstall.
+  return objects
+    .filter(({ kind }) => KINDS.has(kind))
+    .map((each) => ({
+      ...each,
+      metadata: { ...each.metadata, labels: { ...each.metadata.labels, "tenure/group": "" } },
+    }));
 }
 
 describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate templates", (tool) => {
@@ -34,9 +40,7 @@ describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate t
 
   it("renders its pods and their permissions as with the chart of the last release", () => {
     const chart = copyOfSeparate("released");
-    rmSync(join(chart, "charts"), { recursive: true });
-    cpSync(releasedPath("chart.tar.gz"), join(chart, "charts", `tenure-${RELEASED_VERSION}.tgz`));
-    edit(join(chart, "Chart.yaml"), (text) => text.replace(/(?<=name: tenure\n +version: ).*/u, RELEASED_VERSION));
+    useLastRelease(chart);
 
     const released = render({ tool, chart });
     expect(released.text).toContain(`registry.example.com/tenure:${RELEASED_VERSION}`);

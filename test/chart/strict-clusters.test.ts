@@ -109,11 +109,20 @@ describe("a namespace-wide policy", () => {
   it.each([
     ["its own workload", { workload: { image: "a", command: ["a"], singleton: true, relay: true, ports: [HTTP] } }],
     ["the example worker", { monitoring: { serviceMonitor: { enabled: true } }, maxMembers: 16 }],
-    ["injection", { inject: true, verifyRollouts: true, monitoring: { podMonitor: { enabled: true } } }],
+    [
+      "injection",
+      {
+        inject: true,
+        serviceAccount: { name: "web" },
+        verifyRollouts: true,
+        monitoring: { podMonitor: { enabled: true } },
+      },
+    ],
   ])("that sets any of the chart's own labels or annotations repeats no key, with %s", (_, values) => {
     const args = ["witness", "networkPolicy.egress", "monitoring.prometheusRule", "monitoring.dashboard"].map(
       (key) => `--set=${key}.enabled=true`,
     );
+    args.push("--set=networkPolicy.egress.apiServer.anywhere=true");
     const rendering = render({ values, args });
     const all = [...rendering.objects, ...podsOf(rendering)];
     const keysOf = (field: string, value: string): object =>
@@ -176,7 +185,7 @@ describe("a string value", () => {
   const EVERYTHING = {
     commonLabels: { cost: "007" },
     monitoring: { podMonitor: { enabled: true }, prometheusRule: { enabled: true } },
-    networkPolicy: { enabled: true, egress: { enabled: true } },
+    networkPolicy: { enabled: true, egress: { enabled: true, apiServer: { anywhere: true } } },
     leaderService: { ports: [{ port: 80 }] },
   };
 

@@ -10,8 +10,9 @@ import { parse } from "yaml";
 import { pathOf } from "../../scripts/tools.ts";
 import { at as locate, filesOf, readTree } from "../tidy/support/tree.ts";
 import { findingsOf, GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
-import { createChart, printedValues, replaceValues, switchOn } from "./support/created-chart.ts";
+import { createChart, printedValues, replaceValues } from "./support/created-chart.ts";
 import { CHART, needs, render } from "../support/chart/helm.ts";
+import { recipe } from "../support/chart/recipes.ts";
 
 const BLOCK = /(?<intro>(?:^.+\n)+)\n(?:<!--.*-->\n)*```ya?ml\n(?<code>[^]*?)^```/gmu;
 const TOP_KEYS = new Set(["tenure", ...Object.keys(parse(readFileSync(join(CHART, "values.yaml"), "utf8")) as object)]);
@@ -78,8 +79,13 @@ describe("a block of values in the manual", () => {
   });
 
   it.each(blocksFor("nested"))("adds to the installation page's block: $where", ({ intro, code }) => {
-    const before = switchOn(printedValues());
-    const after = paste(before, PLACES.nested.exec(intro)?.groups?.["path"] ?? "", code);
+    const path = PLACES.nested.exec(intro)?.groups?.["path"] ?? "";
+    // The values of the alerts have an effect only once those are enabled.
+    const monitoring = path.startsWith("tenure.monitoring.")
+      ? recipe("monitoring", "docs/operations/production.md")
+      : "";
+    const before = paste(printedValues(), "tenure", monitoring);
+    const after = paste(before, path, code);
     // The parser throws if a key is repeated.
     expect(parse(after)).toMatchObject(parse(before) as object);
     expect(renderDependency(after)).not.toBe(renderDependency(before));

@@ -2,9 +2,7 @@
  * The pods of the installation page use their chart's own service account. A release moves to that form from the
  * separate templates and back, and is reinstalled although its application is slow to stop.
  */
-import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createSeparateChart } from "../chart/support/created-chart.ts";
 import { recipe } from "../support/chart/recipes.ts";
@@ -88,13 +86,12 @@ describe.skipIf(reason !== null)(`a chart with its own account${reason === null 
     expectWithin("the wait for the first leader", next.fromMs - startedMs, FIRST_LEADER_MS);
   });
 
-  it("leaves no permission after the removal command of the chart's README", async () => {
+  it("leaves no permission after the removal command of the installation page", async () => {
     await helm("uninstall", "shop");
     await waitForAccounts("");
-    const command = recipe("remove-dependency", "charts/tenure/README.md");
-    await promisify(execFile)("sh", ["-ec", command.replace("kubectl", `kubectl --namespace=${group.namespace.name}`)]);
+    await group.namespace.shell(recipe("clean", "docs/install/helm-dependency.md"));
     expect(await kubectl("get", "serviceaccounts,roles,rolebindings,leases", "-o=name")).toBe(
-      "serviceaccount/default\n",
+      "serviceaccount/default\nserviceaccount/shop\n",
     );
   });
 });

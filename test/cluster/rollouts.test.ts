@@ -50,6 +50,7 @@ class Installation {
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const values = {
       verifyRollouts: true,
+      leaderService: { ports: [{ name: "http", port: 8080 }] },
       image: { repository, tag },
       // Every change of leader here is planned, so the lease only has to outlast the stalls of a busy machine.
       lease: { duration: "5s" },

@@ -7,9 +7,12 @@ Lease and Secret as the release: a hook's pod joins the group if one is running,
 until it completes. Only the headless Service may be missing, and then there is no group to discover.
 */}}
 
-{{/* Takes a list: the chart context, the object name, the hook's weight and its deletion policy. */}}
+{{/*
+A hook can survive an uninstall, so it has the label that the removal command selects. Takes a list: the chart context,
+the object name, the hook's weight and its deletion policy.
+*/}}
 {{- define "tenure.hookMetadata" -}}
-{{ include "tenure.metadata" . }}
+{{ include "tenure.labeledMetadata" (list (first .) (index . 1) (include "tenure.selectorLabels" (first .) | fromYaml)) }}
 annotations:
   helm.sh/hook: pre-install,pre-upgrade
   helm.sh/hook-weight: {{ index . 2 | quote }}

@@ -27,14 +27,23 @@ spec:
     - { name: ops, port: {{ $t.Values.sidecar.ports.ops }}, targetPort: {{ $t.Values.sidecar.ports.ops }}, protocol: TCP }
 {{- end -}}
 
-{{/* The ports of the leader Service as YAML, or nothing if there is no leader Service. */}}
+{{/*
+The ports of the leader Service as YAML, or nothing if there is no leader Service. A Deployment would need the
+permission to modify pods for it, so it gets none by default if the relay serves all its ports.
+*/}}
 {{- define "tenure.leaderServicePorts" -}}
 {{- if .Values.leaderService.ports -}}
 {{- toYaml .Values.leaderService.ports -}}
 {{- else if include "tenure.runsWorkload" . -}}
+{{- $isRelayed := eq (include "tenure.relayRoutes" . | fromYamlArray | len) (len .Values.workload.ports) -}}
+{{- if not (and $isRelayed (eq .Values.workload.kind "Deployment")) }}{{ include "tenure.workloadPorts" . }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The ports in workload.ports, as those of a Service. */}}
+{{- define "tenure.workloadPorts" -}}
 {{- range .Values.workload.ports }}
 - { name: {{ .name | default (printf "port-%v" .containerPort) | quote }}, port: {{ .containerPort }}, protocol: {{ .protocol | default "TCP" }} }
-{{- end -}}
 {{- end -}}
 {{- end -}}
 
@@ -61,7 +70,7 @@ still need them: the last pod releases the group lease. The next installation ad
 {{- define "tenure.rights" -}}
 {{- $t := (.Subcharts).tenure | default . -}}
 {{- $name := include "tenure.fullname" $t -}}
-{{- if not (or $t.Values.serviceAccount.name $t.Values.inject) -}}
+{{- if not $t.Values.serviceAccount.name -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -129,9 +138,12 @@ install the chart.
 {{ include "tenure.keptMetadata" (list . (include "tenure.fullname" .)) }}
 {{- end -}}
 
-{{/* The metadata of an object that survives an uninstall. Takes a list: the chart context and the object name. */}}
+{{/*
+The metadata of an object that survives an uninstall. The removal command selects the group's label. Takes a list: the
+chart context and the object name.
+*/}}
 {{- define "tenure.keptMetadata" -}}
-{{ include "tenure.metadata" . }}
+{{ include "tenure.labeledMetadata" (append . (include "tenure.selectorLabels" (first .) | fromYaml)) }}
 annotations:
   {{- include "tenure.keptAnnotations" (first .) | nindent 2 }}
 {{- end -}}

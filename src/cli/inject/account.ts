@@ -8,6 +8,11 @@ import type { Report } from "./report.ts";
 import { AnyObject } from "./schemas.ts";
 import { accountOf, neighborsOfKind, titleOf, type Workload } from "./workload.ts";
 
+const HOOK_REMEDIES: Readonly<Record<string, string>> = {
+  "helm.sh/hook": "and if the release is installed, upgrade once with --take-ownership",
+  "argocd.argoproj.io/hook": 'and create the account early with argocd.argoproj.io/sync-wave: "-1"',
+};
+
 function findAccount(workload: Workload): Manifest | undefined {
   return neighborsOfKind(workload, "/ServiceAccount").find(({ name }) => name === accountOf(workload));
 }
@@ -31,6 +36,21 @@ export function checkDefaultAccount(workload: Workload, report: Report): void {
   if (accountOf(workload) !== "default") return;
   const problem = "The pods use the default service account, so every pod that names none can write the group's Lease.";
   report.found("default-account", workload.title, `${problem} Give the pods their own account; see SECURITY.md.`);
+}
+
+/** Argo CD's value Skip makes no hook. */
+function hookKeyOf(object: Manifest | undefined): string | undefined {
+  const annotations = object?.as(AnyObject).metadata.annotations ?? {};
+  return Object.keys(HOOK_REMEDIES).find((key) => annotations[key] && annotations[key] !== "Skip");
+}
+
+/** Each upgrade replaces a hook, which invalidates the account's tokens. The pods of a hook do not live that long. */
+export function checkHookAccount(workload: Workload, report: Report): void {
+  const key = hookKeyOf(findAccount(workload));
+  if (key === undefined || hookKeyOf(workload.manifest) !== undefined) return;
+  const problem = "The account is a hook, which is replaced while the pods run, and the group then loses its leader.";
+  const remedy = `Remove the annotation ${key}, ${HOOK_REMEDIES[key]}.`;
+  report.found("hook-account", `ServiceAccount/${accountOf(workload)}`, `${problem} ${remedy}`);
 }
 
 export function checkAccount(workload: Workload, group: Group, report: Report): void {

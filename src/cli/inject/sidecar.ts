@@ -4,10 +4,18 @@ import type { Group } from "./group.ts";
 import type { Report } from "./report.ts";
 import { ownRolloutLabel } from "./rollouts.ts";
 import type { Container, Pod } from "./schemas.ts";
+import { checkServiceClass } from "./service-class.ts";
 import { allContainers, annotationOf, runningContainers, tcpPortsOf, type Workload } from "./workload.ts";
 
 /** The default of Kubernetes. */
 const DEFAULT_GRACE_PERIOD_SECONDS = 30;
+
+/** Matches a command line that runs tenure-run, but not one that copies it. The charts have the same pattern. */
+const RUNS_UNDER_LOCK = /^(?:\S*\/)?tenure-run(?:\s|$)|\btenure-run"?\s[\s\\]*-/u;
+
+function needsSidecar({ command, args }: Container): boolean {
+  return RUNS_UNDER_LOCK.test([...(command ?? []), ...(args ?? [])].join(" "));
+}
 
 export function gracePeriodSecondsOf(pod: Pod): number {
   return pod.spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_PERIOD_SECONDS;
@@ -27,7 +35,10 @@ export function usedPortsOf(container: Container): number[] {
  * Finds what would keep the sidecar from working in the pod.
  * @param servedPorts the ports to which the Services of a singleton send connections
  */
-export function checkSidecar({ pod, title }: Workload, group: Group, servedPorts: number[], report: Report): void {
+export function checkSidecar(workload: Workload, group: Group, servedPorts: number[], report: Report): void {
+  const { pod, title } = workload;
+  checkServiceClass(workload, group, report);
+
   const used = new Set([...runningContainers(pod).flatMap(usedPortsOf), ...servedPorts]);
   for (const [key, port] of Object.entries(group.ports)) {
     if (!used.has(port) || (key === "relay" && servedPorts.length === 0)) continue;
@@ -74,7 +85,9 @@ export function addSidecar(workload: Workload, group: Group, isSingleton: boolea
     (pod.metadata.annotations ??= {})[key] = [annotationOf(workload, key), value].filter(Boolean).join(",");
   }
 
-  (pod.spec.initContainers ??= []).push(...containers);
+  const initContainers = (pod.spec.initContainers ??= []);
+  const index = initContainers.findIndex(needsSidecar);
+  initContainers.splice(index === -1 ? initContainers.length : index, 0, ...containers);
   (pod.spec.volumes ??= []).push(...volumes);
   for (const secret of spec.imagePullSecrets ?? []) {
     if (!pod.spec.imagePullSecrets?.some(({ name }) => name === secret.name))

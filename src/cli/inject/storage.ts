@@ -22,6 +22,9 @@ const NETWORK_FILE_SYSTEMS = new Set(["nfs", "cephfs", "glusterfs", "azureFile"]
 
 /** Directories whose contents a program expects to lose. */
 const SCRATCH = /^\/(?:(?:var\/)?(?:tmp|run)|var\/(?:cache|log|lock)|dev\/shm)(?:\/|$)|\/\.?(?:tmp|temp|cache)\/?$/u;
+/** Host paths that hold no program's data. The charts have the same patterns. */
+const SYSTEM_PATH = /^\/(?:dev|proc|sys)(?:\/|$)|^\/etc\/(?:localtime|timezone)$|\.sock$/u;
+const SYSTEM_TYPES = new Set<unknown>(["Socket", "CharDevice", "BlockDevice"]);
 /** A variable or an option that names a place for data, as in `--data-dir=/srv`. */
 const DATA_SETTING = /^(?:[^=]*[-_.])?(?:data(?:base|dir)?|db|sqlite|storage)(?:[-_.][^=]*)?=(\/[^\s,:]*)$/iu;
 
@@ -29,6 +32,12 @@ const REMEDY = "Keep important data in one ReadWriteMany claim, or in an externa
 
 function typeOf(volume: Volume): string {
   return Object.keys(volume).find((key) => key !== "name" && volume[key] !== null) ?? "emptyDir";
+}
+
+function isSystemPath(volume: Volume): boolean {
+  const path = fieldOf(volume, "hostPath", "path");
+  const type = fieldOf(volume, "hostPath", "type");
+  return SYSTEM_TYPES.has(type) || (typeof path === "string" && SYSTEM_PATH.test(normalize(path)));
 }
 
 function writes(container: Container, { name }: Volume): boolean {
@@ -84,6 +93,7 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
 
   const shared: Volume[] = [];
   const local: string[] = [];
+  let level: "warning" | "error" = "warning";
   for (const volume of (pod.spec.volumes ?? []).filter(
     ({ name }) => isUsed(workload, name) && !templates.includes(name),
   )) {
@@ -94,10 +104,13 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
     }
 
     if (volume.persistentVolumeClaim || DISKS.has(type) || NETWORK_FILE_SYSTEMS.has(type)) shared.push(volume);
-    else if (!PROVIDED.has(type)) {
+    else if (!PROVIDED.has(type) && !isSystemPath(volume)) {
       const mounts = (program.volumeMounts ?? []).filter(({ name, readOnly }) => name === volume.name && !readOnly);
       const paths = mounts.map(({ mountPath }) => mountPath).filter((path) => !SCRATCH.test(normalize(path)));
-      if (paths.length > 0) local.push(`${paths.join(", ")} (${type})`);
+      if (paths.length === 0) continue;
+      local.push(`${paths.join(", ")} (${type})`);
+      // A program can expect to lose the other kinds of local data whenever its pod is replaced.
+      if (type === "hostPath") level = "error";
     }
   }
 
@@ -110,6 +123,6 @@ export function checkStorage(workload: Workload, program: Container, report: Rep
 
   if (local.length > 0) {
     const problem = `The next leader does not see what the program writes to ${local.join(", ")}.`;
-    report.found("local-data", title, `${problem} ${REMEDY}`);
+    report.found("local-data", title, `${problem} ${REMEDY}`, level);
   }
 }

@@ -34,6 +34,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.17.0
     helm.sh/chart: tenure-0.17.0
+    tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -67,6 +68,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.17.0
     helm.sh/chart: tenure-0.17.0
+    tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -91,6 +93,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.17.0
     helm.sh/chart: tenure-0.17.0
+    tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false

@@ -48,6 +48,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.17.0
     helm.sh/chart: tenure-0.17.0
+    tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -98,6 +99,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.17.0
     helm.sh/chart: tenure-0.17.0
+    tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false
@@ -138,6 +140,7 @@ metadata:
     app.kubernetes.io/name: tenure
     app.kubernetes.io/version: 0.17.0
     helm.sh/chart: tenure-0.17.0
+    tenure/group: app
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false

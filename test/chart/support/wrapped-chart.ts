@@ -45,10 +45,7 @@ export function writeChart(directory: string, files: Readonly<Record<string, str
     join(chart, "Chart.yaml"),
     stringify({ apiVersion: "v2", name: "shop", version: "1.0.0", dependencies }),
   );
-  writeFileSync(
-    join(chart, "values.yaml"),
-    stringify({ [alias ?? "tenure"]: { serviceAccount: { sidecarOnly: true } } }),
-  );
+  writeFileSync(join(chart, "values.yaml"), stringify({ [alias ?? "tenure"]: { enabled: true } }));
 
   mkdirSync(join(chart, "templates"));
   const all = { "web.yaml": wrap(workload("web")), "serviceaccount.yaml": account(KEPT), ...files };

@@ -25,6 +25,7 @@ const PROGRAMS = [
   "application.mjs",
   "client.mjs",
   "journal.mjs",
+  "outbox.mjs",
   "poller.mjs",
   "recorder.mjs",
   "release.mjs",
@@ -115,6 +116,13 @@ export class Namespace {
 
   async helm(...args: readonly string[]): Promise<string> {
     return this.run(pathOf("helm"), ...args);
+  }
+
+  /** Runs commands from the manual in this namespace. */
+  async shell(script: string, cwd?: string): Promise<void> {
+    const prelude = `kubectl() { command kubectl --namespace=${this.name} "$@"; }
+      helm() { "${pathOf("helm")}" --namespace=${this.name} "$@"; }`;
+    await run("sh", ["-ec", `${prelude}\n${script}`], { cwd, timeout: TIMEOUT_MS });
   }
 
   /** Runs one of the programs in a separate pod, outside any group, and returns the pod's IP address. */

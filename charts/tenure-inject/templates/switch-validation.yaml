@@ -1,5 +1,5 @@
 {{- /*
-Warns about an update after which several copies of a singleton's program could run: one that turns the singleton on or
+Rejects an update after which several copies of a singleton's program could run: one that turns the singleton on or
 off, or moves it to another group. The old pods and the new ones do not exclude each other.
 */ -}}
 apiVersion: admissionregistration.k8s.io/v1
@@ -35,12 +35,16 @@ spec:
         request.kind.kind != 'DaemonSet' && (object.spec.replicas == 0
           || variables.stopsOldPodsFirst && (variables.groups[1] != '' || object.spec.replicas == 1))
   validations:
-    - expression: variables.groups[0] == variables.groups[1] || variables.isSafe
+    - expression: >-
+        variables.groups[0] == variables.groups[1] || variables.isSafe || {{ include "tenure-inject.accepts" "switch" }}
       messageExpression: >-
         'This update ' + (variables.groups[0] == '' ? 'turns the singleton on' : variables.groups[1] == ''
         ? 'turns the singleton off' : 'moves the singleton to another group')
-        + ' while several copies of the program can run, which can corrupt their data. Scale the workload to zero now. '
-        + 'When its pods are gone, scale it ' + (variables.groups[1] == '' ? 'to one replica.' : 'up again.')
+        + ' while several copies of the program can run, which can corrupt their data. '
+        + (request.kind.kind == 'DaemonSet' ? 'Delete the DaemonSet with --cascade=foreground, and create it again.'
+        : 'Scale the workload to zero first. When its pods are gone, repeat the update'
+        + (variables.groups[1] == '' ? ' with one replica.' : '.'))
+        + ' If the copies cannot harm each other, set the annotation tenure/accept=switch for this update.'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -48,4 +52,4 @@ metadata:
   name: tenure-inject-switch
 spec:
   policyName: tenure-inject-switch
-  validationActions: [Warn]
+  validationActions: [Deny]

@@ -1,0 +1,474 @@
+/**
+ * The situations that every installation route must handle. In each, a route works, refuses with a remedy that works
+ * when it is pasted, or cannot see the cause. test/cluster/running-service.test.ts runs the steps for an adoption.
+ */
+import { parse } from "yaml";
+import { at, environmentOf, type KubeObject, podSpecOf, sidecarOf } from "../../support/chart/helm.ts";
+import { isAllowed } from "./network-policy.ts";
+import { type Application, type Deployed, POLICY_ROUTE, type Route } from "./routes.ts";
+
+/** Derives the owner's change from the refusal. */
+export type Remedy = (message: string) => Application;
+
+export type Verdict =
+  | { readonly kind: "works" }
+  | { readonly kind: "refuses"; readonly complaint: string; readonly remedies: readonly Remedy[] }
+  /** The route accepts the situation, although it is harmful. */
+  | { readonly kind: "cannot see"; readonly reason: string }
+  | { readonly kind: "does not apply"; readonly reason: string };
+
+export interface Situation {
+  readonly title: string;
+  /** The running version, if the situation is an upgrade. */
+  readonly before?: Application;
+  readonly app: Application;
+  /** Whether the result is right. The application includes the remedy, with which its owner may accept a risk. */
+  readonly isRight: (result: Deployed, app: Application, before?: Deployed) => boolean;
+  readonly verdicts: Readonly<Record<Route, Verdict>>;
+}
+
+const WORKS: Verdict = { kind: "works" };
+const refuses = (complaint: string, ...remedies: Remedy[]): Verdict => ({ kind: "refuses", complaint, remedies });
+const blind = (reason: string): Verdict => ({ kind: "cannot see", reason });
+const absent = (reason: string): Verdict => ({ kind: "does not apply", reason });
+
+const NO_CHECKS = blind("Kustomize runs no checks");
+const NO_GROUP_VALUES = blind("the policy for workloads cannot read the group's values");
+const NO_OTHER_OBJECTS = blind("the policy sees one object at a time");
+const NO_SINGLETON = absent("the route makes no singleton");
+const NO_VALUE = absent("the chart has no such value");
+const NO_HELM = absent("the route has no Helm templates of the owner");
+const NO_IMPLICIT_SERVICE = absent("the route creates a leader Service only on request");
+
+function verdicts(
+  chart: Verdict,
+  template: Verdict,
+  inject: Verdict,
+  components: Verdict,
+  policy: Verdict,
+): Situation["verdicts"] {
+  return {
+    "the standalone chart": chart,
+    "tenure.addSidecar": template,
+    "tenure inject": inject,
+    "the components": components,
+    [POLICY_ROUTE]: policy,
+  };
+}
+
+function found(message: string, pattern: RegExp): string {
+  const text = pattern.exec(message)?.[1];
+  if (text === undefined) throw new Error(`the refusal does not match ${pattern}: ${message}`);
+  return text;
+}
+
+const paragraph = (message: string, index: number): object => parse(message.split("\n\n")[index] ?? "") as object;
+const nested = (path: string, value: unknown): object =>
+  path.split(".").reduceRight((inner, key) => ({ [key]: inner }), value) as object;
+
+/** Puts a paragraph of the refusal under the key that the refusal names. */
+const pasteValues =
+  (index = 1): Remedy =>
+  (message) => ({
+    values: nested(found(message, /under `(?:tenure\.)?([\w.]+)`/u), paragraph(message, index)),
+  });
+const pasteInPod: Remedy = (message) => ({ pod: paragraph(message, 1) });
+const passOption =
+  (pattern: RegExp): Remedy =>
+  (message) => ({ args: [found(message, pattern)] });
+const ignore: Remedy = (message) => ({ args: [`--ignore=${found(message, /^error.*\[([\w-]+)\]$/mu)}`] });
+const runDelete: Remedy = (message) => ({ deleted: found(message, /kubectl \S+ delete ([\w/-]+)/u) });
+const annotate: Remedy = (message) => ({
+  podAnnotations: { "tenure/accept": found(message, /tenure\/accept=([\w-]+)/u) },
+});
+
+const itemsOf = (object: unknown, ...path: readonly string[]): readonly unknown[] =>
+  (at(object, ...path) ?? []) as unknown[];
+const all = ({ objects }: Deployed, kind: string): readonly KubeObject[] =>
+  objects.filter((each) => each.kind === kind);
+const variableOf = (workload: KubeObject, name: string): string | undefined => environmentOf(workload, "web")[name];
+const initNamesOf = ({ pod }: Deployed): unknown[] =>
+  itemsOf(pod, "spec", "initContainers").map((each) => at(each, "name"));
+const accountOf = ({ pod }: Deployed): unknown => at(pod, "spec", "serviceAccountName") ?? "default";
+const isBound = (result: Deployed, account: unknown): boolean =>
+  all(result, "RoleBinding").some((each) =>
+    itemsOf(each, "subjects").some((subject) => at(subject, "name") === account),
+  );
+const hasLeaderService = (result: Deployed): boolean =>
+  all(result, "Service").some(({ metadata }) => metadata.name === "app-leader");
+const accepts = (app: Application): boolean => /accept|ignore|anywhere|100Mi/u.test(JSON.stringify(app));
+
+function allows(result: Deployed, port: number, address?: string): boolean {
+  const from = { pod: { namespace: "default", labels: result.pod.metadata.labels ?? {} } };
+  const policies = all(result, "NetworkPolicy").map((each) => ({
+    ...each,
+    metadata: { ...each.metadata, namespace: "default" },
+  }));
+  return isAllowed(policies, { from, to: address === undefined ? from : { address }, protocol: "TCP", port });
+}
+
+function hasNoHook(result: Deployed): boolean {
+  return !/(?:helm\.sh|argoproj\.io)\/hook"/u.test(JSON.stringify(all(result, "ServiceAccount")));
+}
+
+function mounting(mounts: readonly (readonly [path: string, hostPath?: object, mount?: object])[]): Application {
+  const volumes = mounts.map(([path, more], index) => ({ name: `host-${index}`, hostPath: { path, ...more } }));
+  const volumeMounts = mounts.map(([mountPath, , more], index) => ({ name: `host-${index}`, mountPath, ...more }));
+  return { isSingleton: true, pod: { volumes }, container: { volumeMounts } };
+}
+
+const HTTP = { name: "http", containerPort: 8080 };
+const RELAYED: Application = { isSingleton: true, container: { ports: [HTTP] }, values: { workload: { relay: true } } };
+const ONLY_HTTP = [{ ports: [{ protocol: "TCP", port: 8080 }] }];
+const OWN_PODS = { matchLabels: { app: "web" } };
+const API_SERVER = { to: [{ ipBlock: { cidr: "192.0.2.0/24" } }] };
+const COPY = { name: "copy", image: "tenure", command: ["cp", "/usr/local/bin/tenure-run", "/opt/tenure"] };
+const MIGRATE = {
+  name: "migrate",
+  image: "app",
+  command: ["sh", "-c", "/opt/tenure/tenure-run --lock schema -- migrate"],
+};
+
+export const SITUATIONS: readonly Situation[] = [
+  {
+    title: "two applications in one group",
+    app: { hasTwin: true },
+    isRight: (result) =>
+      new Set(all(result, "Deployment").map((each) => variableOf(each, "TENURE_SERVICE"))).size === 2,
+    verdicts: verdicts(
+      absent("each release is one group"),
+      refuses("both use the group app-tenure", (message) => ({ args: [`--set=${message.split("\n\n")[1]}`] })),
+      refuses("Choose another --group", () => ({ args: ["--group=other"] })),
+      absent("each group is named after its workload"),
+      absent("each release is one group"),
+    ),
+  },
+  {
+    title: "pods with an account of their own",
+    app: {},
+    isRight: (result) => isBound(result, accountOf(result)) && !isBound(result, "default"),
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "pods that name no account",
+    app: { account: null },
+    isRight: (result) => isBound(result, accountOf(result)),
+    verdicts: verdicts(
+      WORKS,
+      refuses("serviceAccount.name to `default`", () => ({ values: { serviceAccount: { name: "default" } } })),
+      WORKS,
+      refuses("serviceAccountName", () => ({ pod: { serviceAccountName: "default" } })),
+      refuses("set it to `default`", () => ({ values: { serviceAccount: { name: "default" } } })),
+    ),
+  },
+  {
+    title: "an upgrade that takes the Lease from running pods with the account default",
+    before: { account: null, values: { serviceAccount: { name: "default" } } },
+    app: {},
+    isRight: (result) => isBound(result, "default"),
+    verdicts: verdicts(
+      refuses("has running pods with the account `default`", pasteValues()),
+      refuses("has running pods with the account `default`", pasteValues()),
+      blind("the command cannot see the cluster"),
+      absent("the components take no values"),
+      blind("the group's release cannot see its workloads"),
+    ),
+  },
+  {
+    title: "an upgrade to another Lease",
+    before: {},
+    app: { values: { service: { name: "renamed" } } },
+    isRight: ({ pod }, { deleted }, before) =>
+      deleted !== undefined || variableOf(pod, "TENURE_SERVICE") === variableOf(before?.pod ?? pod, "TENURE_SERVICE"),
+    verdicts: verdicts(
+      refuses("would move from the Lease app-peers to renamed", runDelete),
+      refuses("would move from the Lease app-tenure-peers to renamed", runDelete),
+      blind("the command cannot see the cluster"),
+      absent("each group is named after its workload"),
+      blind("the group's release cannot see its workloads"),
+    ),
+  },
+  {
+    title: "an upgrade with another nameOverride",
+    before: {},
+    app: { values: { nameOverride: "renamed" } },
+    isRight: ({ pod }, { deleted }, before) =>
+      deleted !== undefined || variableOf(pod, "TENURE_SERVICE") === variableOf(before?.pod ?? pod, "TENURE_SERVICE"),
+    verdicts: verdicts(
+      WORKS,
+      refuses("to app-renamed-peers", runDelete),
+      WORKS,
+      absent("the components take no values"),
+      WORKS,
+    ),
+  },
+  {
+    title: "three zones",
+    app: {},
+    // Without a constraint, the scheduler's default ones apply.
+    isRight: ({ pod }) =>
+      at(pod, "spec", "topologySpreadConstraints") === undefined ||
+      [
+        ...itemsOf(pod, "spec", "topologySpreadConstraints"),
+        ...itemsOf(pod, "spec", "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution").map(
+          (each) => at(each, "podAffinityTerm"),
+        ),
+      ].some(
+        (rule) =>
+          at(rule, "topologyKey") === "topology.kubernetes.io/zone" &&
+          at(rule, "matchLabelKeys", 0) === "pod-template-hash",
+      ),
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "unset values",
+    app: {
+      container: { args: ["HERE"] },
+      edit: (text) =>
+        text
+          .replace("HERE", '"1{{ .Values.unset }}"')
+          .replace("  name: web\n", "$&  namespace: {{ .Values.unset }}\n")
+          .concat("{{ .Values.unset }}\n"),
+    },
+    isRight: ({ pod }) => sidecarOf(pod) !== undefined && at(pod, "spec", "containers", 0, "args", 0) === "1",
+    verdicts: verdicts(NO_HELM, WORKS, NO_HELM, NO_HELM, NO_HELM),
+  },
+  {
+    title: "a NetworkPolicy without the peer port",
+    app: { policy: { podSelector: {}, policyTypes: ["Ingress"], ingress: ONLY_HTTP } },
+    isRight: (result) => allows(result, 7400) && allows(result, 8080) && !allows(result, 9000),
+    verdicts: verdicts(
+      blind("the policy is not part of the chart"),
+      refuses("which has no ingress rule for the sidecars' port 7400", pasteValues()),
+      refuses("[network-policy]", passOption(/Pass (--network-policy)/u)),
+      NO_CHECKS,
+      NO_OTHER_OBJECTS,
+    ),
+  },
+  {
+    title: "a NetworkPolicy that opens every port, but only towards other pods",
+    app: {
+      policy: {
+        podSelector: OWN_PODS,
+        policyTypes: ["Egress"],
+        egress: [{ to: [{ podSelector: { matchLabels: { app: "database" } } }] }],
+      },
+      values: { networkPolicy: { egress: { apiServer: API_SERVER } } },
+    },
+    isRight: (result) => allows(result, 7400),
+    verdicts: verdicts(
+      absent("its pods have other labels"),
+      refuses("which has no egress rule", pasteValues()),
+      refuses("[network-policy]", passOption(/Pass (--network-policy)/u)),
+      NO_CHECKS,
+      NO_OTHER_OBJECTS,
+    ),
+  },
+  {
+    title: "a NetworkPolicy that admits the namespace",
+    app: { policy: { podSelector: OWN_PODS, policyTypes: ["Ingress"], ingress: [{ from: [{ podSelector: {} }] }] } },
+    isRight: (result) => allows(result, 7400),
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "egress rules without the API server's addresses",
+    app: { values: { networkPolicy: { egress: { enabled: true } } } },
+    isRight: (result, app) => allows(result, 443, "192.0.2.1") && allows(result, 443, "203.0.113.9") === accepts(app),
+    verdicts: (() => {
+      const listed: Remedy = (message) => ({
+        values: nested("networkPolicy.egress.apiServer.to", parse(found(message, /as in `(.*)`/u))),
+      });
+      const refusal = refuses("without the API server's addresses", pasteValues(), listed);
+      return verdicts(refusal, refusal, refusal, absent("the components add no egress rules"), refusal);
+    })(),
+  },
+  {
+    title: "a declared port of the sidecar",
+    app: { container: { ports: [{ containerPort: 7400 }] } },
+    isRight: ({ pod }) => variableOf(pod, "TENURE_PEER_PORT") !== "7400",
+    verdicts: verdicts(
+      refuses("uses port 7400", pasteValues()),
+      refuses("uses port 7400", pasteValues()),
+      refuses("[port-clash]", (message) => ({ values: nested(found(message, /Set (\S+) to/u), 17_400) })),
+      NO_CHECKS,
+      blind("the policy for workloads cannot read the group's ports, so it only warns"),
+    ),
+  },
+  {
+    title: "the node's DNS",
+    app: { pod: { dnsPolicy: "Default" } },
+    isRight: ({ pod }) => at(pod, "spec", "dnsPolicy") === "ClusterFirst",
+    verdicts: verdicts(
+      NO_VALUE,
+      refuses("has the dnsPolicy Default", pasteInPod),
+      refuses("[dns]", (message) => ({ pod: { dnsPolicy: found(message, /Set dnsPolicy to (\w+)/u) } })),
+      NO_CHECKS,
+      NO_GROUP_VALUES,
+    ),
+  },
+  {
+    title: "an account that is an Argo CD hook",
+    app: { account: { "argocd.argoproj.io/hook": "PreSync" } },
+    isRight: hasNoHook,
+    verdicts: (() => {
+      const useWave: Remedy = (message) => ({
+        account: {
+          "argocd.argoproj.io/hook": undefined,
+          ...(parse(found(message, /(argocd\S+sync-wave: "-1")/u)) as object),
+        },
+      });
+      const own = absent("the chart creates the account");
+      return verdicts(
+        own,
+        refuses("is an Argo CD hook", useWave),
+        refuses("[hook-account]", useWave),
+        NO_CHECKS,
+        NO_OTHER_OBJECTS,
+      );
+    })(),
+  },
+  {
+    title: "an account that is a Helm hook, in an installed release",
+    before: { isPlain: true, account: { "helm.sh/hook": "pre-install" } },
+    app: { account: { "helm.sh/hook": "pre-install" } },
+    isRight: (result) =>
+      hasNoHook(result) && all(result, "ServiceAccount").some(({ metadata }) => metadata.name === "own"),
+    verdicts: verdicts(
+      absent("the chart creates the account"),
+      refuses("is a Helm hook", (message) => ({
+        account: { "helm.sh/hook": undefined },
+        args: [found(message, /once with (--[\w-]+)/u)],
+      })),
+      refuses("--take-ownership", () => ({ account: { "helm.sh/hook": undefined } })),
+      NO_HELM,
+      NO_OTHER_OBJECTS,
+    ),
+  },
+  {
+    title: "a Guaranteed pod",
+    app: {
+      container: { resources: { requests: { cpu: "1000m", memory: "1024Mi" }, limits: { cpu: 1, memory: "1Gi" } } },
+    },
+    isRight: ({ pod }, app) => {
+      const amountsOf = (key: string): string => JSON.stringify(at(sidecarOf(pod), "resources", key));
+      return accepts(app) ? !amountsOf("limits").includes("cpu") : amountsOf("requests") === amountsOf("limits");
+    },
+    verdicts: verdicts(
+      refuses("has Guaranteed pods", pasteValues(1), pasteValues(3)),
+      refuses("has Guaranteed pods", pasteValues(1), pasteValues(3)),
+      refuses("[guaranteed]", (message) => ({ values: parse(found(message, /with `(.*)`/u)) as object }), ignore),
+      NO_CHECKS,
+      NO_GROUP_VALUES,
+    ),
+  },
+  {
+    title: "a pod that is already Burstable",
+    app: { container: { resources: { requests: { cpu: "500m" }, limits: { cpu: 1, memory: "1Gi" } } } },
+    isRight: ({ pod }) => at(sidecarOf(pod), "resources", "limits", "cpu") === undefined,
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "an init container that runs tenure-run",
+    app: { pod: { initContainers: [COPY, MIGRATE] } },
+    isRight: (result) =>
+      initNamesOf(result)
+        .filter((name) => name !== "copy")
+        .join() === "tenure,migrate",
+    verdicts: verdicts(NO_VALUE, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "an init container that only copies tenure-run",
+    app: { pod: { initContainers: [COPY] } },
+    isRight: (result) => initNamesOf(result).join() === "copy,tenure",
+    verdicts: verdicts(NO_VALUE, WORKS, WORKS, absent("the sidecar always comes first"), WORKS),
+  },
+  {
+    title: "a second workload in the file, which needs no sidecar",
+    app: { cacheLabels: { "tenure/sidecar": "false" } },
+    isRight: (result) => all(result, "Deployment").filter((each) => sidecarOf(each) !== undefined).length === 1,
+    verdicts: verdicts(
+      NO_VALUE,
+      WORKS,
+      WORKS,
+      absent("a label selects each workload"),
+      absent("a label selects each workload"),
+    ),
+  },
+  {
+    title: "a singleton with data on a hostPath",
+    app: mounting([["/data"]]),
+    isRight: (_, app) => accepts(app),
+    verdicts: verdicts(
+      refuses("can write to a hostPath at /data", pasteValues()),
+      NO_SINGLETON,
+      refuses("/data (hostPath)", ignore),
+      NO_SINGLETON,
+      refuses("can write to a hostPath at /data", annotate),
+    ),
+  },
+  {
+    title: "a singleton with harmless host paths",
+    app: mounting([
+      ["/etc/localtime"],
+      ["/srv/reference", {}, { readOnly: true }],
+      ["/var/log/app"],
+      ["/dev/dri"],
+      ["/opt/agent.sock"],
+      ["/opt/agent", { type: "Socket" }],
+      ["/opt/serial", { type: "CharDevice" }],
+    ]),
+    isRight: ({ pod }) => JSON.stringify(podSpecOf(pod)).match(/"hostPath"/gu)?.length === 7,
+    verdicts: verdicts(WORKS, NO_SINGLETON, WORKS, NO_SINGLETON, WORKS),
+  },
+  {
+    title: "a Deployment whose ports are all relayed",
+    app: RELAYED,
+    isRight: (result) => !hasLeaderService(result) && !JSON.stringify(all(result, "Role")).includes("pods/status"),
+    verdicts: verdicts(WORKS, NO_SINGLETON, NO_IMPLICIT_SERVICE, NO_SINGLETON, NO_IMPLICIT_SERVICE),
+  },
+  {
+    title: "a Deployment with a port that the relay cannot serve",
+    app: { ...RELAYED, container: { ports: [HTTP, { name: "dns", containerPort: 5353, protocol: "UDP" }] } },
+    isRight: hasLeaderService,
+    verdicts: verdicts(WORKS, NO_SINGLETON, NO_IMPLICIT_SERVICE, NO_SINGLETON, NO_IMPLICIT_SERVICE),
+  },
+  {
+    title: "an upgrade that deletes the leader Service",
+    before: { ...RELAYED, values: {} },
+    app: RELAYED,
+    isRight: (result, { deleted }) => hasLeaderService(result) === (deleted === undefined),
+    verdicts: verdicts(
+      refuses("would delete the Service app-leader", pasteValues(), runDelete),
+      NO_SINGLETON,
+      NO_IMPLICIT_SERVICE,
+      NO_SINGLETON,
+      NO_IMPLICIT_SERVICE,
+    ),
+  },
+  {
+    title: "an update that turns a singleton off in three pods",
+    before: { isSingleton: true },
+    app: {},
+    isRight: (_, app) => accepts(app) || app.deleted !== undefined,
+    verdicts: verdicts(
+      blind("the chart cannot tell whether the new program calls tenure itself"),
+      NO_SINGLETON,
+      refuses("field is immutable", () => ({ deleted: "deployment/web" })),
+      NO_SINGLETON,
+      refuses("turns the singleton off", annotate),
+    ),
+  },
+  {
+    title: "an adoption by a rolling update, whose old pods do not call tenure",
+    before: { isPlain: true },
+    app: {},
+    isRight: (_, { deleted }) => deleted !== undefined,
+    verdicts: verdicts(
+      absent("the chart has no workload without tenure"),
+      blind("only the owner knows what the old pods do, so the installation page has the steps"),
+      blind("only the owner knows what the old pods do, unless the program is a singleton"),
+      NO_CHECKS,
+      blind("only the owner knows what the old pods do, unless the program is a singleton"),
+    ),
+  },
+];
