@@ -31,7 +31,7 @@ describe("requesting a named lock", () => {
     const names = ["orders/7", "a b", "Bericht für März", "x/leader", "//", "%", "order#7", "nightly.report:v2?"];
     for (const name of names) {
       for (const path of new Set([encodeURIComponent(name), encodeURI(name).replace("?", "%3F")])) {
-        expect((await send(put(`/locks/${path}/leader`))).status, path).toBe(200);
+        expect((await send(put(`/locks/${path}/leader?client=a`))).status, path).toBe(200);
       }
     }
     expect(locks.list().held.map(({ name }) => name)).toEqual(names);
@@ -99,8 +99,8 @@ describe("requesting a named lock", () => {
   it("ends a long poll with the current status when the sidecar stops", async () => {
     const { request: send, api, locks } = await startApiFixture();
     locks.assignTo("report", "app-2");
-    const { index } = json(await send(put("/locks/report/leader"))) as { index: number };
-    const waiting = send(put(`/locks/report/leader?index=${index}&wait=1m`));
+    const { index } = json(await send(put("/locks/report/leader?client=a"))) as { index: number };
+    const waiting = send(put(`/locks/report/leader?client=a&index=${index}&wait=1m`));
     await expect.poll(() => locks.calls.length).toBeGreaterThan(1);
     await api.close();
     expect((await waiting).status).toBe(503);
@@ -115,6 +115,14 @@ const KINDS = [
     request: (query: string) => ({ ...put(`/shares/orders?${query}`), headers: asJson, body: '{"of":8}' }),
   },
 ];
+
+it.each(KINDS)("$kind is not granted without a client ID, because two processes would hold it", async ({ request }) => {
+  const { request: send, locks } = await startApiFixture();
+  const response = await send(request(""));
+  const error = { code: "query_invalid", message: expect.stringContaining("send ?client=ID") as unknown };
+  expect([response.status, json(response)]).toMatchObject([400, { error }]);
+  expect(locks.calls).toEqual([]);
+});
 
 describe.each(KINDS)("a pending request for $kind that is refused later", ({ name, request }) => {
   it.each(["a notification", "its timeout", "shutdown"])("receives too_many_locks on %s", async (trigger) => {
@@ -252,9 +260,9 @@ describe("an invalid request", () => {
     ["no name", put("/locks//leader"), "lock_invalid"],
     ["a control character", put("/locks/a%00b/leader"), "lock_invalid"],
     ["a broken encoding", put("/locks/100%/leader"), "lock_invalid"],
-    ["a duration without a unit", put("/locks/a/leader?try=10"), "query_invalid"],
-    ["a flag that is neither true nor false", put("/locks/a/leader?fifo=maybe"), "query_invalid"],
-    ["a try-lock combined with an index", put("/locks/a/leader?try=10s&index=1"), "query_invalid"],
+    ["a duration without a unit", put("/locks/a/leader?client=a&try=10"), "query_invalid"],
+    ["a flag that is neither true nor false", put("/locks/a/leader?client=a&fifo=maybe"), "query_invalid"],
+    ["a try-lock combined with an index", put("/locks/a/leader?client=a&try=10s&index=1"), "query_invalid"],
     ["an invalid client ID", put("/locks/a/leader?client=a%20b"), "query_invalid"],
     ["an unknown action", put("/locks/a/transfer"), "not_found"],
     ["an unsupported method", { method: "DELETE", path: "/locks/a/leader" }, "method_not_allowed"],

@@ -103,7 +103,9 @@ describe("long poll", () => {
     const { application, request } = await startApiFixture();
     application.hold(7);
     expect(await request(`/leader?index=0&wait=${duration}`)).toMatchObject({ status: 200 });
-    expect(await request({ method: "PUT", path: `/locks/a/leader?try=${duration}` })).toMatchObject({ status: 200 });
+    expect(await request({ method: "PUT", path: `/locks/a/leader?client=a&try=${duration}` })).toMatchObject({
+      status: 200,
+    });
   });
 
   it.each([

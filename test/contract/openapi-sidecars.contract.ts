@@ -64,13 +64,14 @@ async function readViews(group: LocalGroup): Promise<void> {
 
 /** Acquires the lock at `prefix`, starts its drain with the command, extends the deadline, and resigns. */
 async function drain(pod: Sidecar, prefix: string, command: () => Promise<Reply>): Promise<Reply> {
-  const held = await call(pod, "GET", `${prefix}/leader`);
+  const status = prefix === "" ? "/leader" : `${prefix}/leader?client=a`;
+  const held = await call(pod, "GET", status);
   if (!held.isOk) return held;
 
   const ended = command();
   // The command responds before the drain only if it has been refused.
   while ((await Promise.race([ended, delay(POLL_MS)])) === undefined) {
-    if (!(await call(pod, "GET", `${prefix}/leader`)).isOk) break;
+    if (!(await call(pod, "GET", status)).isOk) break;
   }
 
   const extended = await call(pod, "POST", `${prefix}/extend`, { token: held.token });
@@ -115,12 +116,12 @@ it("real sidecars respond to every operation as documented", async () => {
   });
 
   await inAnyPod(group, async (pod) => {
-    await call(pod, "PUT", "/locks/report/leader");
+    await call(pod, "PUT", "/locks/report/leader?client=a");
     return drain(pod, "/locks/report", () => call(pod, "POST", "/cluster/revoke", { name: "report" }));
   });
   await inAnyPod(group, (pod) => runJob(pod, "nightly"));
-  await inAnyPod(group, (pod) => call(pod, "PUT", "/shares/orders", { of: 2 }));
-  await inAnyPod(group, (pod) => call(pod, "PUT", "/locks/held/leader"));
+  await inAnyPod(group, (pod) => call(pod, "PUT", "/shares/orders?client=a", { of: 2 }));
+  await inAnyPod(group, (pod) => call(pod, "PUT", "/locks/held/leader?client=a"));
   for (const pod of group.members) await call(pod, "PUT", "/locks/held/leader?client=waiter");
   await readViews(group);
 

@@ -116,7 +116,7 @@ describe("a sidecar at its limits", () => {
       const rejected: readonly (readonly [code: string, method: string, path: string, body?: object | string])[] = [
         ["lock_invalid", "PUT", `/locks/${longest("lock", MAX_LOCK_NAME_BYTES + 1)}/leader`],
         ["query_invalid", "PUT", `${lock}/leader?client=${CLIENT}c`],
-        ["query_invalid", "PUT", `${lock}/leader?try=${MAX_WAIT_MS + 1}ms`],
+        ["query_invalid", "PUT", `${lock}/leader?client=a&try=${MAX_WAIT_MS + 1}ms`],
         ["query_invalid", "GET", `/leader?index=0&wait=${MAX_WAIT_MS + 1}ms`],
         ["body_invalid", "PUT", "/shares/orders", { of: MAX_SHARED_LOCKS + 1 }],
         ["body_invalid", "POST", resign, { keepMs: MAX_LOCK_KEEP_MS + 1 }],
@@ -126,7 +126,7 @@ describe("a sidecar at its limits", () => {
       for (const [code, ...request] of rejected) expect(await outcome(pod, ...request), request[1]).toBe(code);
       expect(await outcome(pod, "POST", resign, largestBody)).toBe("ok");
       const firstLock = await group.until("the state of the first lock", async () => {
-        const { error, reason } = await call(pod, "PUT", `/locks/${longest("lock-1")}/leader?try=10s`);
+        const { error, reason } = await call(pod, "PUT", `/locks/${longest("lock-1")}/leader?client=other&try=10s`);
         return error?.code ?? (reason === "kept" || reason === "holder" ? reason : null);
       });
       expect(firstLock, "the first lock").toBe("kept");

@@ -165,9 +165,9 @@ describe("the client for Python", () => {
   it.for(["released", "denied"])("serves locks in new uWSGI workers after the master's lock was %s", async (ending) => {
     const env = { BUSY_LOCK: ending === "denied" ? "busy" : "" };
     const holder = group.member("app-0");
-    const hold = setInterval(() => void holder.request("PUT", "/locks/busy/leader").catch(() => null), 500);
+    const hold = setInterval(() => void holder.request("PUT", "/locks/busy/leader?client=a").catch(() => null), 500);
     onTestFinished(() => clearInterval(hold));
-    await waitFor(async () => expect((await holder.request("PUT", "/locks/busy/leader")).status).toBe(200));
+    await waitFor(async () => expect((await holder.request("PUT", "/locks/busy/leader?client=a")).status).toBe(200));
     // Without --enable-threads, the master never releases the interpreter lock.
     const application = new Application({ ...uwsgi("--max-requests=1", "--min-worker-lifetime=0"), env }, group);
     for (let call = 0; call < CALLS; call += 1) expect(await application.request()).toBe(204);
