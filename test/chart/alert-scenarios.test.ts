@@ -41,13 +41,16 @@ const JOB_PODS = Array.from({ length: END_S / 60 }, (_, run) => ({
   at: () => ({ wants: false }),
 }));
 
-/** Each run is alone in its group, and leads before its first scrape, as with `tenure/locks-only=false`. */
-const leadingRuns = (nameAt: (minute: number) => string): Pod[] =>
+/** Each Job's pod leads, as with `tenure/locks-only=false`. It is scraped for `waitS` before that. */
+const leadingRuns = (waitS: number): Pod[] =>
   Array.from({ length: END_S / 60 }, (_, run) => ({
-    name: nameAt(29_984_520 + run),
+    name: `report-x7k2p-${run}`,
     fromS: run * 60,
-    untilS: run * 60 + 30,
-    at: () => ({ leads: true, voters: 1 }),
+    untilS: run * 60 + 30 + waitS,
+    at: (second) => {
+      const leads = second >= run * 60 + waitS;
+      return { leads, voters: 1, other: { tenure_job_pod: 1, tenure_tenures_total: Number(leads) } };
+    },
   }));
 
 /** Polls from 09:00 to 17:00. The rules are loaded at `firstHour`. */
@@ -124,11 +127,8 @@ const HEALTHY: Readonly<Record<string, History>> = {
   "an excluded canary": { pods: [...polling(() => 0), ...group("canary", 1, CHANGE_S, Infinity, () => EXCLUDED)] },
   "a preview whose pods are all excluded": { pods: polling(() => 0, 3, EXCLUDED), warnings: ["TenureAllPodsExcluded"] },
   "a group that only uses jobs or locks": { pods: [...polling((second) => second), ...JOB_PODS] },
-  "a CronJob whose pod leads every minute": { pods: leadingRuns((minute) => `report-${minute}-x7k2p`) },
-  "an indexed CronJob whose pod leads": { pods: leadingRuns((minute) => `report-${minute}-0-x7k2p`) },
-  "a leading CronJob whose long name is truncated": {
-    pods: leadingRuns((minute) => `${"r".repeat(52)}-29984x${minute % 10_000}`),
-  },
+  "a Job in every minute, whose pod leads at once": { pods: leadingRuns(0) },
+  "a Job in every minute, whose pod is scraped before it leads": { pods: leadingRuns(30) },
   "restarting sidecars of a group that never polls": {
     pods: polling((second) => (second < 240 ? (second + 30) % 60 : second - 210)),
   },

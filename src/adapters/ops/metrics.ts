@@ -23,6 +23,7 @@ export interface MetricsOptions {
   readonly sample: () => NodeSample;
   readonly ready: () => boolean;
   readonly version: string;
+  readonly isJobPod?: boolean;
   readonly alerting: AlertMetricsOptions;
   readonly extra?: readonly ExtraMetrics[];
 }
@@ -41,14 +42,15 @@ export interface Metrics extends Observer {
   describe(): readonly MetricRow[];
 }
 
-export function createMetrics({ sample, ready, version, alerting: watch, extra = [] }: MetricsOptions): Metrics {
+export function createMetrics(options: MetricsOptions): Metrics {
+  const { sample, ready, version, isJobPod = false, alerting: watch, extra = [] } = options;
   const registry = new Registry();
   const factory = new MetricFactory(registry);
 
   const updateNode = createNodeMetrics(factory);
   const events = createEventMetrics(factory);
   const alerting = createAlertMetrics(factory, watch);
-  const updateProcess = createProcessMetrics(factory, version);
+  const updateProcess = createProcessMetrics(factory, version, isJobPod);
   const others = extra.map((register) => register(factory));
 
   return {

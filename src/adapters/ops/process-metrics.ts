@@ -6,7 +6,7 @@ import { readdirSync } from "node:fs";
 import type { MetricFactory } from "./metric-factory.ts";
 
 /** Registers the metrics, and returns a function that updates them. */
-export function createProcessMetrics(factory: MetricFactory, version: string): () => void {
+export function createProcessMetrics(factory: MetricFactory, version: string, isJobPod: boolean): () => void {
   const resident = factory.gauge("process_resident_memory_bytes", "Resident memory of the process, in bytes.");
   const cpu = factory.counter("process_cpu_seconds_total", "Total user and system CPU time, in seconds.");
   const openFds = factory.gauge("process_open_fds", "Number of open file descriptors.");
@@ -21,6 +21,7 @@ export function createProcessMetrics(factory: MetricFactory, version: string): (
     ["version", "node"],
   );
   build.set({ version, node: process.versions.node }, 1);
+  factory.gauge("tenure_job_pod", "1 if this pod belongs to a Kubernetes Job, 0 otherwise.").set(Number(isJobPod));
   startTime.set(Date.now() / 1_000 - process.uptime());
 
   return () => {
