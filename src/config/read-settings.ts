@@ -40,7 +40,7 @@ export function readSettings(env: Environment, hostname: string): SettingsResult
 
   if (errors.length > 0) return { kind: "faults", faults: errors };
   assert(isComplete(draft), "settings without errors must be complete");
-  return { kind: "settings", settings: draft };
+  return { kind: "settings", settings: { ...draft, keepsSilentElectors: !isGiven("applicationTimeoutMs") } };
 }
 
 function configError(name: string, given: string | undefined, problem: string, allowed: string): ConfigError {
@@ -69,6 +69,6 @@ function readSetting<K extends Key>(
 }
 
 /** `Settings` is derived from the table, so a draft that has every key is complete. */
-function isComplete(draft: Draft): draft is Settings {
+function isComplete(draft: Draft): draft is Pick<Settings, Key> {
   return KEYS.every((key) => draft[key] !== undefined);
 }

@@ -296,7 +296,8 @@ export const VARIABLES = {
     description:
       "If the leader's application stops polling for this long, the sidecar hands over to a pod whose application is " +
       "polling. A named lock is released after its holder stops polling for this long. Set it above the longest " +
-      "interval between two requests of a healthy application. 0 disables the timeout.",
+      "interval between two requests of a healthy application. 0 disables the timeout. A caller of GET / keeps " +
+      "leadership unless you set this variable.",
   }),
   renewalTimeoutMs: setting({
     name: "TENURE_RENEWAL_TIMEOUT",
@@ -408,6 +409,9 @@ export type Key = keyof typeof VARIABLES;
 /** Validated settings, which satisfy every rule in this table and in cross-checks.ts. */
 export type Settings = {
   readonly [K in Key]: (typeof VARIABLES)[K] extends Variable<infer T> ? T : never;
+} & {
+  /** See `NodeOptions`. A user who sets the application timeout has chosen it for the application's longest job. */
+  readonly keepsSilentElectors: boolean;
 };
 
 /** Partially parsed settings. A field is missing if it has not been read yet or is invalid. */

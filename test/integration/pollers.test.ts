@@ -13,16 +13,16 @@ import { nameOf, NodeWorld, type PodOptions } from "../simulation/engine/node-wo
 import { holdersSince } from "./support/candidates.ts";
 import { LibraryLeader } from "./support/library-leader.ts";
 
-function defaultOptions(): Required<Pick<PodOptions, "timing">> & PodOptions {
+function defaultOptions(env = {}): Required<Pick<PodOptions, "timing">> & PodOptions {
   const result = readSettings(
-    { TENURE_SERVICE: "app", TENURE_TLS_DIR: "/tls", TENURE_DATA_DIR: "/data", TENURE_GROUP_LEASE: "file:/group" },
+    { TENURE_TLS_DIR: "/tls", TENURE_DATA_DIR: "/data", TENURE_GROUP_LEASE: "file:/group", ...env },
     "app-0",
   );
   assert(result.kind === "settings", JSON.stringify(result));
   const { leaseDurationMs, clockDrift, heartbeatIntervalMs, maxLeaseStretch } = result.settings;
-  const { applicationTimeoutMs, renewalTimeoutMs, drainTimeoutMs } = result.settings;
+  const { applicationTimeoutMs, renewalTimeoutMs, drainTimeoutMs, keepsSilentElectors } = result.settings;
   const timing = { leaseDurationMs, clockDrift, heartbeatIntervalMs, maxLeaseStretch };
-  return { timing, applicationTimeoutMs, renewalTimeoutMs, drainTimeoutMs };
+  return { timing, applicationTimeoutMs, renewalTimeoutMs, drainTimeoutMs, keepsSilentElectors };
 }
 
 const DEFAULTS = defaultOptions();
@@ -438,6 +438,55 @@ describe("beside a health check of /leader, and under a drain timeout of one min
     expect(world.holders()).not.toContain(follower);
     await world.run(2 * LEASE_MS, HEARTBEAT_MS);
     expect(world.holders()).toEqual([follower]);
+  });
+});
+
+describe("a leader whose application falls silent while another pod polls GET /", () => {
+  const ELECTOR = { acceptsStretch: false, isContinuous: false, ignoresDeadline: true };
+
+  async function start(env = {}) {
+    const world = await NodeWorld.formed(2, defaultOptions(env));
+    const [leader, follower] = [world.leader(), world.follower()];
+    const waiting = new NodeApplication(world.node(follower));
+    const poll = (): void => {
+      waiting.leader(null, ELECTOR);
+      world.after(1_000, poll);
+    };
+    poll();
+    const hasMovedAfter = async (ms: number): Promise<boolean> => {
+      await world.run(ms, HEARTBEAT_MS);
+      return world.holders().includes(follower);
+    };
+    return { world, application: new NodeApplication(world.node(leader)), hasMovedAfter };
+  }
+
+  it("keeps leadership through long jobs once GET / has named it, and logs that once", async () => {
+    const { world, application, hasMovedAfter } = await start();
+    for (let job = 0; job < 2; job += 1) {
+      expect(application.leader(null, ELECTOR).isLeader).toBe(true);
+      expect(await hasMovedAfter(300_000)).toBe(false);
+    }
+    expect(world.events.filter(({ event }) => event.kind === "leaderSilent")).toHaveLength(1);
+  });
+
+  it("yields if the user has set the application timeout", async () => {
+    const { application, hasMovedAfter } = await start({ TENURE_APPLICATION_TIMEOUT: "20s" });
+    application.leader(null, ELECTOR);
+    expect(await hasMovedAfter(25_000)).toBe(true);
+  });
+
+  it("yields if its application has never polled", async () => {
+    expect(await (await start()).hasMovedAfter(25_000)).toBe(true);
+  });
+
+  it("yields if it polled /leader, although an operator once sent GET /", async () => {
+    const { application, hasMovedAfter } = await start();
+    application.leader(null, ELECTOR);
+    for (let second = 0; second < 25; second += 1) {
+      application.leader();
+      expect(await hasMovedAfter(1_000)).toBe(false);
+    }
+    expect(await hasMovedAfter(25_000)).toBe(true);
   });
 });
 
