@@ -1,6 +1,4 @@
 # Chart values for consumer.sh: helm install app charts/tenure -f examples/work/consumer.yaml
-lease:
-  duration: 5s # a longer stall of the node restarts the consumer
 stopping:
   applicationSeconds: 30 # the time to finish the current message in a deployment
 workload:

@@ -25,8 +25,9 @@ const PORTS = [
 /** Only the command sets this option by default. In the others, it would break existing blue-green deployments. */
 const ISOLATE = "--relay-isolate";
 /** The values of each group. */
+// The policy cannot give a singleton its longer lease, so the group `lock` sets it.
 const GROUPS = {
-  lock: {},
+  lock: { lease: { duration: "5s" } },
   tuned: {
     image: { repository: "registry.example.com/tenure", pullSecrets: [{ name: "registry" }] },
     lease: { duration: "10s" },
@@ -165,7 +166,7 @@ describe.skipIf(skipReason !== null)(
       const args = [
         `--group=${group}`,
         ...(isSingleton ? ["--singleton", `--stop-signal=${stopSignal}`] : []),
-        ...(group === "lock" ? [] : [`--values=${join(server.directory, group)}`]),
+        ...(group === "lock" && isSingleton ? [] : [`--values=${join(server.directory, group)}`]),
       ];
       const { status, stdout, stderr } = await runInject(input, args, {
         HELM_BIN: pathOf("helm"),

@@ -9,7 +9,7 @@ import { KUBERNETES_VERSIONS } from "../../scripts/schemas.ts";
 import { filesOf, readTree } from "../tidy/support/tree.ts";
 import { conform } from "./support/conform.ts";
 import { needs, ROOT, runHelm } from "../support/chart/helm.ts";
-import { recipe, singletonLease, withLocalCharts } from "../support/chart/recipes.ts";
+import { singletonLease, withLocalCharts } from "../support/chart/recipes.ts";
 
 const COMMAND =
   /\bhelm (?:install|upgrade(?: --install)?) (?<release>[\w-]+) charts\/(?<chart>tenure[\w-]*)(?<options>[^\n`]*)/gu;
@@ -71,11 +71,10 @@ describe("the lease that is recommended for a singleton", () => {
       expect(output, command).toContain(`TENURE_LEASE_DURATION, value: "${singletonLease()}"`);
       expect(output, command).not.toContain(advice);
     }
-    for (const name of ["check", "function"]) expect(recipe(name)).toContain(`--lease-duration=${singletonLease()}`);
   });
 
   it("is in the chart's notes if a group that may run a singleton lacks it", () => {
-    const output = install("--set=workload.singleton=true,workload.image=a,workload.command={a}");
+    const output = install("--set=workload.singleton=true,workload.image=a,workload.command={a},lease.duration=2s");
     expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');
     expect(output).toContain(`restarts the singleton. Set ${advice}.`);
     expect(install("--set=inject=true,serviceAccount.name=default,lease.duration=4999ms")).toContain(advice);

@@ -4,7 +4,6 @@
  */
 import { beforeAll, describe, expect, it } from "vitest";
 import { CHART } from "../support/chart/helm.ts";
-import { singletonLease } from "../support/chart/recipes.ts";
 import { waitFor } from "../support/timeout.ts";
 import {
   CLUSTER_TIMEOUT_MS,
@@ -57,7 +56,7 @@ describe.skipIf(reason !== null)(`a singleton beside a plain pod${reason === nul
     const [repository, tag] = IMAGE.split(/:(?=[^/]*$)/u);
     const workload = { ...CONTAINER, volumes: VOLUMES, singleton: true, stopSignal: "SIGTERM", hooks: "program" };
     const values = `image=${JSON.stringify({ repository, tag })},workload=${JSON.stringify(workload)}`;
-    await namespace.helm("install", "app", CHART, "--set-json", values, "--set", `lease.duration=${singletonLease()}`);
+    await namespace.helm("install", "app", CHART, "--set-json", values);
     await namespace.kubectl("rollout", "status", "statefulset/app", TIMEOUT_FLAG);
     const volume = await namespace.kubectl("get", "pvc", "journal", "-o", "jsonpath={.spec.volumeName}");
     directory = await namespace.kubectl("get", "pv", volume, "-o", "jsonpath={.spec.hostPath.path}");

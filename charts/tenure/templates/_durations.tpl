@@ -20,8 +20,13 @@ syntax is that of src/base/duration.ts, and test/chart/spellings.test.ts checks 
 {{- $ms | int64 -}}
 {{- end -}}
 
+{{/* A lost lease restarts a singleton's program, which costs more than a quick failover saves. */}}
+{{- define "tenure.leaseDuration" -}}
+{{- .Values.lease.duration | default (empty .Values.workload.singleton | ternary "2s" "5s") -}}
+{{- end -}}
+
 {{- define "tenure.leaseMs" -}}
-{{- include "tenure.durationMs" (dict "name" "lease.duration" "value" .Values.lease.duration "leastMs" 300 "mostMs" 3600000 "allowed" "from 300ms to 1h") -}}
+{{- include "tenure.durationMs" (dict "name" "lease.duration" "value" (include "tenure.leaseDuration" .) "leastMs" 300 "mostMs" 3600000 "allowed" "from 300ms to 1h") -}}
 {{- end -}}
 
 {{/*

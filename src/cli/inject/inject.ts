@@ -11,6 +11,7 @@ import type { Environment } from "../../config/environment.ts";
 import { renderGroup } from "./chart.ts";
 import DEFAULT_GROUP from "./default-group.json" with { type: "json" };
 import { findHelm, showThroughHelm } from "./helm-report.ts";
+import { defaultLeaseOf } from "./lease.ts";
 import { Manifests, MAX_INPUT_BYTES } from "./manifests.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
 import { Report } from "./report.ts";
@@ -46,11 +47,13 @@ async function readInput(stdin: Readable): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-function render({ valuesFile, leaseDuration }: Options, { env, program }: Host): readonly unknown[] {
+function render(options: Options, { env, program }: Host): readonly unknown[] {
+  const { valuesFile, leaseDuration } = options;
   if (valuesFile === undefined) return DEFAULT_GROUP;
   const chart = join(dirname(realpathSync(program)), "..", "charts", "tenure");
   // Helm sets HELM_BIN for its plugins.
-  return renderGroup({ helm: env["HELM_BIN"] ?? "helm", chart, valuesFile, leaseDuration, env });
+  const helm = env["HELM_BIN"] ?? "helm";
+  return renderGroup({ helm, chart, valuesFile, leaseDuration, defaultLease: defaultLeaseOf(options), env });
 }
 
 function failure(status: number, message: string): Result {

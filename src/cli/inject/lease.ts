@@ -1,17 +1,22 @@
-/** Applies `--lease-duration` without Helm, and reports a lease that differs from it or is too short. */
+/** Sets the lease without Helm, and reports one that differs from `--lease-duration` or is too short. */
 import { durationMsOf } from "../../base/duration.ts";
 import type { Group } from "./group.ts";
 import type { Options } from "./options.ts";
 import type { Report } from "./report.ts";
 import { gracePeriodSecondsOf } from "./sidecar.ts";
 
-/** The recommendation of docs/reference/tenure-run.md. It is not the default, which would change existing workloads. */
+/** The default for a singleton, as in the chart. A lost lease restarts the program. */
 const SINGLETON_LEASE = "5s";
 
 const msOf = (text: unknown): number => durationMsOf(String(text)) ?? Number.NaN;
 
 function variableOf({ sidecar }: Group): { value?: unknown } {
   return sidecar.env?.findLast(({ name }) => name === "TENURE_LEASE_DURATION") ?? {};
+}
+
+/** The lease that replaces the chart's default, unless `--lease-duration` or `--values` sets one. */
+export function defaultLeaseOf({ isSingleton }: Options): string | undefined {
+  return isSingleton ? SINGLETON_LEASE : undefined;
 }
 
 /** Changes the fields that the chart derives from `lease.duration`. test/chart/inject-values.test.ts compares them. */

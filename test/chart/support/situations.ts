@@ -421,6 +421,18 @@ export const SITUATIONS: readonly Situation[] = [
     verdicts: verdicts(WORKS, NO_SINGLETON, WORKS, NO_SINGLETON, WORKS),
   },
   {
+    title: "a singleton without a lease duration",
+    app: { isSingleton: true, values: { sidecar: { logLevel: "debug" } } },
+    isRight: ({ pod }) => variableOf(pod, "TENURE_LEASE_DURATION") === "5s",
+    verdicts: verdicts(WORKS, NO_SINGLETON, WORKS, NO_SINGLETON, blind("the group is created before its pods")),
+  },
+  {
+    title: "a singleton with a lease duration",
+    app: { isSingleton: true, values: { lease: { duration: "2s" } } },
+    isRight: ({ pod }) => variableOf(pod, "TENURE_LEASE_DURATION") === "2s",
+    verdicts: verdicts(WORKS, NO_SINGLETON, WORKS, NO_SINGLETON, WORKS),
+  },
+  {
     title: "a Deployment whose ports are all relayed",
     app: RELAYED,
     isRight: (result) => !hasLeaderService(result) && !JSON.stringify(all(result, "Role")).includes("pods/status"),

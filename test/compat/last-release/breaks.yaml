@@ -11,3 +11,5 @@
   reason: The component `workload` replaces it.
 - facts: ^Java client Fence\.join\b
   reason: SpringFence replaces it without following Hibernate's internals.
+- facts: "^chart value lease\\.duration by default: 2s, now $"
+  reason: It is now 5s for a singleton, and still 2s otherwise.

@@ -6,12 +6,7 @@ import { runInject } from "../inject.ts";
 
 /** Most tests omit the service account, to keep their input small. */
 export const DEFAULT_ACCOUNT = "--ignore=default-account";
-export const GROUP = [
-  "--group=lock",
-  "--image=registry.example.com/tenure:latest",
-  "--ignore=short-lease",
-  DEFAULT_ACCOUNT,
-];
+export const GROUP = ["--group=lock", "--image=registry.example.com/tenure:latest", DEFAULT_ACCOUNT];
 export const CHECK = ["--check", DEFAULT_ACCOUNT];
 /** Most tests omit the Service, to keep their input small. */
 export const NO_SERVICE = "--ignore=no-service";

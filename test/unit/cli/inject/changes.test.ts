@@ -172,8 +172,8 @@ describe("a singleton", () => {
     };
     const { container } = await injected([workload({ container: { lifecycle } })]);
     expect(optionsOf(container)).toEqual([
-      '--post-start-hook={"httpGet":{"port":8080},"terminationGracePeriodSeconds":39}',
-      '--pre-stop-hook={"exec":{"command":["a","$(B)"]},"terminationGracePeriodSeconds":39}',
+      '--post-start-hook={"httpGet":{"port":8080},"terminationGracePeriodSeconds":45}',
+      '--pre-stop-hook={"exec":{"command":["a","$(B)"]},"terminationGracePeriodSeconds":45}',
       "--stop-signal=SIGTERM",
     ]);
     expect(container).not.toHaveProperty("lifecycle");

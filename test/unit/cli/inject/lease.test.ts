@@ -5,26 +5,27 @@ import { singletonLease } from "../../../support/chart/recipes.ts";
 import { runInject } from "../../../support/inject.ts";
 import { findingsOf, injected, SINGLETON, workload } from "../../../support/chart/inject-manifests.ts";
 
-const ARGS = SINGLETON.filter((argument) => argument !== "--ignore=short-lease");
-
 describe("the lease of a singleton", () => {
-  it("keeps its default, for which the report recommends a longer one", async () => {
-    const { pod, report } = await injected([workload()], ARGS);
-    expect(at(pod, "spec", "initContainers", 1, "env")).toContainEqual({ name: "TENURE_LEASE_DURATION", value: "2s" });
-    expect(report).toContain(`Pass --lease-duration=${singletonLease()}. [short-lease]`);
+  it("is the recommended one by default", async () => {
+    const { pod, report } = await injected([workload()], SINGLETON);
+    expect(at(pod, "spec", "initContainers", 1, "env")).toContainEqual({
+      name: "TENURE_LEASE_DURATION",
+      value: singletonLease(),
+    });
+    expect(findingsOf(report)).toEqual([]);
   });
 
   it.each([
     ["4999ms", ["short-lease"]],
     [singletonLease(), []],
   ])("can be set to %s", async (value, findings) => {
-    const { pod, report } = await injected([workload()], [...ARGS, `--lease-duration=${value}`]);
+    const { pod, report } = await injected([workload()], [...SINGLETON, `--lease-duration=${value}`]);
     expect(at(pod, "spec", "initContainers", 1, "env")).toContainEqual({ name: "TENURE_LEASE_DURATION", value });
     expect(findingsOf(report)).toEqual(findings);
   });
 
   it.each(["5", "", "299ms", "61m", "5s,inject=false"])('cannot be "%s"', async (value) => {
-    const { status, stderr } = await runInject([workload()], [...ARGS, `--lease-duration=${value}`]);
+    const { status, stderr } = await runInject([workload()], [...SINGLETON, `--lease-duration=${value}`]);
     expect([status, stderr]).toEqual([2, expect.stringContaining("expected 300ms to 1h with a unit")]);
   });
 
