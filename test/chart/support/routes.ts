@@ -187,6 +187,14 @@ async function throughPolicy(app: Application, site: Site): Promise<Deployed> {
   };
   await server.request("POST", `/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: "own" } });
   const admitted = await waitFor(admit);
+  // The policy for workloads checks the account's permissions, which also arrive with a delay.
+  const trial = new Rendering(
+    deploymentOf({ account: app.account === null ? null : {} }, "trial", { "tenure/inject": "app" }),
+  );
+  await waitFor(async () => {
+    const { status, body } = await server.create(trial.get("Deployment"), namespace, { dryRun: true });
+    if (status !== 201) throw new Error(body);
+  });
 
   const deployment = new Rendering(text).get("Deployment");
   const [plain = deployment] = app.isPlain ? new Rendering(deploymentOf(app)).objects : [];
