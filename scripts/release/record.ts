@@ -69,7 +69,7 @@ async function recordFixtures(version: string): Promise<void> {
   await writePlayground(PLAYGROUND);
 
   rmSync(join(COMPAT, "last-release"), { recursive: true });
-  cpSync(staging, COMPAT, { recursive: true, force: false, errorOnExist: true });
+  cpSync(staging, COMPAT, { recursive: true, force: false });
 }
 
 /** Returns the changelog with today's date in the heading of the version, whose section must have entries. */
