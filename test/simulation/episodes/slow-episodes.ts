@@ -2,6 +2,7 @@
  * Measures the time without a leader while the disks, the API server or the nodes are slow. The bounds apply to
  * the default settings, and docs/reference/failures.md gives the highest for each condition.
  */
+import { present } from "../../../src/base/assert.ts";
 import { isVoter } from "../faults/disturbances.ts";
 import type { Environment } from "../engine/environment.ts";
 import { checkRecovery, describeNodes, ticketOwners, waitUntil } from "../invariants/liveness.ts";
@@ -14,11 +15,6 @@ import type { World } from "../engine/world.ts";
 const STEP_MS = 50;
 /** Stalls reach their full length after this time. A sudden one can end a lease that is not yet stretched. */
 const ONSET_MS = 10_000;
-/**
- * Stalls that fall between heartbeats go unobserved, so the lease can also lapse while they build up. The next claim
- * then needs a round trip, which can meet a stall of the followers and another of the leader.
- */
-export const ONSET_LAPSE_MS = 2_000;
 /** A handover takes a few milliseconds, which the measurement can round up to a step. */
 const TOLERANCE_MS = 2 * STEP_MS;
 /** For how long the group is observed after the longest permitted gap, to detect that it loses its leader again. */
@@ -42,6 +38,7 @@ export const CONDITIONS = {
   "All nodes stall for up to 1 s": (env) => starve(env, env.machines, 1_000, ONSET_MS),
 } as const satisfies Record<string, (env: Environment) => Undo>;
 export type Condition = keyof typeof CONDITIONS;
+const STALLS: Condition = "All nodes stall for up to 1 s";
 
 interface Victims {
   readonly leader: Machine;
@@ -181,14 +178,15 @@ export function runSlowEpisode(world: World, condition: Condition, failure: Fail
   const groupId = groupOf();
   const failsInMs = env.prng.between(ONSET_MS, 2 * ONSET_MS);
   scheduler.after(0, () => undos.push(CONDITIONS[condition](env)));
-  scheduler.after(failsInMs, () => {
+  if (condition === STALLS) observeOnset(world, failsInMs);
+  else observe(world, failsInMs, 0, `${condition}; before the failure`);
+
+  scheduler.after(0, () => {
     const leader = machines.find(({ leads }) => leads);
     const follower = env.prng.pickOrUndefined(machines.filter((machine) => machine !== leader && isVoter(machine)));
     if (leader !== undefined && follower !== undefined) FAILURES[failure]({ leader, follower }, env);
   });
   const cause = `${condition}; failure: ${failure}`;
-  const lapseMs = condition === "All nodes stall for up to 1 s" ? ONSET_LAPSE_MS : 0;
-  observe(world, failsInMs - STEP_MS, lapseMs, `${condition}; before the failure`);
   const withoutLeaderMs = observe(world, boundMs + OBSERVED_MS, boundMs, cause);
   const hasMajority = machines.length > 2 && failure !== "A majority dies";
   check(!hasMajority || groupOf() === groupId, "slow faults", () => `a live majority replaced its group (${cause})`);
@@ -199,12 +197,23 @@ export function runSlowEpisode(world: World, condition: Condition, failure: Fail
 /** Lets stalls build up without a failure, and returns the total time without a leader. */
 export function runStallOnset(world: World): number {
   const { env, scheduler } = world;
-  const condition = "All nodes stall for up to 1 s";
   const undos = [slowDownApi(env, {})];
   awaitCalm(world);
-  scheduler.after(0, () => undos.push(CONDITIONS[condition](env)));
-  const withoutLeaderMs = observe(world, 2 * ONSET_MS, ONSET_LAPSE_MS, condition);
+  scheduler.after(0, () => undos.push(CONDITIONS[STALLS](env)));
+  const withoutLeaderMs = observeOnset(world, 2 * ONSET_MS);
   recover(world, undos);
+  return withoutLeaderMs;
+}
+
+/**
+ * Stalls that fall between heartbeats go unobserved, so the lease can lapse while they build up. At worst that costs an
+ * election, like the leader's death. Runs for the given time and until there is a leader, and returns the time without.
+ */
+function observeOnset(world: World, durationMs: number): number {
+  const failoverMs = present(boundMsOf(world.machines.length, STALLS, "The leader dies"), "a failover has a bound");
+  const cause = `${STALLS}; before the failure`;
+  let withoutLeaderMs = observe(world, durationMs, failoverMs, cause);
+  while (!hasLeader(world)) withoutLeaderMs = observe(world, STEP_MS, failoverMs, cause, withoutLeaderMs);
   return withoutLeaderMs;
 }
 
@@ -217,10 +226,10 @@ function awaitCalm(world: World): void {
   });
 }
 
-/** Runs for the given time, and returns for how much of it there was no leader. */
-function observe(world: World, durationMs: number, boundMs: number, cause: string): number {
+/** Runs for the given time, and returns for how much of it there was no leader, plus `earlierMs`. */
+function observe(world: World, durationMs: number, boundMs: number, cause: string, earlierMs = 0): number {
   const { scheduler } = world;
-  let withoutLeaderMs = 0;
+  let withoutLeaderMs = earlierMs;
   for (const endMs = scheduler.nowMs + durationMs; scheduler.nowMs < endMs;) {
     world.runUntil(scheduler.nowMs + STEP_MS);
     if (!hasLeader(world)) withoutLeaderMs += STEP_MS;
