@@ -1,4 +1,6 @@
 /** The optional features. Each may use those before it, and the node calls their hooks in this order. */
+import { readCpuLimitMillicores } from "../adapters/cgroup/cpu-limit.ts";
+import { MAX_THROTTLED_TRANSFER_LOCKS, MIN_TRANSFER_MILLICORES } from "../base/limits.ts";
 import type { Settings } from "../config/variables.ts";
 import type { Feature } from "../feature.ts";
 import type { TenureNode } from "../node/node.ts";
@@ -29,7 +31,11 @@ import { openVerdictFile } from "./rollouts/verdict-file.ts";
 
 export function createFeatures(node: TenureNode, settings: Settings): readonly Feature[] {
   const jobs = new NodeJobs(node);
-  const locks = new NodeLocks(node, jobs.operations, { maxLocks: settings.maxLocks });
+  const locks = new NodeLocks(node, jobs.operations, {
+    maxLocks: settings.maxLocks,
+    mayTransferTable: (size) =>
+      size <= MAX_THROTTLED_TRANSFER_LOCKS || readCpuLimitMillicores() >= MIN_TRANSFER_MILLICORES,
+  });
   const programs = new NodePrograms(node);
   const rollouts = new NodeRollouts(node, programs.runs, {
     ...settings,

@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { importsOf, reachableFrom, resolveFrom } from "./support/imports.ts";
 import { type Finding, type Tree, at, CODE, filesOf, readTree, treeOf } from "./support/tree.ts";
 
-const ADAPTERS = ["storage", "group-lease-store", "transport", "discovery", "clock", "api", "ops"];
+const ADAPTERS = ["storage", "group-lease-store", "transport", "discovery", "clock", "cgroup", "api", "ops"];
 
 /** The modules of each layer, from the bottom up. Modules in the same layer must not import each other. */
 const LAYERS: readonly (readonly string[])[] = [

@@ -16,6 +16,8 @@ export interface LockLimits {
   readonly maxLockRows: number;
   /** Waiters per lock that a leader transfers to its successor. */
   readonly maxTransferredWaiters: number;
+  /** Whether a successor can import a table of this size before the grants expire. */
+  readonly mayTransferTable: (locks: number) => boolean;
   /** Log entries that a leader reserves as fencing tokens (N9). */
   readonly lockTokenReserve: number;
   /** Caps the time for which a pod retains the token of a released lock (N7), which is otherwise one TTL. */
@@ -27,6 +29,7 @@ export const LOCK_LIMITS: LockLimits = {
   maxJobs: MAX_JOB_RECORDS,
   maxLockRows: MAX_LOCK_ROWS,
   maxTransferredWaiters: MAX_TRANSFERRED_WAITERS,
+  mayTransferTable: () => true,
   lockTokenReserve: LOCK_TOKEN_RESERVE,
   maxTombstoneMs: Infinity,
 };
