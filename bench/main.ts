@@ -41,7 +41,8 @@ const NAMES = [
   "relay",
 ] as const;
 
-const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--pods N] [--baseline FILE]
+const HELP = `npm run bench -- [--quick] [--only NAME] [--locks N] [--pods N] [--baseline FILE] [--event NAME]
+                 [--millicores N] [--runs N]
 
 Measures a group of real sidecars: failover, handover, GET /leader, resource usage, a rolling restart,
 a crash of the lock-holding process, named locks and client overhead. To compare with etcd, first run
@@ -54,8 +55,13 @@ installed.
   --locks N     the size of the full lock table (default: ${MAX_LOCKS})
   --pods N      the size of the group in the benchmark "idle" (default: 3 and, without --quick, 30),
                 and of the large group in "reads" (default: 16; 0 omits it)
+  --event NAME, --millicores N
+                like --locks and --pods, select the cells of "quota": the events whose names begin with NAME,
+                and one CPU limit (0 for none)
+  --runs N      the number of runs for each cell of "quota"
   --baseline FILE
-                the dist/main.js of another version, which is then also measured in "leader", "idle" and "locks".
+                the dist/main.js of another version, which is then also measured in "leader", "idle", "locks",
+                "quota" and the handovers of "successor".
                 It runs with the flags of its own Dockerfile, and in "idle" with its own Go client
   --help        print this help
 `;
@@ -67,6 +73,9 @@ const { values } = parseArgs({
     locks: { type: "string" },
     pods: { type: "string" },
     baseline: { type: "string" },
+    event: { type: "string" },
+    millicores: { type: "string" },
+    runs: { type: "string" },
     help: { type: "boolean" },
   },
 });
@@ -95,6 +104,13 @@ async function leaderChanges(): Promise<readonly Row[]> {
       ),
     ];
   });
+}
+
+async function baselineHandovers(): Promise<readonly Row[]> {
+  if (values.baseline === undefined) return [];
+  log("handovers, baseline …");
+  const handovers = await withGroup((group) => measureHandovers(group, quick ? 20 : 200), { main: values.baseline });
+  return [rowOf("handover, baseline", handovers, "ms", "")];
 }
 
 async function twoPodFailovers(): Promise<readonly Row[]> {
@@ -178,6 +194,13 @@ async function processes(): Promise<readonly Row[]> {
   ];
 }
 
+function underQuota(): Promise<readonly Row[]> {
+  const [locks, pods, millicores, runs] = [values.locks, values.pods, values.millicores, values.runs].map((text) =>
+    text === undefined ? undefined : Number(text),
+  );
+  return measureUnderQuota({ ...values, locks, pods, millicores, runs: runs ?? (quick ? 1 : undefined) }, log);
+}
+
 function interference(): Promise<readonly Row[]> {
   log("default lock under named-lock traffic …");
   return measureDefaultLock(quick);
@@ -193,7 +216,8 @@ async function main(): Promise<void> {
   log(`append and fdatasync: p50 ${median(syncs).toFixed(2)} ms, p99 ${percentile(syncs, 0.99).toFixed(2)} ms`);
   const rows: Row[] = [rowOf("append and fdatasync of 200 bytes", syncs, "ms", "")];
   if (wants("successor")) {
-    rows.push(...(await leaderChanges()), ...(await etcd()), ...(await twoPodFailovers()));
+    rows.push(...(await leaderChanges()), ...(await baselineHandovers()));
+    rows.push(...(await etcd()), ...(await twoPodFailovers()));
   }
   if (wants("leader")) rows.push(...(await leader()));
   if (wants("footprint")) rows.push(...(await footprint()));
@@ -203,7 +227,7 @@ async function main(): Promise<void> {
   if (wants("locks")) rows.push(...(await measureLibraries(quick, log, values.baseline)));
   if (wants("scale")) rows.push(...(await measureScale(quick, log)));
   if (wants("table")) rows.push(...(await measureFullTable(Number(values.locks ?? MAX_LOCKS), quick ? 2 : 20, log)));
-  if (wants("quota")) rows.push(...(await measureUnderQuota(quick, log)));
+  if (wants("quota")) rows.push(...(await underQuota()));
   if (wants("reads"))
     rows.push(...(await measureReads(Number(values.locks ?? MAX_LOCKS), Number(values.pods ?? 16), log)));
   if (wants("page")) rows.push(...(await measureStatusPage(Number(values.locks ?? MAX_LOCKS), log)));

@@ -1,10 +1,11 @@
 /**
  * Measures the same number of real sidecars with and without TENURE_MAX_MEMBERS, one group after the other. Each has a
- * client that long-polls for leadership, is probed and scraped, and uses a mock API server over TLS. `--main` selects
- * another build of the sidecar, for comparison.
+ * client that long-polls for leadership, is probed and scraped, and uses a mock API server over TLS. For comparison,
+ * `--node` adds a group without the setting on another Node.js binary, and `--baseline` one of another build.
  *
- *     node bench/waiting-pods.ts [--pods 50] [--max-members 16] [--seconds 60] [--main dist/main.js]
+ *     node bench/waiting-pods.ts [--pods 50] [--max-members 16] [--seconds 60] [--node FILE] [--baseline FILE]
  */
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -22,7 +23,8 @@ const { values } = parseArgs({
     pods: { type: "string", default: "50" },
     "max-members": { type: "string", default: "16" },
     seconds: { type: "string", default: "60" },
-    main: { type: "string", default: MAIN },
+    node: { type: "string" },
+    baseline: { type: "string" },
   },
 });
 const [pods, durationMs] = [Number(values.pods), 1_000 * Number(values.seconds)];
@@ -53,7 +55,15 @@ async function compiledServiceAccountEnv(root: string): Promise<Readonly<Record<
   return { NODE_OPTIONS: `--import=${outfile}`, SERVICE_ACCOUNT_ROOT: root };
 }
 
-async function measure(maxMembers: string | null): Promise<void> {
+interface Variant {
+  readonly maxMembers?: string;
+  readonly main?: string;
+  readonly node?: string;
+}
+
+async function measure({ maxMembers, main = MAIN, node = process.execPath }: Variant): Promise<void> {
+  const version = execFileSync(node, ["--version"]).toString().trim();
+  const title = `${main === MAIN ? "this build" : "baseline"} on ${version}`;
   const directory = await createTemporaryDirectory();
   const server = await startKubernetesServer(directory.path);
   const env = {
@@ -61,13 +71,15 @@ async function measure(maxMembers: string | null): Promise<void> {
     ...server.env,
     ...(await compiledServiceAccountEnv(directory.path)),
     TENURE_GROUP_LEASE: "app",
-    ...(maxMembers !== null && { TENURE_MAX_MEMBERS: maxMembers }),
+    ...(maxMembers !== undefined && { TENURE_MAX_MEMBERS: maxMembers }),
   };
   const group = await LocalGroup.create({
     size: pods,
     secure: true,
     defaultTiming: true,
-    main: () => values.main,
+    main: () => main,
+    // A wrapper receives this process's binary as its first argument.
+    command: () => ["sh", "-c", 'shift; exec "$0" "$@"', node],
     env: (name) => ({ ...env, ...locationOf(name) }),
   });
   try {
@@ -94,7 +106,7 @@ async function measure(maxMembers: string | null): Promise<void> {
     for (const [role, sidecars] of Map.groupBy(group.members, roleOf)) {
       const memory = sidecars.map(({ child }) => anonymousMiB(pidOf(child)));
       const cpu = sidecars.reduce((sum, each) => sum + millicores(each), 0) / sidecars.length;
-      const cells = [maxMembers ?? "none", role, sidecars.length, cpu.toFixed(1), median(memory).toFixed(0)];
+      const cells = [title, maxMembers ?? "none", role, sidecars.length, cpu.toFixed(1), median(memory).toFixed(0)];
       console.log(`| ${cells.join(" | ")} |`);
     }
   } finally {
@@ -104,7 +116,9 @@ async function measure(maxMembers: string | null): Promise<void> {
   }
 }
 
-console.log("| TENURE_MAX_MEMBERS | Role | Pods | Mean millicores | Median anonymous MiB |");
-console.log("| --- | --- | --- | --- | --- |");
-await measure(null);
-await measure(values["max-members"]);
+console.log("| Sidecar | TENURE_MAX_MEMBERS | Role | Pods | Mean millicores | Median anonymous MiB |");
+console.log("| --- | --- | --- | --- | --- | --- |");
+await measure({});
+if (values.node !== undefined) await measure({ node: values.node });
+if (values.baseline !== undefined) await measure({ main: values.baseline });
+await measure({ maxMembers: values["max-members"] });
