@@ -1,4 +1,5 @@
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static tenure.testing.FakeSidecar.DEFAULT_LOCK;
 
@@ -34,6 +35,8 @@ import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 import org.springframework.scheduling.config.CronTask;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 import tenure.Hold;
 import tenure.shedlock.TenureLockProvider;
 import tenure.spring.DueTimeConfigurer;
@@ -67,6 +70,27 @@ class SchedulerTest {
             boolean isFirst = leadership.isLeader() && EVENTS.add("working");
             if (isFirst) await().forever().until(() -> EVENTS.contains("finish"));
             else await().forever().until(() -> ticks.get() > tick + 1 || EVENTS.contains("closing"));
+        }
+    }
+
+    static class ReactiveJob {
+        @Autowired
+        Leadership leadership;
+
+        @Scheduled(fixedRate = 100)
+        Mono<Void> run() {
+            Flux<Long> work = Flux.interval(Duration.ofMillis(20)).takeUntil(tick -> EVENTS.contains("finish"));
+            return Mono.defer(() -> leadership.isLeader() && EVENTS.add("working") ? work.then() : Mono.empty());
+        }
+    }
+
+    @EnableSchedulerLock(defaultLockAtMostFor = "1m")
+    @Import({TenureLockProvider.class, DueTimeConfigurer.class})
+    static class ReactiveLock {
+        @Scheduled(cron = "* * * * * *")
+        @SchedulerLock(name = "report")
+        Mono<Boolean> report() {
+            return Mono.fromSupplier(() -> EVENTS.add("working"));
         }
     }
 
@@ -181,6 +205,25 @@ class SchedulerTest {
         EVENTS.add("finish");
         until(() -> sidecar.held().isEmpty());
         assertThat(output).doesNotContain(WARNING);
+    }
+
+    @ParameterizedTest
+    @ValueSource(classes = {ThreadPerRun.class, Pool.class})
+    void waitsForAReactiveRun(Class<?> scheduler) {
+        start(ReactiveJob.class, scheduler);
+        until(() -> EVENTS.contains("working"));
+
+        sidecar.deny(DEFAULT_LOCK);
+        sidecar.drain(DEFAULT_LOCK);
+        await().during(Duration.ofSeconds(1)).until(() -> sidecar.held().contains(DEFAULT_LOCK));
+        EVENTS.add("finish");
+        until(() -> sidecar.held().isEmpty());
+    }
+
+    @Test
+    void doesNotStartWithAReactiveMethodThatShedLockCannotLock() {
+        assertThatThrownBy(() -> start(ReactiveLock.class)).hasMessageContainingAll("ReactiveLock.report", "block()");
+        assertThat(EVENTS).isEmpty();
     }
 
     @Test

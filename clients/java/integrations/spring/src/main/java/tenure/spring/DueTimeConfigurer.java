@@ -37,16 +37,18 @@ public final class DueTimeConfigurer implements SchedulingConfigurer, BeanFactor
     @Override
     public void afterSingletonsInstantiated() {
         if (beans == null || beans.containsLocalBean(LAST_CONFIGURER)) return;
+        ReactiveMethods.rejectLocked(beans);
         beans.registerSingleton(LAST_CONFIGURER, (SchedulingConfigurer) this::install);
     }
 
     @Override
     public void configureTasks(ScheduledTaskRegistrar registrar) {
         if (beans == null) {
-            warn("DueTimeConfigurer is not a bean, so it cannot detect other configurers, and it would disable locking "
-                    + "in ShedLock's PROXY_SCHEDULER mode. Declare it as a bean");
+            throw new IllegalStateException("tenure: DueTimeConfigurer is not a bean, so it cannot detect other "
+                    + "configurers, and would disable locking in ShedLock's PROXY_SCHEDULER mode. "
+                    + "Declare it as a bean");
         }
-        if (beans == null || !beans.containsLocalBean(LAST_CONFIGURER)) install(registrar);
+        if (!beans.containsLocalBean(LAST_CONFIGURER)) install(registrar);
     }
 
     private void install(ScheduledTaskRegistrar registrar) {
@@ -55,8 +57,8 @@ public final class DueTimeConfigurer implements SchedulingConfigurer, BeanFactor
             throw new IllegalStateException("tenure: DueTimeConfigurer requires Spring 6.1 or later, and other "
                     + "configurers must not set the scheduler to null");
         }
-        if (beans != null) LockedMethods.advise(beans);
-        if (beans != null && LockingSchedulers.areUsed(beans, scheduler)) LockingSchedulers.advise(beans, scheduler);
+        LockedMethods.advise(beans);
+        if (LockingSchedulers.areUsed(beans, scheduler)) LockingSchedulers.advise(beans, scheduler);
         else registrar.setTaskScheduler(new DueTimeScheduler(scheduler));
     }
 

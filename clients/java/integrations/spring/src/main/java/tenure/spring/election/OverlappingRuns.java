@@ -22,8 +22,8 @@ import org.springframework.scheduling.config.TaskSchedulerRouter;
 
 /** Records each scheduled run if the runs of one task can overlap, because Spring reports only the latest one. */
 final class OverlappingRuns implements SchedulingConfigurer {
-    /** The task of each run in progress, by its invocation. */
-    final Map<Object, Runnable> running = new ConcurrentHashMap<>();
+    /** The task or method of each run in progress, by its invocation or observation. */
+    final Map<Object, Object> running = new ConcurrentHashMap<>();
     private final ListableBeanFactory beans;
 
     OverlappingRuns(ListableBeanFactory beans) {
@@ -32,6 +32,7 @@ final class OverlappingRuns implements SchedulingConfigurer {
 
     @Override
     public void configureTasks(ScheduledTaskRegistrar registrar) {
+        if (ScheduledRuns.IS_SUPPORTED) ReactiveRuns.record(registrar, running);
         TaskScheduler selected = registrar.getScheduler();
         if (!ScheduledRuns.IS_SUPPORTED || selected == null) return;
         Collection<TaskScheduler> schedulers = selected instanceof TaskSchedulerRouter

@@ -20,7 +20,7 @@ final class ScheduledRuns {
     static final boolean IS_SUPPORTED = ClassUtils.hasMethod(Task.class, "getLastExecutionOutcome");
 
     private final Map<Task, TaskExecutionOutcome> running = new HashMap<>();
-    private final Map<Object, Runnable> overlapping = new HashMap<>();
+    private final Map<Object, Object> overlapping = new HashMap<>();
     private OverlappingRuns recorder;
 
     ScheduledRuns(ConfigurableApplicationContext context) {
