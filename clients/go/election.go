@@ -1,6 +1,7 @@
 package tenure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,13 +52,12 @@ func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error
 	if err != nil {
 		return nil, err
 	}
-	if err := l.requireSingleLock("Elect"); err != nil {
+	if err := cmp.Or(l.requireSingleLock("Elect"), l.rejectJobOptions("Elect")); err != nil {
 		return nil, err
 	}
 	lock := *l
 	e := &Election{done: make(chan struct{})}
 	e.ctx, e.cancel = context.WithCancel(ctx)
-	l.warnOfJobOptions(source, "Elect")
 	endCampaign := startCampaign(e.ctx, lockKey{source, l.Name}, "Elect")
 	go func() {
 		defer close(e.done)

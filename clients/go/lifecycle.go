@@ -13,7 +13,8 @@ import (
 type holdOptions struct {
 	maxHold   time.Duration
 	onOverrun func()
-	// extendsDrain keeps the deadline valid while the work stops in a planned handover.
+	// extendsDrain keeps the deadline valid while the work stops in a planned handover. It is set for the
+	// calls that acquire the lock again after a loss.
 	extendsDrain bool
 }
 
@@ -41,6 +42,12 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 	}
 	if options.extendsDrain {
 		h.extending, h.stopExtending = context.WithCancel(context.Background())
+		h.onOverrun = func() {
+			// The work cannot start again before it has returned, so the process stops competing until then. This has
+			// no effect if the work has just returned, because its grant is then released.
+			ticket.Abandon(h.grant)
+			options.onOverrun()
+		}
 	}
 	if options.maxHold > 0 {
 		h.maxHoldAt = time.Now().Add(options.maxHold)

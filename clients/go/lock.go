@@ -25,7 +25,7 @@ type Work = func(ctx context.Context, hold *Hold) error
 
 // Lock describes a lock and its options. The zero value is the default lock, whose holder is the leader. A Lock has no
 // state, so concurrent calls can share one. Due, Period, Keep and RetryFailed apply only to [Lock.TryRun]; the other
-// calls ignore them and log a warning.
+// calls reject them with [ErrInvalid].
 type Lock struct {
 	// Name selects a named lock: 1 to 128 bytes of UTF-8 without control characters.
 	Name string
@@ -59,7 +59,7 @@ type Lock struct {
 	// Period is the interval of a job. If Due is zero, TryRun derives it from the current time: see [DueTime].
 	Period time.Duration
 	// RetryFailed lets TryRun run an occurrence again if its last run returned an error or panicked. A run that
-	// succeeded or was interrupted is never repeated. TryRun does not retry by itself.
+	// was interrupted is repeated only in the pod of a Kubernetes Job. TryRun does not retry by itself.
 	RetryFailed bool
 }
 

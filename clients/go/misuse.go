@@ -1,7 +1,6 @@
 package tenure
 
-// This file detects calls that are valid but probably wrong. They are logged rather than rejected, because programs
-// that contain them must keep running.
+// This file detects wrong calls. It rejects those that would give a wrong result, and logs those that only wait.
 
 import (
 	"context"
@@ -28,9 +27,6 @@ type lockKey struct {
 type holdMarker struct{ hold *Hold }
 
 var (
-	// loggedOptions contains the ignored options that were logged for each call and sidecar. It omits the name of the
-	// lock, because a program can use any number of names.
-	loggedOptions sync.Map
 	// localHolds maps a lockKey to the Hold under which this process is working.
 	localHolds sync.Map
 
@@ -39,8 +35,8 @@ var (
 	campaigns = map[lockKey][]*context.Context{}
 )
 
-// warnOfJobOptions logs the options that only TryRun uses.
-func (l *Lock) warnOfJobOptions(source backend.Backend, call string) {
+// rejectJobOptions returns an error if an option is set that only TryRun uses.
+func (l *Lock) rejectJobOptions(call string) error {
 	var options []string
 	for _, option := range []struct {
 		name  string
@@ -51,13 +47,11 @@ func (l *Lock) warnOfJobOptions(source backend.Backend, call string) {
 		}
 	}
 	if len(options) == 0 {
-		return
+		return nil
 	}
-	ignored := call + " ignores " + strings.Join(options, " and ")
-	if _, wasLogged := loggedOptions.LoadOrStore([2]any{source, ignored}, true); !wasLogged {
-		const format = "tenure: %s for %s, so the work can run in one process after another. Use TryRun for a job"
-		slog.Warn(fmt.Sprintf(format, ignored, describeLock(l.Name+l.Set)))
-	}
+	const format = "%s does not accept %s for %s, because the work would run in one process after another. " +
+		"Use TryRun for a job"
+	return errorOf(ErrInvalid, format, call, strings.Join(options, " and "), describeLock(l.Name+l.Set))
 }
 
 // startCampaign registers a call of Elect or Run until end is called, and logs if it competes with an earlier one.

@@ -57,20 +57,20 @@ func elect(t *testing.T, lock tenure.Lock) *tenure.Election {
 	return election
 }
 
-func TestJobOptionsOutsideAJobAreLoggedOnce(t *testing.T) {
+func TestJobOptionsOutsideAJobAreRejected(t *testing.T) {
 	tenuretest.New(t)
-	logged, ctx := captureLogs(t), context.Background()
-	for range 2 {
-		expectError(t, (&tenure.Lock{Name: "a", Period: time.Hour}).Run(ctx, succeed), nil)
-		expectError(t, acquire(t, tenure.Lock{Name: "b", Due: time.Now(), Keep: time.Hour}).Release(), nil)
+	ctx := context.Background()
+	work := func(context.Context, *tenure.Hold) error {
+		t.Error("the work has started")
+		return errors.New("the work has started")
 	}
-	elect(t, tenure.Lock{RetryFailed: true})
-	_, err := (&tenure.Lock{Name: "c", Period: time.Hour}).TryRun(ctx, succeed)
-	expectError(t, err, nil)
-	logged.expect(t, `WARN tenure: Run ignores Period for the lock "a"`, 1)
-	logged.expect(t, "WARN tenure: Acquire ignores Due and Keep", 1)
-	logged.expect(t, "WARN tenure: Elect ignores RetryFailed", 1)
-	logged.expect(t, "WARN", 3)
+
+	expectError(t, (&tenure.Lock{Name: "a", Period: time.Hour}).Run(ctx, work), tenure.ErrInvalid)
+	expectError(t, (&tenure.Lock{Set: "a", Of: 2, Keep: time.Hour}).Run(ctx, work), tenure.ErrInvalid)
+	_, err := (&tenure.Lock{Name: "b", Due: time.Now()}).Acquire(ctx)
+	expectError(t, err, tenure.ErrInvalid)
+	_, err = (&tenure.Lock{RetryFailed: true}).Elect(ctx, tenure.Callbacks{})
+	expectError(t, err, tenure.ErrInvalid)
 }
 
 func TestSecondElectionForALockIsLogged(t *testing.T) {

@@ -41,6 +41,8 @@ class SessionLog {
   readonly jobs: Job[] = [];
   /** The client, lock and token of each grant. */
   readonly grants = new Set<string>();
+  /** The partitions that a share has listed as lost but not released. */
+  readonly stopping = new Set<string>();
   renewals = 0;
 }
 
@@ -174,6 +176,7 @@ class Session {
     const request: Request = { message, holds: [], isWaiting: message.op === "acquire" && message.token === undefined };
     this.#requests.set(id, request);
     if (message.op === "share") {
+      for (const partition of Object.keys(message.stopping ?? {})) this.#log.stopping.add(partition);
       for (const [partition, token] of Object.entries(message.held ?? {})) this.#resume(request, partition, token);
     } else if (message.token !== undefined) this.#resume(request, name, message.token);
   }
@@ -256,7 +259,9 @@ class Session {
     const lock = this.#firstLock(request);
     if ((!isTry && job === undefined) || lock.reason === "waiting") return;
     this.#requests.delete(id);
-    this.#send({ event: "denied", id, ...describe(lock), ...(job !== undefined && explainSkip(lock)) });
+    const outcome = lock.reason === "already-ran" ? lock.outcome : undefined;
+    const skip = { ...explainSkip(lock), ...(this.#state.isJobPod && { isJobPod: true, outcome }) };
+    this.#send({ event: "denied", id, ...describe(lock), ...(job !== undefined && skip) });
   }
 
   /** The requested lock, or the first slot of a semaphore. */
@@ -267,7 +272,8 @@ class Session {
   #grant(request: Request, lock: FakeLock): void {
     const { name, token } = lock;
     const ttlMs = this.#state.takeRemainingMs();
-    const granted = { event: "granted", id: request.message.id, name, token, at: this.#at, ttlMs };
+    const jobFields = this.#state.isJobPod && "job" in request.message && { isJobPod: true };
+    const granted = { event: "granted", id: request.message.id, name, token, at: this.#at, ttlMs, ...jobFields };
     const withheld = this.#state.withholdGrant() ? granted : null;
     lock.owner = this.#client;
     request.isWaiting = false;
@@ -314,9 +320,10 @@ function describe({ holder, reason }: FakeLock): { readonly holder: string | nul
   return { holder, reason: reason === "holder" ? "other-process" : reason };
 }
 
-function explainSkip({ reason, hasFailed }: FakeLock): { readonly routine: boolean; readonly message: string } {
+function explainSkip({ reason, outcome }: FakeLock): { readonly routine: boolean; readonly message: string } {
   if (reason !== "already-ran") return { routine: false, message: "the previous run is still running in app-0" };
-  return { routine: !hasFailed, message: `this occurrence has already ${hasFailed ? "failed" : "succeeded"} in app-0` };
+  const state = outcome === "running" ? "is already running" : `has already ${outcome}`;
+  return { routine: outcome !== "failed", message: `this occurrence ${state} in app-0` };
 }
 
 function lossReason({ isAbandoned, reason }: FakeLock): string {

@@ -25,6 +25,7 @@ const LOCK_ACTIONS = {
   denies: "follower",
   "denies a duplicate": "already-ran",
   "denies a failed run": "already-ran",
+  "denies a running run": "already-ran",
   drains: "draining",
   revokes: "revoked",
   "awaits an election": "waiting",
@@ -33,10 +34,16 @@ const LOCK_ACTIONS = {
 
 type LockAction = keyof typeof LOCK_ACTIONS;
 
+const OUTCOMES: Partial<Record<LockAction, string>> = {
+  "denies a failed run": "failed",
+  "denies a running run": "running",
+};
+
 export type Action =
   | LockAction
   | "grants all"
   | "lacks the lock API"
+  | "is in the pod of a Job"
   | "forgets the priority"
   | "hangs"
   | "fails"
@@ -64,6 +71,8 @@ export interface Counts {
   readonly semaphoreWaiters: number;
   readonly sessionRequests: number;
   readonly jobRequests: number;
+  /** Partitions that a share has listed as lost but not released. */
+  readonly stoppingPartitions: number;
   readonly renewals: number;
   /** Polls of the default lock that a renewal has ended. */
   readonly awaitedRenewals: number;
@@ -138,6 +147,7 @@ export class FakeSidecar {
       semaphoreWaiters: this.#sessions.waiters.filter(({ permits }) => permits !== undefined).length,
       sessionRequests: this.#state.sessionRequests,
       jobRequests: this.jobs.length,
+      stoppingPartitions: this.#sessions.log.stopping.size,
       renewals: this.#sessions.log.renewals,
       awaitedRenewals: this.#polling.awaitedRenewals,
       extensions: this.#polling.leaderRoutes.extensions,
@@ -216,7 +226,7 @@ export class FakeSidecar {
       const lock = this.#state.lock(name);
       // The holder of a draining lock can still release it.
       this.#state.update(lock, LOCK_ACTIONS[action], action === "drains" ? lock.token : token);
-      lock.hasFailed = action === "denies a failed run";
+      lock.outcome = OUTCOMES[action] ?? "succeeded";
       if (action === "holds for another process") lock.owner = OTHER_PROCESS;
     } else this.#configure(action, token);
     this.#state.notify();
@@ -245,6 +255,9 @@ export class FakeSidecar {
         return state.grantAll(token);
       case "lacks the lock API":
         state.lacksLockApi = true;
+        return;
+      case "is in the pod of a Job":
+        state.isJobPod = true;
         return;
       case "forgets the priority":
         this.#polling.leaderRoutes.priority = 0;

@@ -54,8 +54,8 @@ export class FakeLock {
   owner: string | null = null;
   isWanted = false;
   isAbandoned = false;
-  /** Whether the run that the reason `already-ran` refers to has failed. */
-  hasFailed = false;
+  /** The outcome of the run that the reason `already-ran` refers to. */
+  outcome = "succeeded";
   /** The keep time of the job that has received the token in a session. */
   jobKeepMs = 0;
   /** The last deadline that was issued, on CLOCK_MONOTONIC. */
@@ -101,6 +101,7 @@ export class FakeState {
   health: Health = "healthy";
   /** Whether `/session` returns 404, and `/leader` announces no lease. */
   lacksLockApi = false;
+  isJobPod = false;
   /** Counts new requests for locks, so that a scenario can wait until a call has reached the sidecar. */
   requests = 0;
   /** Counts the requests to open a session. */

@@ -43,6 +43,7 @@ export interface ShareRequest {
   readonly at: number;
   readonly more?: boolean;
   readonly held?: Readonly<Record<string, number>>;
+  readonly stopping?: Readonly<Record<string, number>>;
 }
 
 export interface Release {

@@ -271,17 +271,12 @@ describe("a misspelled option", () => {
     expect(() => elect(unchecked("a"))).toThrow("an options object, but received a string");
   });
 
-  it("is logged once by the calls that proceed despite it", async () => {
-    const logged = vi.spyOn(console, "error").mockImplementation(noop);
-    const work = (hold: Hold): Promise<string> => hold.step(() => "done", unchecked({ atLeast: 1 }));
-    for (const job of ["a", "b"]) {
-      expect(await run(work, unchecked({ name: "a" }))).toBe("done");
-      expect(await tryRun(job, work, unchecked({ keep: 1 }))).toBe(true);
-    }
-    expect(logged.mock.calls.map(([, message]: unknown[]) => message)).toEqual([
-      expect.stringMatching(/^run\(\) has no option "name";.* lock,/u),
-      'step() has no option "atLeast"; the valid options are atLeastMs',
-      expect.stringMatching(/^tryRun\(\) has no option "keep";.* keepMs,/u),
-    ]);
+  it("makes run, tryRun and a step fail before their work starts", async () => {
+    const work = vi.fn<() => void>();
+    await expect(run(work, unchecked({ name: "a" }))).rejects.toThrow(/run\(\) has no option "name";.* lock,/u);
+    await expect(tryRun("a", work, unchecked({ period: 1 }))).rejects.toThrow(/no option "period";.* periodMs,/u);
+    const step = (hold: Hold): Promise<void> => hold.step(work, unchecked({ atLeast: 1 }));
+    await expect(run(step)).rejects.toThrow('step() has no option "atLeast"; the valid options are atLeastMs');
+    expect(work).not.toHaveBeenCalled();
   });
 });

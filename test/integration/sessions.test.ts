@@ -323,6 +323,54 @@ describe("a drain", () => {
   });
 });
 
+describe("a call that precedes its due time", () => {
+  const DUE_AT = 1_767_225_600_000;
+  const call = (earlyMs: number, fields: object = { periodMs: 60_000 }) => ({
+    ...acquire(1),
+    job: { run: "a", calledAt: DUE_AT - earlyMs, keepMs: 0, dueAt: DUE_AT, ...fields },
+  });
+
+  it("waits for an occurrence that rounding has assigned, and leaves the lock free meanwhile", async () => {
+    const { a, b, world } = await group();
+    a.send(call(3_000));
+    b.send(acquire(1));
+    await world.run(PROMPT_MS);
+    expect(b.all("granted")).toHaveLength(1);
+    b.send(release(1));
+    await world.run(2_999 - PROMPT_MS);
+    expect(a.all("granted")).toEqual([]);
+    await world.run(PROMPT_MS);
+    expect(a.all("granted")).toHaveLength(1);
+  });
+
+  it.each([
+    ["an explicit due time", call(3_000, {})],
+    ["a due time that no rounding explains", call(5_001)],
+  ])("does not wait for %s", async (_, message) => {
+    const { a, world } = await group();
+    a.send(message);
+    await world.run(PROMPT_MS);
+    expect(a.all("granted")).toHaveLength(1);
+  });
+
+  it("claims nothing if it is released first", async () => {
+    const { a, world } = await group();
+    a.send(call(3_000), release(1));
+    await world.run(5_000);
+    expect(a.all("granted")).toEqual([]);
+  });
+
+  it("is not granted to a frozen client until that client resumes", async () => {
+    const { a, world } = await group();
+    a.send(call(4_000));
+    a.isFrozen = true;
+    await world.run(5_000);
+    expect(a.all("granted")).toEqual([]);
+    a.isFrozen = false;
+    await a.until("granted", 1);
+  });
+});
+
 describe("a share", () => {
   const share = { op: "share", id: 1, name: "orders", of: 4 } as const;
 
@@ -341,6 +389,34 @@ describe("a share", () => {
     await world.run(D);
     const namesOf = (events: readonly { readonly name: string }[]) => events.map(({ name }) => name).toSorted();
     expect(namesOf(b.all("granted"))).toEqual(namesOf(a.all("wanted")));
+  });
+
+  it("accepts no partition while the work of an expired one is running", async () => {
+    const { a, b, world } = await sharing();
+    const { name, token } = await a.until("granted", 1);
+    a.send({ op: "abandon", id: 1, name });
+    await world.run(5 * D);
+    expect(a.all("granted")).toHaveLength(4);
+
+    b.send(share);
+    await world.until("b has the partition", () => b.all("granted").some((each) => each.name === name));
+    b.send(release(1));
+    a.send({ op: "release", id: 1, name, token });
+    await world.until("a works again", () => a.all("granted").length === 5);
+  });
+
+  it.each(["stopping", "held"])("accepts none after a reconnect that lists an expired one as %s", async (field) => {
+    const { a, world, connect } = await sharing();
+    const { name, token } = await a.until("granted", 1);
+    a.close();
+    await world.run(5 * D);
+    const again = connect("a");
+    again.send({ ...share, [field]: { [name]: token } });
+    await world.run(5 * D);
+    expect(again.all("granted")).toEqual([]);
+
+    again.send({ op: "release", id: 1, name, token });
+    await world.until("it works again", () => again.all("granted").length === 4);
   });
 
   it("keeps the resumed partitions, and gets the others under new tokens", async () => {

@@ -6,6 +6,9 @@
  * leader may decide again. An inferred interruption can be decided at any time, even if it is wrong.
  *
  * Safety: the occurrence starts again only at a call's request, and only after its previous run has really failed.
+ *
+ * With JOB_POD, a retry also replaces an interrupted run. A wrong inference can then repeat a run that has succeeded,
+ * but never one whose success has been committed.
  */
 #define CALLS 3
 #define NONE CALLS
@@ -24,12 +27,15 @@ byte changes = 0;
 /* How the run that started last has really ended. */
 mtype truth = unknown;
 byte starts = 0;
+bool hasCommittedSuccess;
 
 mtype operation[CALLS] = claim;
 bool isDecided[CALLS];
 bool isFinal[CALLS];
 
-#if defined(MUTANT_RETRIES_INTERRUPTED)
+#if defined(MUTANT_RETRIES_SUCCEEDED)
+#define MAY_RETRY (retries && state != running && state != retrying)
+#elif defined(MUTANT_RETRIES_INTERRUPTED) || defined(JOB_POD)
 #define MAY_RETRY (retries && (state == failed || state == interrupted))
 #elif defined(MUTANT_RETRIES_UNKNOWN)
 #define MAY_RETRY (retries && (state == failed || state == unknown))
@@ -83,7 +89,12 @@ end:
        if
        :: operation[_pid] == claim && accepted -> operation[_pid] = withdrawal
        :: operation[_pid] == claim && accepted ->
+          assert(!hasCommittedSuccess);
+#ifndef JOB_POD
           assert(starts == 0 || truth == failed);
+#elif !defined(LOSSY)
+          assert(starts == 0 || truth == failed || truth == interrupted);
+#endif
 #ifndef LOSSY
           assert(starts == 0 || retries);
 #endif
@@ -118,6 +129,7 @@ end:
   :: atomic {
        committedOwner = owner;
        committedState = state;
+       hasCommittedSuccess = hasCommittedSuccess || state == succeeded;
        for (each : 0 .. CALLS - 1) { isFinal[each] = isDecided[each] }
        each = 0
      }

@@ -264,18 +264,15 @@ class ThreadTest(unittest.TestCase):
         self.assertEqual(len(logs.output), 1)
         self.assertIn("already called elect() or run() for the default lock", logs.output[0])
 
-    def test_a_job_whose_code_never_runs_is_logged(self) -> None:
-        with self.assertLogs("tenure") as logs:
+    def test_a_job_whose_code_never_runs_raises(self) -> None:
+        with self.assertRaisesRegex(TypeError, "whose code does not run"):
             tenure.try_run("generator", lambda hold: (yield))
-        self.assertIn("whose code does not run", logs.output[0])
 
-    def test_a_decorator_that_reuses_its_due_time_is_logged(self) -> None:
+    def test_a_decorator_that_reuses_its_due_time_raises(self) -> None:
         job = tenure.try_run("fixed", due=datetime.now(UTC))(id)
-        with self.assertNoLogs("tenure"):
-            self.assertTrue(job())
-        with self.assertLogs("tenure", "WARNING") as logs:
-            self.assertFalse(job())
-        self.assertIn("decorated with one due time", logs.output[0])
+        self.assertTrue(job())
+        with self.assertRaisesRegex(ValueError, "decorated with one due time"):
+            job()
 
     def test_a_job_is_retried_only_after_a_failure(self) -> None:
         endings = {KeyError(): True, SystemExit(3): True, SystemExit(0): False, KeyboardInterrupt(): False}

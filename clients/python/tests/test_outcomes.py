@@ -58,10 +58,6 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
             ("succeeded", [1]),
             ("succeeded", exhausted),
             ("succeeded", future(lambda it: it.set_result(1))),
-            ("failed", coroutine),
-            ("failed", (letter for letter in "a")),
-            ("failed", items()),
-            ("failed", map(print, "a")),
             ("failed", future(lambda it: it.set_exception(KeyError()))),
             ("failed", future(lambda it: it.set_result(coroutine))),
             ("interrupted", Future()),
@@ -86,6 +82,13 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
                 self.assertTrue(tenure.try_run(f"sync/{index}", due=DUE)(lambda _, value: value)(result))
                 self.assertTrue(await tenure.try_run(f"async/{index}", due=DUE)(return_async)(result))
                 self.assertEqual([self.outcome(f"sync/{index}"), self.outcome(f"async/{index}")], [expected] * 2)
+
+        for index, lazy in enumerate([coroutine, (letter for letter in "a"), items(), map(print, "a")]):
+            with self.subTest(repr(lazy)):
+                self.assertRaises(TypeError, tenure.try_run(f"lazy/{index}", due=DUE)(lambda _, value: value), lazy)
+                with self.assertRaises(TypeError):
+                    await tenure.try_run(f"lazy async/{index}", due=DUE)(return_async)(lazy)
+                self.assertEqual([self.outcome(f"lazy/{index}"), self.outcome(f"lazy async/{index}")], ["failed"] * 2)
 
     def test_a_child_process_must_have_exited_with_status_0(self) -> None:
         def check(expected: str, child: object) -> None:

@@ -6,7 +6,7 @@ import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
 import { describeLock, runAsHolder } from "./local-holds.ts";
 import { log } from "./log.ts";
-import { type OptionNames, warnOfUnknownOptions } from "./options.ts";
+import { type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { graceEndMs, logLossAfterPause, watchPauses } from "./pauses.ts";
 import type { Control } from "./transport.ts";
 import { Condition, onAbort, startTimer } from "./waiting.ts";
@@ -178,7 +178,7 @@ export class ActiveHold implements LeaderHold {
   }
 
   async step<T>(work: (step: Step) => T | Promise<T>, options?: StepOptions): Promise<T> {
-    if (options !== undefined) warnOfUnknownOptions("step", options, STEP_OPTIONS);
+    if (options !== undefined) rejectUnknownOptions("step", options, STEP_OPTIONS);
     const atLeastMs = options?.atLeastMs ?? 0;
     while (!this.isHeld || !this.#grant.hasTime(atLeastMs)) {
       this.#check();

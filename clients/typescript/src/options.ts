@@ -1,5 +1,4 @@
 /** Detects misspelled options, which the compiler cannot do for JavaScript callers. */
-import { logOnce } from "./log.ts";
 import { invalidArgument } from "./validation.ts";
 
 /** Has a key for every option, so that the compiler keeps the list complete. */
@@ -11,12 +10,6 @@ export const COMMON_OPTIONS = { maxHoldMs: true, stopMs: true, url: true } as co
 export function rejectUnknownOptions(call: string, options: unknown, valid: object): void {
   const problem = findProblem(call, options, valid);
   if (problem !== null) throw invalidArgument(problem);
-}
-
-/** For calls that proceed despite an unknown option. Logs each problem once. */
-export function warnOfUnknownOptions(call: string, options: unknown, valid: object): void {
-  const problem = findProblem(call, options, valid);
-  if (problem !== null) logOnce(problem);
 }
 
 function findProblem(call: string, options: unknown, valid: object): string | null {

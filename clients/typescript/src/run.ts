@@ -2,7 +2,7 @@ import { TenureError } from "./errors.ts";
 import { type HoldOptions, type LeaderHold, unwrap } from "./hold.ts";
 import { serveLock, serveShare } from "./leader-loop.ts";
 import { log } from "./log.ts";
-import { COMMON_OPTIONS, type OptionNames, warnOfUnknownOptions } from "./options.ts";
+import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { onShutdown } from "./shutdown.ts";
 import { type SidecarOptions, transportFor } from "./sidecar.ts";
 import type { Transport } from "./transport.ts";
@@ -56,7 +56,7 @@ export async function run<T>(
   work: (hold: LeaderHold) => T | Promise<T>,
   options: RunOptions = {},
 ): Promise<T | undefined> {
-  warnOfUnknownOptions("run", options, OPTIONS);
+  rejectUnknownOptions("run", options, OPTIONS);
   const { lock, share, of, continuous, maxHoldMs } = options;
   checkOptions(options);
   const stopMs = checkStopTime(options.stopMs);

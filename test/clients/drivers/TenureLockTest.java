@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.Timeout;
 import tenure.Election;
 import tenure.Hold;
@@ -59,19 +60,14 @@ final class TenureLockTest {
     }
 
     @Test
-    void jobOptionsOutsideAJobAreReportedOnce() throws Exception {
+    void jobOptionsOutsideAJobAreRejected() {
         TenureLock lock = new TenureLock("digest").due(MIDNIGHT).period(HOUR).keep(HOUR).atMost(HOUR);
         lock.calledAt(MIDNIGHT).retryFailed(true);
-        for (int count = 0; count < 2; count++) {
-            lock.acquire().close();
-            lock.run(hold -> {});
-            lock.elect(hold -> {}, () -> {}).close();
-        }
-        for (String call : List.of("acquire", "run", "elect")) {
-            for (String option : List.of("due", "period", "keep", "atMost", "calledAt", "retryFailed")) {
-                String message = call + " ignores the option " + option + " for the lock \"digest\"";
-                assertEquals(1, log.count(WARNING, message));
-            }
+        List<Executable> calls =
+                List.of(lock::acquire, () -> lock.run(hold -> {}), () -> lock.elect(hold -> {}, () -> {}));
+        for (Executable call : calls) {
+            String message = assertThrows(IllegalStateException.class, call).getMessage();
+            assertTrue(message.contains("due or period or calledAt or keep or atMost or retryFailed"), message);
         }
     }
 

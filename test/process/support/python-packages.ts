@@ -15,6 +15,7 @@ export const DATABASE_PACKAGES = [
 export const WORKER_PACKAGES = [
   "celery==5.7.0",
   "apscheduler==3.11.4",
+  "sqlalchemy==2.1.10",
   "gunicorn==27.0.1",
   "uvicorn==0.58.0",
   "freezegun==1.5.5",

@@ -8,7 +8,7 @@
 import { TenureError } from "../../../src/base/errors.ts";
 import { JOB_ATTEMPT_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { historyOf } from "../../../src/core/job-records/history.ts";
-import type { JobRecord } from "../../../src/core/job-records/table.ts";
+import { isRunning, type JobRecord } from "../../../src/core/job-records/table.ts";
 import { forgetJob } from "../../../src/features/jobs/forget.ts";
 import { EPOCH_2025_MS } from "../../../src/ports/wall-clock.ts";
 import { REPORTED_OUTCOMES } from "../../../src/features/jobs/api.ts";
@@ -83,6 +83,8 @@ export class JobSchedule {
   readonly #lastOutcomes = new Map<string, Outcome>();
   /** The periods with which "overlap" has been called, by the first occurrence of each longer period. */
   readonly #periodsInUse = new Map<number, ReadonlySet<number>>();
+  /** The runs that the pod of a Kubernetes Job has offered to retry, by job and occurrence. */
+  readonly #resumable = new Set<string>();
   #occurrence = 0;
   #forgets = 0;
 
@@ -234,6 +236,11 @@ export class JobSchedule {
     return withdrawnDueTimes(records).some((dueAt) => dueAt >= this.#timeOf(occurrence));
   }
 
+  #hasRecordedSuccess(groupId: string, job: JobName, dueAt: number): boolean {
+    const versions = this.#world.env.checks.log.committedJobRecords(groupId, job);
+    return versions.findLast((record) => record.dueAt === dueAt && !isRunning(record.state))?.state === "succeeded";
+  }
+
   #call(client: JobClient, job: JobName, tick: number, attempt: Attempt): JobCall {
     const { lateMs, timeoutMs, retryFailed, attemptsLeft, outcome } = attempt;
     const { prng, counters } = this.#world.env;
@@ -242,6 +249,9 @@ export class JobSchedule {
     const dueAt = this.#timeOf(occurrence);
     const first = tick - (tick % LONG_PERIODS);
     if (job === "overlap") this.#periodsInUse.set(first, new Set(this.#periodsInUse.get(first)).add(periods));
+
+    const run = job === "keep" ? job : `${job} ${occurrence}`;
+    if (retryFailed && client.machine.role === "job") this.#resumable.add(run);
 
     const forgets = this.#forgets;
     const onStart = (groupId: string | null): void => {
@@ -254,7 +264,10 @@ export class JobSchedule {
       const isRetry = job === "keep" ? retryFailed && lastOutcome === "failed" : earlier?.outcome === "failed";
       // Only a request that was made after the call can erase its run, however often that request is decided (J14).
       const mayBeForgotten = job === "due" && earlier?.forgets !== this.#forgets;
-      const isRepeated = earlier !== undefined && !isRetry && !mayBeForgotten;
+      // An interruption may have been inferred wrongly, so only a recorded success rules out a Job's retry (J10).
+      const hasSucceeded = earlier?.outcome === "succeeded" && this.#hasRecordedSuccess(groupId ?? "", job, dueAt);
+      const isResumed = this.#resumable.has(run) && !hasSucceeded;
+      const isRepeated = earlier !== undefined && !isRetry && !isResumed && !mayBeForgotten;
       // The longer period has one run of its own, even if the shorter one has had a run with that due time (J12).
       const isFirstLongRun = periods > 1 && earlier?.hasLongRun !== true;
       if (isRepeated) {

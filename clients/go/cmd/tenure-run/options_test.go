@@ -69,13 +69,24 @@ func TestDueSpellings(t *testing.T) {
 	}
 }
 
+func TestMisusedOptionsAreRejected(t *testing.T) {
+	for line, want := range map[string]string{
+		"--lock=":                   "--lock is empty",
+		"--lock= --try":             "--lock is empty",
+		"--lock a --keep 1m":        "--keep requires --try",
+		"--period 0":                "--period require --try",
+		"--lock a --try --period 0": "--period must be positive",
+	} {
+		_, err := parseOptions(append(strings.Fields(line), "true"), testNow)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want the error %q", line, err, want)
+		}
+	}
+}
+
 func TestOptionsWithoutEffectAreReported(t *testing.T) {
 	for line, want := range map[string]string{
-		"--lock=":                           "--lock is empty",
-		"--keep 1m":                         "--keep has no effect without --try",
-		"--period 0":                        "--period 0 has no effect",
 		"--stop-time 0":                     "--stop-time 0 has no effect",
-		"--lock a --try --period 0":         "--period 0 has no effect",
 		"--lock a --try --keep -1s":         "--keep is negative",
 		"--lock a --try --then wait":        "--then wait has no effect",
 		"--lock a --try --due 20261399":     "--due is read as 1970-08-23",

@@ -21,6 +21,8 @@ type outcome struct {
 	wasHungUp bool
 	// isUnhealthy is true if a startup or liveness probe has failed.
 	isUnhealthy bool
+	// failsJob is true if the run was interrupted in the pod of a Kubernetes Job.
+	failsJob bool
 }
 
 // verdict has everything that follows from an outcome.
@@ -44,7 +46,7 @@ func (o outcome) judge(hasAttempts bool) verdict {
 	}
 	needsAttempt := hasAttempts && v.record != backend.Succeeded
 	// A program that exits cleanly on its stop signal must not appear to have finished its work.
-	if o.status == 0 && (needsAttempt || o.wasCutOff || o.isUnhealthy) {
+	if o.status == 0 && (needsAttempt || o.wasCutOff || o.isUnhealthy || o.failsJob) {
 		v.status = cutOff
 	}
 	// Ctrl+C at a terminal reaches only the program.

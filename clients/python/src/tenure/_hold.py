@@ -240,6 +240,9 @@ class Hold:
                 self._lapse()
                 if now >= self._deadline:
                     self._expire()
+                    if self._request.spec.repeats:
+                        # The work cannot start again before it has returned, so stop competing until then.
+                        self._request.channel.abandon(self)
                     if on_overrun := self._request.spec.on_overrun:
                         spawn("tenure-overrun", partial(self._report_overrun, on_overrun))
         # The application may have replaced the handler since its function started.

@@ -35,6 +35,8 @@ export interface ShareMessage {
   readonly more?: boolean;
   /** The partitions to resume after a reconnect, with their tokens. */
   readonly held?: Readonly<Record<string, FencingToken>>;
+  /** After a reconnect, the partitions that are lost but not released, because their work may still be running. */
+  readonly stopping?: Readonly<Record<string, FencingToken>>;
 }
 
 export interface ReleaseMessage {

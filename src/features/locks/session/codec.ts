@@ -63,6 +63,7 @@ const OPERATIONS = [
     at: time,
     more: flag,
     held: v.exactOptional(held),
+    stopping: v.exactOptional(held),
   }),
   v.object({ op: v.literal("abandon"), id, name: v.exactOptional(name) }),
 ] as const;

@@ -21,6 +21,7 @@ import {
   type ShareMessage,
 } from "./api.ts";
 import { type Grant, SessionContext, type SessionHost } from "./context.ts";
+import { EarlyCalls } from "./early-calls.ts";
 import { LockQueue } from "./lock-queue.ts";
 import { PermitRequest } from "./permit.ts";
 import { SessionShare } from "./share.ts";
@@ -34,6 +35,8 @@ export class LockSession implements Session {
   readonly #context: SessionContext;
   readonly #disconnect: () => void;
   readonly #timer: DeadlineTimer;
+  readonly #early = new EarlyCalls();
+  readonly #earlyTimer: DeadlineTimer;
   /** By lock name. */
   readonly #queues = new Map<string, LockQueue>();
   /** By set name. */
@@ -58,6 +61,11 @@ export class LockSession implements Session {
       (now) => (this.#silentAt > now.monotonicMs ? this.#silentAt : null),
       () => this.#pauseIfSilent(),
     );
+    this.#earlyTimer = new DeadlineTimer(
+      host.clock,
+      () => (this.#isPaused ? null : this.#early.nextDueAt),
+      () => this.#admitDueCalls(),
+    );
     send({ event: "hello", leaseMs: host.leaseMs, features: SESSION_FEATURES });
   }
 
@@ -74,12 +82,15 @@ export class LockSession implements Session {
     // After the messages, which may cancel requests that would otherwise be queued again.
     if (wasPaused) this.#forEachTarget((target) => target.refresh(now));
     if (messages.some(({ op }) => op === "renew")) this.#renew(now);
+    this.#earlyTimer.rearm(now);
   }
 
   close(): void {
     this.#timer.stop();
+    this.#earlyTimer.stop();
     this.#forEachTarget((target) => target.close());
-    this.#host.locks.countSessionRequests(-this.#requests.size);
+    this.#host.locks.countSessionRequests(-this.#requests.size - this.#early.size);
+    this.#early.clear();
     this.#requests.clear();
     this.#queues.clear();
     this.#shares.clear();
@@ -98,6 +109,7 @@ export class LockSession implements Session {
       case "share":
         return this.#share(message, now);
       case "release":
+        if (this.#early.delete(message.id)) return this.#host.locks.countSessionRequests(-1);
         return this.#requests.get(message.id)?.release(message, now);
       case "abandon":
         return this.#requests.get(message.id)?.abandon(message.id, message.name);
@@ -111,9 +123,19 @@ export class LockSession implements Session {
   #acquire(message: AcquireMessage, now: Now): void {
     const { id, name } = message;
     if (!this.#admit(id, name, isLockName(name))) return;
+    if (this.#early.add(message, now)) return this.#host.locks.countSessionRequests(1);
     const queue = this.#queues.get(name) ?? this.#openQueue(name);
     this.#addRequest(id, queue);
     queue.add(message, now);
+  }
+
+  #admitDueCalls(): void {
+    if (this.#isPaused) return;
+    const { locks, clock } = this.#host;
+    const now = clock.now();
+    const due = this.#early.takeDue(now);
+    locks.countSessionRequests(-due.length);
+    locks.requests.batchEach(due, (message) => this.#acquire(message, now));
   }
 
   #acquirePermit(message: AcquireMessage, permits: number, now: Now): void {
@@ -183,7 +205,7 @@ export class LockSession implements Session {
 
   /** Returns false after it has sent an error. */
   #admit(id: number, name: string, isValidName: boolean): boolean {
-    if (this.#requests.has(id)) {
+    if (this.#requests.has(id) || this.#early.has(id)) {
       // An error with this ID would make the client believe that the first request has ended.
       this.#context.send({ event: "error", code: "message_invalid", message: `request ID ${id} is already in use` });
     } else if (!isValidName) {

@@ -3,6 +3,7 @@
  * share's request ID.
  */
 import type { TenureError } from "../../../base/errors.ts";
+import { MAX_SHARED_LOCKS } from "../../../base/limits.ts";
 import type { Now } from "../../../base/types.ts";
 import type { ShareInterest } from "../protocol/interest.ts";
 import type { ReleaseMessage, ShareMessage } from "./api.ts";
@@ -22,8 +23,9 @@ export class SessionShare extends Target {
   /** A share waits whenever it has no partitions. */
   readonly isWaiting = true;
   readonly #request: Waiter;
-  /** By name. A new grant replaces a lost one, whose hold must have ended. */
+  /** By name. A partition stays here until the client releases it. */
   readonly #partitions = new Map<string, Partition>();
+  #wantsMore = true;
 
   constructor(context: SessionContext, { id, name, of: size }: ShareMessage, onEnd: OnEnd) {
     super(context, onEnd);
@@ -32,13 +34,21 @@ export class SessionShare extends Target {
   }
 
   /** Applies the first `share` message or a repetition of it. */
-  update({ more = true, held = {} }: ShareMessage, now: Now): void {
-    this.interest = { ...this.interest, more };
+  update({ more = true, held = {}, stopping = {} }: ShareMessage, now: Now): void {
+    this.#wantsMore = more;
+    for (const [name, token] of Object.entries(stopping)) {
+      const grant = { id: this.#request.id, name, token };
+      if (this.#partitions.has(name) || this.#partitions.size >= MAX_SHARED_LOCKS) continue;
+      this.#partitions.set(name, { grant, isLost: true, isWanted: false });
+    }
     for (const [name, token] of Object.entries(held)) this.#resume({ id: this.#request.id, name, token }, now);
     this.refresh(now);
   }
 
   refresh(now: Now): void {
+    const more = this.#wantsMore && !this.#hasOverrun();
+    if (more !== this.interest.more) this.interest = { ...this.interest, more };
+
     const { context, interest } = this;
     const status = context.locks.request(interest) ?? context.locks.shareStatus(interest, now);
     if (status.kind === "refused") return this.#reject(status.error);
@@ -67,12 +77,13 @@ export class SessionShare extends Target {
     else context.reportObstacle(this.#request, { holder: null, reason: status.reason });
   }
 
-  release({ name, token }: ReleaseMessage): void {
+  release({ name, token }: ReleaseMessage, now: Now): void {
     if (name === undefined) return this.#releaseAll();
     const grant = this.#partitions.get(name)?.grant;
     if (grant === undefined || (token !== undefined && token !== grant.token)) return;
     this.#partitions.delete(name);
     this.context.release(grant);
+    if (this.#wantsMore && !this.interest.more) this.refresh(now);
   }
 
   abandon(_id: number, name: string | undefined): void {
@@ -91,6 +102,11 @@ export class SessionShare extends Target {
     return [...this.#partitions.values()].filter(({ isLost }) => !isLost);
   }
 
+  /** Work that outlasts its hold cannot start again, so the share accepts no partition until that work has returned. */
+  #hasOverrun(): boolean {
+    return [...this.#partitions.values()].some(({ grant }) => this.context.holdOf(grant) === null);
+  }
+
   #accept(grant: Grant, now: Now): void {
     if (!this.interest.more) return this.context.release(grant);
     if (this.context.grant(grant, now)) this.#partitions.set(grant.name, { grant, isLost: false, isWanted: false });
@@ -99,10 +115,14 @@ export class SessionShare extends Target {
   #resume(grant: Grant, now: Now): void {
     if (this.#partitions.has(grant.name)) return;
     const share = this.context.holdOf(grant)?.share ?? null;
-    if (share?.set !== this.interest.set || share.size !== this.interest.size) return this.context.lose(grant);
+    const isOwn = share?.set === this.interest.set && share.size === this.interest.size;
+    // The release of this share must not end a hold that belongs to another request.
+    if (!isOwn && (this.context.holdOf(grant) !== null || this.#partitions.size >= MAX_SHARED_LOCKS))
+      return this.context.lose(grant);
+
     const partition = { grant, isLost: false, isWanted: false };
     this.#partitions.set(grant.name, partition);
-    if (!this.context.grant(grant, now)) this.#lose(partition);
+    if (!isOwn || !this.context.grant(grant, now)) this.#lose(partition);
   }
 
   #lose(partition: Partition): void {

@@ -18,10 +18,11 @@ final class SessionFields {
 
     static String ofShare(Transport.Spec spec, boolean acceptsMore, Collection<Lease> resumed) {
         StringJoiner held = new StringJoiner(",", ",\"held\":{", "}").setEmptyValue("");
+        StringJoiner stopping = new StringJoiner(",", ",\"stopping\":{", "}").setEmptyValue("");
         for (Lease lease : resumed) {
-            if (!lease.isLost()) held.add(Json.quote(lease.name()) + ":" + lease.token());
+            (lease.isLost() ? stopping : held).add(Json.quote(lease.name()) + ":" + lease.token());
         }
-        return field("of", spec.partitions()) + field("more", acceptsMore ? null : false) + held;
+        return field("of", spec.partitions()) + field("more", acceptsMore ? null : false) + held + stopping;
     }
 
     static String ofJobRelease(long keepMs, Outcome outcome) {

@@ -1,0 +1,14 @@
+# A process whose work has overrun during an outage does not compete for the lock after that outage either.
+- { sidecar: holds, token: 7 }
+- { program: elects, blocks: true }
+- { seen: elected, token: 7 }
+- { sidecar: is unreachable }
+- { seen: revoked, by: deadline }
+- { until: deadline }
+- { quiet: 1500 }
+- { sidecar: holds, token: 9 }
+- { sidecar: recovers }
+- { quiet: 2000 }
+- { until: { holds: 0, waiters: 0 } }
+- { program: continues }
+- { seen: elected, token: 9, ignoring: release }

@@ -1,0 +1,13 @@
+# A process whose work has outlasted its deadline does not compete for the lock until that work has returned.
+- { sidecar: holds, token: 7 }
+- { program: elects, blocks: true }
+- { seen: elected, token: 7 }
+- { sidecar: revokes }
+- { seen: revoked, by: deadline }
+- { until: deadline }
+- { quiet: 1500 }
+- { sidecar: holds, token: 9 }
+- { quiet: 1000 }
+- { until: { holds: 0, waiters: 0 } }
+- { program: continues }
+- { seen: elected, token: 9, ignoring: release }

@@ -1,0 +1,14 @@
+# After a reconnect, a share lists the lost partitions whose work is still running, so that it is assigned no others.
+- { share: orders }
+- { assigns: { orders/2: 7 } }
+- { program: runs, tellsOverrun: true }
+- { seen: held, token: 7 }
+- { assigns: {} }
+- { seen: lost, lock: orders/2, by: deadline }
+- { seen: overrun }
+- { sidecar: drops connections }
+- { until: { stoppingPartitions: 1 } }
+- { program: returns, lock: orders/2 }
+- { quiet: 300 }
+- { assigns: { orders/2: 12 } }
+- { seen: held, lock: orders/2, token: 12 }

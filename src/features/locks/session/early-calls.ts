@@ -1,0 +1,53 @@
+/**
+ * The calls of jobs that rounding has assigned to the coming occurrence. Each enters its lock's queue at the due time,
+ * because work that reads the clock would otherwise repeat the previous period.
+ */
+import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
+import type { AcquireMessage } from "./api.ts";
+
+/** The libraries' limit on rounding up. A due time that is further ahead is an explicit one. */
+const MAX_EARLY_MS = 5_000;
+
+export class EarlyCalls {
+  /** By request ID. */
+  readonly #calls = new Map<number, { readonly message: AcquireMessage; readonly dueAt: MonotonicMs }>();
+
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  get nextDueAt(): MonotonicMs | null {
+    return this.size === 0 ? null : monotonicMs(Math.min(...[...this.#calls.values()].map(({ dueAt }) => dueAt)));
+  }
+
+  has(id: number): boolean {
+    return this.#calls.has(id);
+  }
+
+  /** Returns false if the call is not early. Only the client's times count, so the sidecar's wall clock has no part. */
+  add(message: AcquireMessage, now: Now): boolean {
+    const { id, job, token } = message;
+    if (token !== undefined || job?.periodMs === undefined || job.dueAt === undefined) return false;
+    const earlyMs = job.dueAt - job.calledAt;
+    if (earlyMs <= 0 || earlyMs > MAX_EARLY_MS) return false;
+
+    const delayed = { ...message, job: { ...job, calledAt: job.dueAt } };
+    this.#calls.set(id, { message: delayed, dueAt: monotonicMs(now.monotonicMs + earlyMs) });
+    return true;
+  }
+
+  delete(id: number): boolean {
+    return this.#calls.delete(id);
+  }
+
+  clear(): void {
+    this.#calls.clear();
+  }
+
+  /** Removes and returns the calls whose due time has come. */
+  takeDue(now: Now): readonly AcquireMessage[] {
+    const due = [...this.#calls.values()].filter(({ dueAt }) => dueAt <= now.monotonicMs);
+    for (const { message } of due) this.#calls.delete(message.id);
+    return due.map(({ message }) => message);
+  }
+}
