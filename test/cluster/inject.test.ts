@@ -82,10 +82,10 @@ describe.skipIf(reason !== null)(
     });
 
     it("rejects a pod if the group does not exist or does not allow its service account", async () => {
-      const wrong = release("web", "--reuse-values", "--set=podLabels.tenure/inject=lokc");
+      const wrong = release("other", "--reuse-values", "--set=podLabels.tenure/inject=lokc");
       await expect(wrong).rejects.toThrow('tenure/inject is "lokc"');
-      const foreign = release("web", "--reuse-values", "--set=podLabels.tenure/inject=slow");
-      await expect(foreign).rejects.toThrow('no group of this name for the service account "web-shop"');
+      const foreign = release("other", "--reuse-values", "--set=podLabels.tenure/inject=lock");
+      await expect(foreign).rejects.toThrow('no group of this name for the service account "other-shop"');
       const pod = ["run", "alone", "--image=pause:1", "--labels=tenure/inject=lokc"];
       await expect(namespace.kubectl(...pod)).rejects.toThrow("get podtemplates -l tenure/inject");
     });
