@@ -344,7 +344,11 @@ export class ActiveHold implements LeaderHold {
     this.#hasOverrun ||= isOverdue;
     this.#timerDueMs = Infinity;
     this.#update();
-    if (isOverrun) this.#supervision.onOverrun?.();
+    if (!isOverrun) return;
+
+    // The work of `run` or `elect` cannot start again before it has returned, so polling stops until then.
+    if (this.#supervision.extender !== undefined) this.#grant.owner.abandon(this.#grant);
+    this.#supervision.onOverrun?.();
   }
 
   #signalLoss(): void {
