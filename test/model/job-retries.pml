@@ -29,6 +29,14 @@ mtype truth = unknown;
 byte starts = 0;
 bool hasCommittedSuccess;
 
+/* A call claims while its pod holds the lock, and starts only under that same hold. Only JOB_POD depends on this. */
+#ifdef JOB_POD
+byte holder = NONE;
+#define HAS_KEPT_LOCK (holder == _pid)
+#else
+#define HAS_KEPT_LOCK true
+#endif
+
 mtype operation[CALLS] = claim;
 bool isDecided[CALLS];
 bool isFinal[CALLS];
@@ -64,6 +72,9 @@ end:
        isDecided[_pid] = true;
        if
        :: operation[_pid] == claim ->
+#ifdef JOB_POD
+          holder = _pid;
+#endif
           accepted = true;
           if
           :: owner == NONE -> owner = _pid; state = running
@@ -88,7 +99,8 @@ end:
        isFinal[_pid] = false;
        if
        :: operation[_pid] == claim && accepted -> operation[_pid] = withdrawal
-       :: operation[_pid] == claim && accepted ->
+       :: operation[_pid] == claim && accepted && !HAS_KEPT_LOCK -> skip /* It claims again under its next hold. */
+       :: operation[_pid] == claim && accepted && HAS_KEPT_LOCK ->
           assert(!hasCommittedSuccess);
 #ifndef JOB_POD
           assert(starts == 0 || truth == failed);
