@@ -242,9 +242,9 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
     );
 
     it("warns of options that have no effect, and still runs the program", async () => {
-      const singleton = run(["--lock", "", "--keep", "1d", "--period", "0", "sh", "-c", "exit 4"]);
+      const singleton = run(["--lock", "idle", "--stop-time", "0", "--probe-early", "sh", "-c", "exit 4"]);
       expect(await singleton.exited).toBe(4);
-      expect(singleton.output.match(/(?<=warning: )--\w+/gu)).toEqual(["--lock", "--keep", "--period"]);
+      expect(singleton.output.match(/(?<=warning: )--[\w-]+/gu)).toEqual(["--stop-time", "--probe-early"]);
     });
 
     it("does not start a program whose stop time is too long for the lease", async () => {
@@ -285,6 +285,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run${NEEDS}`, () => {
     [["--peroid", "1h", "true"], 125, "not defined: --peroid. See tenure-run --help"],
     [["--lock", "a", "--try", "--period", "-1h", "true"], 125, "the period must be at least 1ms"],
     [["--lock", "a", "--period", "1h", "true"], 125, "--due and --period require --try"],
+    [["--lock", "", "true"], 125, "--lock is empty"],
     [["--max-hold", "-1s", "true"], 125, "--max-hold must not be negative"],
     [["--liveness-probe", '{"httpGet":{"port":"web"}}', "true"], 125, '--liveness-probe: no port is named "web"'],
     [["--named-port", "8080", "true"], 125, "expected NAME=PORT"],
