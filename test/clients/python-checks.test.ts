@@ -14,6 +14,7 @@ const PACKAGES = [
   "mypy==2.5.0",
   "celery==5.7.0",
   "apscheduler==3.11.4",
+  "sqlalchemy==2.1.10",
   "freezegun==1.5.5",
   "time-machine==3.6.0",
 ];

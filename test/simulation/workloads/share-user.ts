@@ -70,6 +70,12 @@ export class ShareUser extends LockProgram<Membership> {
       this.later(membership, prng.between(0, REVOCATION_PACES * swarm.paceMs), () => {
         membership.multiplexed?.process.releasePartition(membership.multiplexed.request, hold);
       });
+    // Work that overruns keeps its share from being granted anything, until it returns some time after its deadline.
+    const releaseLate = (hold: Hold): void =>
+      this.later(membership, REVOCATION_PACES * swarm.paceMs, () => {
+        if (this.env.checks.namedLocks.isActive(hold)) return releaseLate(hold);
+        membership.multiplexed?.process.releasePartition(membership.multiplexed.request, hold);
+      });
     this.multiplex(membership, {
       name: "shared",
       of: membership.of,
@@ -83,6 +89,7 @@ export class ShareUser extends LockProgram<Membership> {
       onLost: (hold) => {
         if (prng.happens(0.7))
           this.later(membership, 0, () => this.finishWork(membership, hold, () => releaseSoon(hold)));
+        else releaseLate(hold);
       },
       onEnded: () => this.later(membership, swarm.paceMs / 2, () => this.end()),
     });
