@@ -47,7 +47,9 @@ export function* crossChecks(draft: Draft, isGiven: (key: Key) => boolean, isInP
 
   if (!isInPod && groupLease?.kind === "object") {
     const problem = "a Lease cannot be used outside a Kubernetes pod";
-    const allowed = "file:PATH, one directory for all members of the group, such as file:/run/tenure/group";
+    const allowed =
+      "file:PATH, one directory for all members of the group, such as file:/run/tenure/group. For a group that " +
+      "already exists, use its directory, because another one starts a second group with its own leader";
     yield ["groupLease", problem, allowed];
   }
 }

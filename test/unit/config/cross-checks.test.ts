@@ -94,6 +94,7 @@ describe("the group lease", () => {
     const [error] = errorsOf(`${INSECURE} GROUP_LEASE=orders`);
     expect(error).toMatchObject({ name: "TENURE_GROUP_LEASE", given: "orders" });
     expect(error?.allowed).toContain("file:PATH");
+    expect(error?.allowed).toContain("For a group that already exists, use its directory");
     expect(errorsOf(`${INSECURE} GROUP_LEASE=`)).toEqual([{ ...error, given: null }]);
     const env = { ...BASE, TENURE_INSECURE_PEERS: "true", TENURE_GROUP_LEASE: "", KUBERNETES_SERVICE_HOST: "::1" };
     expect(readSettings(env, "app-0").kind).toBe("settings");
