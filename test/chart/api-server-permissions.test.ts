@@ -235,7 +235,7 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
 
   it.each([
     ["unnamed: { serviceAccount: default }", "workloads.unnamed.serviceAccount=default", ELECTION],
-    ["serviceAccount.sidecarOnly to true", "serviceAccount.sidecarOnly=true", new Set()],
+    ["sidecarOnly to true. An application that uses the token", "serviceAccount.sidecarOnly=true", new Set()],
   ])("of the default account need a decision with the separate templates: %s", async (remedy, value, permissions) => {
     const namespace = await installReleased(separate);
     expect(() => server.helm(namespace, "upgrade", "app", separate, NOT_ONLY_SIDECAR)).toThrow(remedy);

@@ -86,7 +86,7 @@ addresses nor the namespace's own labels. Takes a list: the chart context, the p
 {{- if or $blocksIngress (and $isolating.egress (not $isOpen.egress)) -}}
 {{- $direction := $blocksIngress | ternary "ingress" "egress" -}}
 is selected by the NetworkPolicy {{ get $isolating $direction }}, which has no {{ $direction }} rule for the sidecars' port {{ $t.Values.sidecar.ports.peer }}.
-Add such a rule, or let the chart add its own policy with this value under `{{ $t.Chart.Name }}.networkPolicy`:
+Add such a rule{{ if not $blocksIngress }} and rules for DNS and the API server{{ end }}, or let the chart add its own policy with this value under `{{ $t.Chart.Name }}.networkPolicy`:
 
 {{ $blocksIngress | ternary "enabled: true" "egress:\n  enabled: true" }}
 {{- end -}}

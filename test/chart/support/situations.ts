@@ -258,7 +258,10 @@ export const SITUATIONS: readonly Situation[] = [
     isRight: (result) => allows(result, 7400),
     verdicts: verdicts(
       absent("its pods have other labels"),
-      refuses("which has no egress rule", pasteValues()),
+      refuses(
+        "no egress rule for the sidecars' port 7400.\nAdd such a rule and rules for DNS and the API",
+        pasteValues(),
+      ),
       refuses("[network-policy]", passOption(/Pass (--network-policy)/u)),
       NO_CHECKS,
       NO_OTHER_OBJECTS,
