@@ -18,7 +18,8 @@ the complaint ends with a remedy that the user can paste. It takes a list: the c
 {{- $pod := dict "containers" (include "tenure.application" . | fromYamlArray) "volumes" .Values.workload.volumes -}}
 {{- $workload := dict "kind" .Values.workload.kind "metadata" (dict "name" (include "tenure.fullname" .)) -}}
 {{- $_ := set $workload "spec" (dict "template" (dict "spec" $pod)) -}}
-{{- include "tenure.runChecks" (list (list "Ports" "Guaranteed" "HostPaths" "LeaderService" "RunningPods") . $workload) -}}
+{{- $checks := list "Ports" "Guaranteed" "HostPaths" "LeaderService" "RunningPods" "RunningSingleton" -}}
+{{- include "tenure.runChecks" (list $checks . $workload) -}}
 {{- end -}}
 
 {{/* The full name of a value, as the user sets it. Takes a list: the chart context and the name within this chart. */}}

@@ -97,7 +97,8 @@ function release(site: Site, chart: string, values: object, args: readonly strin
 
 function throughChart(app: Application, site: Site): Deployed {
   const own = { kind: "Deployment", image: "app", command: ["app"], singleton: app.isSingleton ?? false };
-  const fields = { ...own, ...app.container, ...app.pod, ...(at(app.values, "workload") as object) };
+  const pod = { ...app.pod, podAnnotations: app.podAnnotations };
+  const fields = { ...own, ...app.container, ...pod, ...(at(app.values, "workload") as object) };
   return deployed(documents(release(site, CHART, { ...app.values, workload: fields }), policyOf(app)), "app");
 }
 

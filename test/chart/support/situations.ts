@@ -466,7 +466,7 @@ export const SITUATIONS: readonly Situation[] = [
     app: {},
     isRight: (_, app) => accepts(app) || app.deleted !== undefined,
     verdicts: verdicts(
-      blind("the chart cannot tell whether the new program calls tenure itself"),
+      refuses("turns the singleton off", annotate, runDelete),
       NO_SINGLETON,
       refuses("field is immutable", () => ({ deleted: "deployment/web" })),
       NO_SINGLETON,
