@@ -55,13 +55,13 @@ export class SessionShare extends Target {
     for (const partition of this.#renewed()) {
       if (!context.isRenewable(partition.grant)) this.#lose(partition);
     }
-    for (const { name, token, issuedDeadline, isWanted } of context.locks.holdsOf(interest)) {
+    context.locks.requests.batchEach(context.locks.holdsOf(interest), ({ name, token, issuedDeadline, isWanted }) => {
       if (issuedDeadline === null) this.#accept({ id: this.#request.id, name, token }, now);
       const partition = this.#partitions.get(name);
-      if (partition?.isLost !== false || partition.isWanted === isWanted) continue;
+      if (partition?.isLost !== false || partition.isWanted === isWanted) return;
       partition.isWanted = isWanted;
       context.send({ event: "wanted", id: this.#request.id, name, wanted: isWanted });
-    }
+    });
   }
 
   lose(grant: Grant): void {
