@@ -11,7 +11,16 @@ interface Difference {
   readonly allows: (schedule: Schedule) => Partial<Cost>;
 }
 
-const ACCEPTED: readonly Difference[] = [];
+const ACCEPTED: readonly Difference[] = [
+  {
+    release: "0.16.0",
+    reason: "The survivor of a pair keeps its locks by replacing the group, whose free locks wait for a grace period.",
+    allows: ({ shape, steps }) => {
+      const restarts = steps.filter(({ fault }) => fault === "crash").length;
+      return shape.pods + shape.witnesses === 2 ? { locklessMs: restarts * shape.leaseMs } : {};
+    },
+  },
+];
 
 export function allowanceOf(measure: keyof Cost, schedule: Schedule): number {
   const accepted = ACCEPTED.filter(({ release }) => release === RELEASED_VERSION);
