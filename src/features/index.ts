@@ -1,6 +1,5 @@
 /** The optional features. Each may use those before it, and the node calls their hooks in this order. */
 import { readCpuLimitMillicores } from "../adapters/cgroup/cpu-limit.ts";
-import { MAX_THROTTLED_TRANSFER_LOCKS, MIN_TRANSFER_MILLICORES } from "../base/limits.ts";
 import type { Settings } from "../config/variables.ts";
 import type { Feature } from "../feature.ts";
 import type { TenureNode } from "../node/node.ts";
@@ -12,6 +11,7 @@ import { NodeJobs } from "./jobs/service.ts";
 import { lockLogLine } from "./locks/log-lines.ts";
 import { LOCK_MESSAGES } from "./locks/messages.ts";
 import { lockMetrics } from "./locks/metrics.ts";
+import { maxTransferredLocks } from "./locks/protocol/limits.ts";
 import { lockRoutes } from "./locks/routes.ts";
 import { NodeLocks } from "./locks/service.ts";
 import { operatorLogLine } from "./operator/log-lines.ts";
@@ -33,8 +33,7 @@ export function createFeatures(node: TenureNode, settings: Settings): readonly F
   const jobs = new NodeJobs(node);
   const locks = new NodeLocks(node, jobs.operations, {
     maxLocks: settings.maxLocks,
-    mayTransferTable: (size) =>
-      size <= MAX_THROTTLED_TRANSFER_LOCKS || readCpuLimitMillicores() >= MIN_TRANSFER_MILLICORES,
+    mayTransferTable: (size) => size <= maxTransferredLocks(settings.leaseDurationMs, readCpuLimitMillicores()),
   });
   const programs = new NodePrograms(node);
   const rollouts = new NodeRollouts(node, programs.runs, {

@@ -4,7 +4,10 @@ import {
   MAX_JOB_RECORDS,
   MAX_LOCK_ROWS,
   MAX_LOCKS,
+  MAX_THROTTLED_TRANSFER_LOCKS,
   MAX_TRANSFERRED_WAITERS,
+  MIN_TRANSFER_MILLICORES,
+  THROTTLED_TRANSFER_LEASE_MS,
 } from "../../../base/limits.ts";
 
 export interface LockLimits {
@@ -33,3 +36,9 @@ export const LOCK_LIMITS: LockLimits = {
   lockTokenReserve: LOCK_TOKEN_RESERVE,
   maxTombstoneMs: Infinity,
 };
+
+/** The size of the largest table that a successor with this CPU limit imports before the grants expire. */
+export function maxTransferredLocks(leaseDurationMs: number, cpuLimitMillicores: number): number {
+  if (cpuLimitMillicores >= MIN_TRANSFER_MILLICORES) return Infinity;
+  return MAX_THROTTLED_TRANSFER_LOCKS * Math.max(1, leaseDurationMs / THROTTLED_TRANSFER_LEASE_MS);
+}
