@@ -24,7 +24,7 @@ async function stoppingTrials(crash: Crash, returns: readonly (number | null)[])
 
 /** The times of return, until the failover is over. Only a pair's leader with its disk can disturb a bootstrap. */
 function returnsOf({ pods, victim, failure, leaseMs }: Crash): readonly number[] {
-  const isCritical = pods === 2 && victim === "leader" && failure === "crashes";
+  const isCritical = pods === 2 && victim === "leader" && failure !== "loses its disk";
   const stepMs = isCritical || IS_FULL_SIZE ? FINE_STEP_MS : leaseMs / 2;
   return Array.from({ length: 1 + (1.5 * leaseMs) / stepMs }, (_, step) => step * stepMs);
 }
@@ -53,6 +53,12 @@ describe.each([2_000, 5_000])("the survivor of a pair keeps its locks with a lea
     it.each(CRASHES)("if the $victim $failure and returns", async (how) => {
       const crash = { pods: 2, leaseMs, apiMs, ...how };
       expect(await stoppingTrials(crash, returnsOf(crash))).toEqual([]);
+    });
+
+    // The steps miss the rare wake during a bootstrap write, which does cost the locks (docs/reference/failures.md).
+    it("if the leader pauses and wakes", async () => {
+      const pause = { pods: 2, leaseMs, apiMs, victim: "leader", failure: "pauses" } as const;
+      expect(await stoppingTrials(pause, returnsOf(pause))).toEqual([]);
     });
   });
 });

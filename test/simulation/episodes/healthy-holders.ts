@@ -73,8 +73,10 @@ export function drawTrial(seed: number): Trial {
   const victim = prng.happens(0.75) ? "leader" : "follower";
   const failure = prng.pick(Object.keys(FAILURES) as Trial["failure"][]);
 
-  // A leader that kept running stretches its lease when it returns, which can prolong the failover beyond a grant.
-  const mayReturn = victim === "follower" || failure === "crashes" || failure === "loses its disk";
+  // A leader that kept running stretches its lease when it returns. That prolongs the failover beyond a grant if it
+  // returns during a pair's bootstrap write, or wakes from a pause between the PreVote and the vote of a larger group.
+  const mayProlongFailover = failure === "pauses" || (failure === "loses its network" && pods === 2);
+  const mayReturn = victim === "follower" || !mayProlongFailover;
   const returnMs = mayReturn && prng.happens(0.9) ? prng.between(0, 1.5 * leaseMs) : null;
   return { seed, pods, leaseMs, apiMs: prng.between(0, 200), victim, failure, returnMs };
 }
