@@ -20,6 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.WebApplicationType;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -85,7 +86,7 @@ class SchedulerTest {
     }
 
     @EnableSchedulerLock(defaultLockAtMostFor = "1m")
-    @Import({TenureLockProvider.class, DueTimeConfigurer.class})
+    @Import(TenureLockProvider.class)
     static class ReactiveLock {
         @Scheduled(cron = "* * * * * *")
         @SchedulerLock(name = "report")
@@ -93,6 +94,9 @@ class SchedulerTest {
             return Mono.fromSupplier(() -> EVENTS.add("working"));
         }
     }
+
+    @EnableAutoConfiguration
+    static class AutoConfigured {}
 
     /** Spring Boot uses this scheduler with virtual threads. */
     static class ThreadPerRun {
@@ -220,9 +224,11 @@ class SchedulerTest {
         until(() -> sidecar.held().isEmpty());
     }
 
-    @Test
-    void doesNotStartWithAReactiveMethodThatShedLockCannotLock() {
-        assertThatThrownBy(() -> start(ReactiveLock.class)).hasMessageContainingAll("ReactiveLock.report", "block()");
+    @ParameterizedTest
+    @ValueSource(classes = {DueTimeConfigurer.class, AutoConfigured.class})
+    void doesNotStartWithAReactiveMethodThatShedLockCannotLock(Class<?> setUp) {
+        assertThatThrownBy(() -> start(ReactiveLock.class, setUp))
+                .hasMessageContainingAll("ReactiveLock.report", "block()");
         assertThat(EVENTS).isEmpty();
     }
 

@@ -39,6 +39,12 @@
       <version>7.0.8</version>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
+      <version>7.9.0</version>
+      <scope>provided</scope>
+    </dependency>
     <!-- Only Spring's test framework loads the class that uses this. -->
     <dependency>
       <groupId>org.springframework</groupId>
