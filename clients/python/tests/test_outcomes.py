@@ -125,6 +125,23 @@ class OutcomeTest(unittest.IsolatedAsyncioTestCase):
                     tenure.try_run(str(index), work, due=DUE)
                 self.assertEqual(self.outcome(str(index)), expected)
 
+    def test_an_exit_with_status_0_completes_a_kubernetes_job_only_after_a_success(self) -> None:
+        def work(hold: tenure.Hold, interrupt: Callable[[tenure.Hold], object]) -> None:
+            hold._request.is_job_pod = True
+            interrupt(hold)
+            sys.exit(0)
+
+        self.addCleanup(signal.signal, signal.SIGTERM, signal.signal(signal.SIGTERM, lambda *_: None))
+        cases: list[tuple[type[BaseException], float | None, Callable[[tenure.Hold], object]]] = [
+            (SystemExit, None, lambda _: None),
+            (tenure.LockLostError, None, lambda _: signal.raise_signal(signal.SIGTERM)),
+            (tenure.LockLostError, 0.05, lambda hold: hold.wait(60)),
+        ]
+        for index, (expected, max_hold, interrupt) in enumerate(cases):
+            with self.subTest(index), self.assertRaises(BaseException) as raised:
+                tenure.try_run(str(index), due=DUE, max_hold=max_hold)(work)(interrupt)
+            self.assertIsInstance(raised.exception, expected)
+
     def test_an_exit_with_status_0_is_interrupted_only_by_a_signal(self) -> None:
         def exit_at_once(_number: int, _frame: object) -> None:
             sys.exit(0)
