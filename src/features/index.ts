@@ -1,5 +1,6 @@
 /** The optional features. Each may use those before it, and the node calls their hooks in this order. */
 import { readCpuLimitMillicores } from "../adapters/cgroup/cpu-limit.ts";
+import { MAX_THROTTLED_TRANSFER_LOCKS } from "../base/limits.ts";
 import type { Settings } from "../config/variables.ts";
 import type { Feature } from "../feature.ts";
 import type { TenureNode } from "../node/node.ts";
@@ -33,7 +34,10 @@ export function createFeatures(node: TenureNode, settings: Settings): readonly F
   const jobs = new NodeJobs(node);
   const locks = new NodeLocks(node, jobs.operations, {
     maxLocks: settings.maxLocks,
-    mayTransferTable: (size) => size <= maxTransferredLocks(settings.leaseDurationMs, readCpuLimitMillicores()),
+    // An ordinary handover must not wait for the files of the control group.
+    mayTransferTable: (size) =>
+      size <= MAX_THROTTLED_TRANSFER_LOCKS ||
+      size <= maxTransferredLocks(settings.leaseDurationMs, readCpuLimitMillicores()),
   });
   const programs = new NodePrograms(node);
   const rollouts = new NodeRollouts(node, programs.runs, {
