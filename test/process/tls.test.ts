@@ -3,6 +3,7 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { PROTOCOL_REVISION } from "../../src/adapters/transport/revision.ts";
 import { makePeerCertificate, type PeerCertificate } from "../../src/adapters/kubernetes/x509.ts";
 import { issue, type IssuedCertificate, makeCa, type TestCa, writeTlsDir } from "../support/ca.ts";
 import { type GroupSettings, type LocalGroup, SERVICE } from "../support/local-group.ts";
@@ -260,7 +261,8 @@ describe("an unusable private key", () => {
 
 function helloAs(name: string, to: string): Readonly<Record<string, unknown>> {
   const from = { id: "0123456789abcdef0123456789abcdef", name, address: "127.0.0.1:1" };
-  return { kind: "hello", magic: "tenure", protocol: 4, version: "0", group: "app-peers", groupId: null, from, to };
+  const version = `0 r${PROTOCOL_REVISION}`;
+  return { kind: "hello", magic: "tenure", protocol: 4, version, group: "app-peers", groupId: null, from, to };
 }
 
 function derOf(certificate: IssuedCertificate | undefined): string {

@@ -1,4 +1,5 @@
 /** A session with a real sidecar, whose jobs finish as soon as they have started. It does not import Vitest. */
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { request } from "node:http";
 import type { Socket } from "node:net";
@@ -40,7 +41,7 @@ export async function openJobSession({ ports }: Sidecar): Promise<RunJob> {
       const id = (lastId += 1);
       waiting.set(id, resolve);
       outcomes.set(id, outcome);
-      const job = { run: `r${id}`, calledAt: Date.now(), keepMs: HOUR_MS, ...fields };
+      const job = { run: randomBytes(8).toString("hex"), calledAt: Date.now(), keepMs: HOUR_MS, ...fields };
       send({ op: "acquire", id, name, at: performance.now(), job });
     });
 }
