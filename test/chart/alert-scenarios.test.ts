@@ -49,7 +49,7 @@ const leadingRuns = (waitS: number): Pod[] =>
     untilS: run * 60 + 30 + waitS,
     at: (second) => {
       const leads = second >= run * 60 + waitS;
-      return { leads, voters: 1, other: { tenure_job_pod: 1, tenure_tenures_total: Number(leads) } };
+      return { leads, voters: 1, other: { tenure_in_job: 1, tenure_tenures_total: Number(leads) } };
     },
   }));
 

@@ -30,7 +30,7 @@ const DOCUMENTED = {
   tenure_storage_sync_duration_seconds: "histogram",
   tenure_event_loop_delay_seconds: "gauge",
   tenure_build_info: "gauge",
-  tenure_job_pod: "gauge",
+  tenure_in_job: "gauge",
 } as const;
 
 type Samples = ReadonlyMap<string, number>;

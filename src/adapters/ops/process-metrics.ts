@@ -21,7 +21,7 @@ export function createProcessMetrics(factory: MetricFactory, version: string, is
     ["version", "node"],
   );
   build.set({ version, node: process.versions.node }, 1);
-  factory.gauge("tenure_job_pod", "1 if this pod belongs to a Kubernetes Job, 0 otherwise.").set(Number(isJobPod));
+  factory.gauge("tenure_in_job", "1 if this pod belongs to a Kubernetes Job, 0 otherwise.").set(Number(isJobPod));
   startTime.set(Date.now() / 1_000 - process.uptime());
 
   return () => {
