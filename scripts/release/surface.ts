@@ -23,7 +23,7 @@ export function surfaceOf(tree: Tree): Surface {
     );
   const templates = [...tree].filter(([path]) => path.startsWith("charts/tenure/templates/")).map(([, text]) => text);
   const pages = [...tree].filter(([path]) => /(?<!CHANGELOG)\.md$/u.test(path)).map(([, text]) => text);
-  const documented = new Set(pages.flatMap((text) => namesOf(text, /\b(tenure\.\w+)/gu)));
+  const documented = new Set(pages.flatMap((text) => namesOf(text, /\b(tenure\.\w+)\b(?!\.\w)/gu)));
   const named = (kind: string, names: readonly string[]): readonly Fact[] =>
     names.map((name) => fact(`${kind} ${name}`));
   // Only the final stage is public. Build stages may change freely.
