@@ -61,7 +61,7 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
     await rehearsal.run("checkout", `sed -i '/^## ${names.version} - /a\\\\nNews of ${names.version}.' CHANGELOG.md`);
     await rehearsal.follow("test");
     await rehearsal.follow("record", names.version);
-    await rehearsal.check(releaseChecks(names.version));
+    await rehearsal.check(releaseChecks());
     await rehearsal.build(names);
     await rehearsal.follow("tag", names.version);
   };

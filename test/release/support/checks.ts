@@ -1,5 +1,4 @@
 /** The part of the workflows' tests that the rehearsal runs in its clone, as shell commands. */
-import { literal } from "../../../scripts/release/rewrite.ts";
 import { PART_OF, testFiles } from "../../parts.ts";
 import { IS_FULL_SIZE } from "../../support/full-size.ts";
 
@@ -19,9 +18,9 @@ export const OWNER_CHECKS = ["npm test", test(CHART_TESTS)].join("\n");
 export const EARLY_CHECKS = test(testFiles(["compat/formats"]));
 
 /** The job `test` of the release workflow. */
-export function releaseChecks(version: string): string {
+export function releaseChecks(): string {
   return [
     ...(IS_FULL_SIZE ? ["npm test", test(CHART_TESTS)] : [test([...FAST_TESTS, ...CHART_TESTS])]),
-    `${test(UPGRADE_TESTS)} -t '${literal(version)}|prints a note'`,
+    test(UPGRADE_TESTS),
   ].join("\n");
 }
