@@ -99,6 +99,7 @@ describe("the recorded killers", () => {
   it("name tests that exist", async () => {
     const existing = new Set((await listTests()).map(describeKiller));
     const stale = [...killers].filter(([, killer]) => "test" in killer && !existing.has(describeKiller(killer)));
-    expect(Object.fromEntries(stale), REMEDY).toEqual({});
+    const names = stale.map(([name]) => name);
+    expect(names, `${REMEDY} for ${JSON.stringify(names)}`).toEqual([]);
   });
 });

@@ -132,14 +132,14 @@ export function findUnknownScripts(tree: Tree): readonly Finding[] {
   );
 }
 
-/** Returns the pages and sections that the last release's program and chart name. */
+/** Returns the pages and sections that the last release's program names, and the pages that its chart names. */
 function releasedAddresses(): readonly string[] {
   const bundle = brotliDecompressSync(readFileSync(releasedPath("main.js.br"))).toString();
   const program = bundle.replaceAll(/^ *(?:\/?\*|\/\/).*/gmu, "");
 
   // A relative link belongs to a page of the chart, and is followed only within that release's own tree.
   const chart = gunzipSync(readFileSync(releasedPath("chart.tar.gz"))).toString();
-  const text = [program, chart.replaceAll(LINK, "")].join("\n");
+  const text = [program, chart.replaceAll(LINK, "").replaceAll(".md#", ".md ")].join("\n");
 
   return [...new Set(text.match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/gu))];
 }
