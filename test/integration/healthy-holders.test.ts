@@ -55,7 +55,7 @@ describe.each([2_000, 5_000])("the survivor of a pair keeps its locks with a lea
       expect(await stoppingTrials(crash, returnsOf(crash))).toEqual([]);
     });
 
-    // The steps miss the rare wake during a bootstrap write, which does cost the locks (docs/reference/failures.md).
+    // The steps miss the rare wake during a bootstrap write, which does cost the locks (docs/internals/failures.md).
     it("if the leader pauses and wakes", async () => {
       const pause = { pods: 2, leaseMs, apiMs, victim: "leader", failure: "pauses" } as const;
       expect(await stoppingTrials(pause, returnsOf(pause))).toEqual([]);

@@ -1,6 +1,6 @@
 /**
  * One pod of a healthy group fails, while every other pod works under a mutex, a share and a job. No client library
- * may have to stop that work. docs/reference/failures.md states for which settings this holds.
+ * may have to stop that work. docs/internals/failures.md states for which settings this holds.
  */
 import { present } from "../../../src/base/assert.ts";
 import { namedLockTtlMs, usableLeaseMs } from "../../../src/core/lease/timing.ts";
