@@ -1,4 +1,4 @@
-/** Runs the Kubernetes recipe of docs/guides/fencing-tokens.md against a real kube-apiserver. */
+/** Runs the Kubernetes recipe of docs/guides/fencing-recipes.md against a real kube-apiserver. */
 import { randomUUID } from "node:crypto";
 import { beforeAll, describe } from "vitest";
 import { claim, type Send, write } from "../../examples/store/kubernetes-store.ts";

@@ -1,5 +1,5 @@
 /**
- * Runs the recipes of docs/guides/fencing-tokens.md against real stores. The Kubernetes recipe is in
+ * Runs the recipes of docs/guides/fencing-recipes.md against real stores. The Kubernetes recipe is in
  * test/chart/api-server-fencing.test.ts.
  */
 import { execFile, spawn } from "node:child_process";

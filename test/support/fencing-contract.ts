@@ -1,4 +1,4 @@
-/** The tests that every recipe of docs/guides/fencing-tokens.md passes against its real store. */
+/** The tests that every recipe of docs/guides/fencing-recipes.md passes against its real store. */
 import { expect, it } from "vitest";
 import { assertSafety, expectNoViolation } from "./violation.ts";
 

@@ -40,9 +40,8 @@ it("is kept by generated migrations if it is installed as in the guide", async (
   const directory = await createTemporaryDirectory();
   onTestFinished(directory.remove);
   const guide = readFileSync(join(ROOT, "docs", "guides", "fencing-tokens.md"), "utf8");
-  const reference = readFileSync(join(ROOT, "docs", "reference", "fencing.md"), "utf8");
   const [install = "false"] = /^psql .*fence\.sql.*$/mu.exec(guide) ?? [];
-  const [, filter = ""] = /`include_name=(.*?)`/u.exec(reference) ?? [];
+  const [, filter = ""] = /`include_name=(.*?)`/u.exec(guide) ?? [];
   const env = { DATABASE_URL: postgres.url };
   await promisify(execFile)("sh", ["-c", install], { env: { ...process.env, ...env }, cwd: ROOT });
 
