@@ -155,7 +155,7 @@ async function startPrometheus(jobs: readonly object[]): Promise<string> {
     await exited;
   });
   let log = "";
-  child.stderr.on("data", (chunk: Buffer) => (log += chunk.toString()));
+  child.stderr.setEncoding("utf8").on("data", (part: string) => (log += part));
   const pattern = /Listening on".* address=(\S+)/u;
   await vi.waitFor(() => expect(log).toMatch(pattern), { timeout: 30_000 });
   return `http://${pattern.exec(log)?.[1]}`;

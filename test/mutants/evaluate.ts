@@ -126,8 +126,8 @@ function run(cwd: string, args: readonly string[], cpuSeconds: number): Promise<
       timedOut = true;
       endGroup(pid);
     }, 1_000);
-    child.stdout.on("data", (chunk: Buffer) => (output += chunk.toString()));
-    child.stderr.on("data", (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_KEPT)));
+    child.stdout.setEncoding("utf8").on("data", (part: string) => (output += part));
+    child.stderr.setEncoding("utf8").on("data", (part: string) => (stderr = (stderr + part).slice(-STDERR_KEPT)));
     child.once("close", (status) => {
       clearInterval(timer);
       groups.delete(pid);

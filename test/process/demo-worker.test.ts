@@ -32,7 +32,7 @@ class FakeSidecar {
   async start(): Promise<void> {
     const server = createServer((req, res) => {
       let text = "";
-      req.on("data", (chunk) => (text += String(chunk)));
+      req.setEncoding("utf8").on("data", (part: string) => (text += part));
       req.once("end", () => this.#onRequest(req.method ?? "", text, res));
     });
     server.listen(0, "127.0.0.1");

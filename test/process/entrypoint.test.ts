@@ -46,7 +46,8 @@ async function start(command: readonly string[], variables: Readonly<Record<stri
     await directory.remove();
   });
   let output = "";
-  for (const stream of [outer.stdout, outer.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
+  for (const stream of [outer.stdout, outer.stderr])
+    stream.setEncoding("utf8").on("data", (part: string) => (output += part));
   const processes: Container["processes"] = async () => {
     const first = await untilChildOf(outer.pid);
     return { first, node: await untilChildOf(first) };

@@ -74,7 +74,7 @@ describe.skipIf(missingProgram(["git"]) !== null).each(NPM_VERSIONS)(
       const child = spawn(pathOf("prefix", "bin", "tenure"), ["dev", "--port=0"], { cwd: directory.path });
       onTestFinished(() => void child.kill());
       let output = "";
-      child.stdout.on("data", (bytes: Buffer) => (output += bytes.toString()));
+      child.stdout.setEncoding("utf8").on("data", (part: string) => (output += part));
       const url = (): string => /http:\/\/127\.0\.0\.1:\d+\//u.exec(output)?.[0] ?? "";
       const isSettled = async (): Promise<boolean> =>
         child.exitCode !== null || (await fetch(`${url()}leader`)).status === 200;

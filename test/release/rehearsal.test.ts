@@ -211,7 +211,7 @@ describe.skipIf(reason !== null)(`a release${reason === null ? "" : ` (${reason}
   it("has a command that runs a sidecar", async () => {
     sidecar = spawn(process.execPath, [rehearsal.pathOf("command/bin/tenure"), "dev", "--port=0"]);
     let output = "";
-    sidecar.stdout?.on("data", (bytes: Buffer) => (output += bytes.toString()));
+    sidecar.stdout?.setEncoding("utf8").on("data", (part: string) => (output += part));
     const url = (): string => /http:\/\/127\.0\.0\.1:\d+/u.exec(output)?.[0] ?? "";
     await expect.poll(async () => (await fetch(`${url()}/leader`)).status).toBe(200);
     sidecarUrl = url();

@@ -46,7 +46,8 @@ export class ApiServer {
     this.kubeconfig = join(directory, "kubeconfig");
     this.port = port;
     this.#children = children;
-    for (const child of children) child.stderr?.on("data", (bytes: Buffer) => (this.#stderr += bytes.toString()));
+    for (const child of children)
+      child.stderr?.setEncoding("utf8").on("data", (part: string) => (this.#stderr += part));
   }
 
   static async start(extraFlags: readonly string[] = []): Promise<ApiServer> {

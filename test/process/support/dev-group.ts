@@ -29,7 +29,7 @@ export async function startDevGroup(
     await directory.remove();
   });
   let stderr = "";
-  child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
+  child.stderr.setEncoding("utf8").on("data", (part: string) => (stderr += part));
   let output = "";
   await new Promise<void>((resolve, reject) => {
     child.stdout.on("data", (chunk: Buffer) => {

@@ -68,7 +68,10 @@ export class Clients {
     const options = { host: address, port: RELAY_PORTS.front, method: "POST", path: `/${write.id}`, agent: false };
     const outgoing = request(options, (response) => {
       let body = "";
-      response.on("data", (data: Buffer) => (body += data.toString())).on("error", fail);
+      response
+        .setEncoding("utf8")
+        .on("data", (part: string) => (body += part))
+        .on("error", fail);
       response.on("end", () => end(response.statusCode === 200 ? { token: Number(body) } : { error: "not ready" }));
     });
     outgoing.on("socket", (socket) => socket.on("connect", () => (write.isConnected = true)));
