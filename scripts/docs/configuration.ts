@@ -27,7 +27,7 @@ export function renderConfiguration(): string {
     "case-insensitive, and a boolean can also be `yes`, `no`, `on`, `off`, `1` or `0`.",
     "",
     "An unknown variable that starts with `TENURE_` is an error, so that typos do not go unnoticed. The exceptions are",
-    "the application's [own variables](command-line.md#tenure-run), and the variables that Kubernetes injects for a",
+    "the application's [own variables](tenure-run.md#environment-variables), and the variables that Kubernetes injects for a",
     "Service named `tenure` or `tenure-…`.",
     "",
     "## Exit status",

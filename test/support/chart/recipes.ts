@@ -25,11 +25,11 @@ export function recipe(name: string, page?: string): string {
   return withLocalCharts(block);
 }
 
-/** Returns the lease that the reference recommends for a singleton. */
+/** Returns the lease that the guide recommends for a singleton. */
 export function singletonLease(): string {
-  const text = readFileSync(join(ROOT, "docs", "reference", "tenure-run.md"), "utf8");
+  const text = readFileSync(join(ROOT, "docs", "guides", "high-availability.md"), "utf8");
   const lease = /to `(\w+)` for a singleton/u.exec(text)?.[1];
-  if (lease === undefined) throw new Error("docs/reference/tenure-run.md recommends no lease for a singleton");
+  if (lease === undefined) throw new Error("docs/guides/high-availability.md recommends no lease for a singleton");
   return lease;
 }
 
