@@ -218,7 +218,7 @@ describe("the dashboard's counters and histograms", () => {
   });
 });
 
-describe("the production checklist", () => {
+describe("the documented alerts for witnesses", () => {
   const check = (query: string, series: Readonly<Record<string, number>>, expected: readonly string[]): ToolRun => {
     const expr = `group by (cluster, deployment, node) (${recipe(query, "docs/operations/monitoring.md")})`;
     const test = {
@@ -385,7 +385,7 @@ describe("promtool check metrics", () => {
 describe("promtool check config", () => {
   it("accepts the scrape configuration in the reference", (context) => {
     context.skip(skipReason !== null, skipReason ?? undefined);
-    const [shown = ""] = /(?<=^```yaml\n)scrape_configs:[^]*?(?=^```)/mu.exec(GUIDE) ?? [];
+    const shown = recipe("scrape", "docs/operations/monitoring.md");
     // Debian's build lacks Kubernetes service discovery. The rest of the configuration is checked unchanged.
     const config = shown.replace(/kubernetes_sd_configs: \[\{ role: pod \}\]/u, "static_configs: [{ targets: [a:1] }]");
     expect(config).not.toBe(shown);

@@ -38,6 +38,25 @@ sys.modules["myapp"] = types.SimpleNamespace(start_scheduler=consumer.start, sto
 serve = threading.Event().wait
 `;
 
+const HUNG_PYTHON = `
+import json, sys, threading, types, tenure
+
+time = types.SimpleNamespace(now=0, monotonic=lambda: time.now)
+
+def process_batch(hold):
+    print(${WORKING}, flush=True)
+    threading.Event().wait()
+
+${recipe("progress", "docs/operations/production.md")}
+def serve_probes():
+    for _ in sys.stdin:
+        time.now += 40
+        print(json.dumps({"seen": "alive" if is_alive() else "hung"}), flush=True)
+
+threading.Thread(target=serve_probes, daemon=True).start()
+tenure.run(work)
+`;
+
 const TYPESCRIPT = `
 import { elect } from ${JSON.stringify(join(CLIENTS, "typescript/src/index.ts"))};
 const app = { get() {} };
@@ -139,6 +158,31 @@ it.for(EXAMPLES)("another pod takes over when the work of the example for $name 
   expect(await standby.next(), leader.stderr).toEqual({ seen: "working" });
   expectWithin("the takeover", performance.now() - failedMs, TAKEOVER_MS);
   await expect.poll(() => leader.stderr).toContain("the consumer has stopped");
+});
+
+it("the documented liveness check fails only in a hung leader, and killing it moves the work", async (context) => {
+  const missing = missingProgram(["python3"]);
+  context.skip(missing !== null, `needs ${missing}`);
+  const command = ["python3", "-c", HUNG_PYTHON];
+  const { urls } = await startDevGroup(["--replicas=2"]);
+  const probe = (driver: Driver): Promise<unknown> => {
+    driver.send("probes");
+    return driver.next();
+  };
+
+  const leader = start(command, urls[0]);
+  expect(await leader.next(), leader.stderr).toEqual({ seen: "working" });
+  const standby = start(command, urls[1]);
+  const members = urls.map(() => ({ voter: true, wantsLeadership: true }));
+  await expect.poll(async () => (await fetch(`${urls[0]}cluster`)).json()).toMatchObject({ members });
+  expect([await probe(leader), await probe(standby)]).toEqual([{ seen: "alive" }, { seen: "alive" }]);
+
+  leader.kill("SIGTERM");
+  // Each probe advances the clock of its process by 40 s.
+  expect([await probe(leader), await probe(standby)]).toEqual([{ seen: "hung" }, { seen: "alive" }]);
+  leader.kill("SIGKILL");
+  expect(await standby.next(), standby.stderr).toEqual({ seen: "working" });
+  expect(await probe(standby)).toEqual({ seen: "alive" });
 });
 
 it("every pod reports its failing callback, and a healthy pod does not wait for their pauses", async () => {

@@ -1,4 +1,4 @@
-/** The chart's preset for spot instances and single replicas does what docs/operations/tuning.md states. */
+/** The chart's preset for spot instances and single replicas does what docs/operations/production.md states. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";

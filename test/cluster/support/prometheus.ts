@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { SERVERS } from "../../../scripts/tools.ts";
 import { CHART } from "../../support/chart/helm.ts";
+import { recipe } from "../../support/chart/recipes.ts";
 import { freePort } from "../../process/support/free-port.ts";
 import { createTemporaryDirectory, type TemporaryDirectory } from "../../support/temporary-directory.ts";
-import { blockOf } from "./pages.ts";
 
 interface Sample {
   readonly metric: Readonly<Record<string, string>>;
@@ -30,7 +30,7 @@ export class Prometheus {
   }
 
   static async start(): Promise<Prometheus> {
-    const config = parseDocument(blockOf("docs/operations/monitoring.md", /^scrape_configs:/mu));
+    const config = parseDocument(recipe("scrape", "docs/operations/monitoring.md"));
     // This Prometheus runs outside a pod, so it has no service account.
     config.setIn(["scrape_configs", 0, "kubernetes_sd_configs", 0, "kubeconfig_file"], process.env["KUBECONFIG"]);
     // With the default of one minute, most scrapes would never be evaluated, and a false alert could go unnoticed.
