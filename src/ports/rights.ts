@@ -1,5 +1,5 @@
 /**
- * What a pod may do in each state (docs/reference/pod-states.md). The election, locks and jobs all follow it.
+ * What a pod may do in each state (docs/reference/labels.md#pod-states). The election, locks and jobs all follow it.
  */
 
 /** The label of a pod that serves requests, but does no background work until tenure/promoted is true. */

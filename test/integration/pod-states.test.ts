@@ -1,4 +1,4 @@
-/** Checks each cell of the table in docs/reference/pod-states.md on whole nodes. */
+/** Checks each cell of the table in docs/reference/labels.md#pod-states on whole nodes. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
@@ -18,8 +18,12 @@ interface Scene {
   readonly isIdle?: true;
 }
 
-const PAGE = readFileSync(new URL("../../docs/reference/pod-states.md", import.meta.url), "utf8");
-const ROWS = PAGE.replaceAll(/\[(.*?)\]\(.*?\)/gu, "$1")
+const PAGE = readFileSync(new URL("../../docs/reference/labels.md", import.meta.url), "utf8");
+const SECTION = present(
+  PAGE.split(/^## /mu).find((text) => text.startsWith("Pod states\n")),
+  "the page must have the section",
+);
+const ROWS = SECTION.replaceAll(/\[(.*?)\]\(.*?\)/gu, "$1")
   .split("\n")
   .filter((line) => line.startsWith("|"))
   .slice(2)
