@@ -1,4 +1,4 @@
-/** The sessions of the fake sidecar: docs/reference/session-protocol.md. */
+/** The sessions of the fake sidecar: docs/internals/session-protocol.md. */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { CLIENT_ID, ERRORS, type FakeLock, type FakeState, LEASE_MS, WAITER_TIMEOUT_MS } from "./fake-state.ts";

@@ -1,5 +1,5 @@
 /**
- * Validates the messages of a client against docs/reference/session-protocol.md. It is independent of the sidecar's
+ * Validates the messages of a client against docs/internals/session-protocol.md. It is independent of the sidecar's
  * parser, and stricter: it also rejects what a sidecar would tolerate but a correct client never sends.
  */
 import { isLockName } from "../../src/base/lock-name.ts";

@@ -1,6 +1,6 @@
 /**
  * The port through which the API serves sessions, which multiplex all named locks of one process over one connection.
- * docs/reference/session-protocol.md specifies the messages. They are serialized directly, so their names are frozen.
+ * docs/internals/session-protocol.md specifies the messages. They are serialized directly, so their names are frozen.
  */
 import type { ErrorCode } from "../../../base/errors.ts";
 import type { FencingToken } from "../../../base/types.ts";

@@ -1,5 +1,5 @@
 /**
- * `GET /session`: upgrades the connection to newline-delimited JSON (docs/reference/session-protocol.md).
+ * `GET /session`: upgrades the connection to newline-delimited JSON (docs/internals/session-protocol.md).
  *
  * This module does the framing and enforces the limits. All sessions share a budget of messages per event loop turn, so
  * that no amount of input delays heartbeats or `/leader`. They also share a limit on unprocessed input. Beyond

@@ -1,6 +1,6 @@
 /**
  * One connection of a client process, over which it holds and awaits any number of named locks and shares
- * (docs/reference/session-protocol.md). This class routes messages to their locks, renews all grants together, and
+ * (docs/internals/session-protocol.md). This class routes messages to their locks, renews all grants together, and
  * detects a client that has stopped sending.
  *
  * Deadlines are issued only with a grant or in response to `renew`, so a frozen process loses its locks.
