@@ -13,7 +13,7 @@ import { FAILOVER_MS } from "./support/poller-release.ts";
 const reason = faultSkipReason();
 const suffix = reason === null ? "" : ` (${reason})`;
 const [FIRST, ...OTHERS] = ["node-1", "node-2", "node-3"] as const;
-/** The requests that docs/guides/large-workloads.md suggests. */
+/** Requests that are lower than the chart's defaults. */
 const REQUESTS = "--set=sidecar.resources.requests.cpu=25m,sidecar.resources.requests.memory=64Mi";
 
 async function nodeOf({ namespace }: Group, pod: string): Promise<string> {
