@@ -118,7 +118,7 @@ const CONSUMER: Route = {
   file: "consumer.sh",
   row: "Consumer",
   needs: ["redis-server"],
-  leaseDuration: valuesOf("consumer").lease.duration,
+  leaseDuration: "5s", // the chart's default for a singleton
   failoverMs: 38_000,
   mayRepeatLast: true,
   async start(pods, steps = 4) {
