@@ -1,5 +1,5 @@
 /**
- * The ranking of voters and learners as the next leader (docs/guides/choosing-the-leader.md). Irrelevant to safety:
+ * The ranking of voters and learners as the next leader (docs/internals/handovers.md#ranking). Irrelevant to safety:
  * any voter with the whole log may take over.
  */
 import { FAILURE_MEMORY_MS, LEARNER_CONNECT_INTERVAL_MS } from "../../base/limits.ts";
