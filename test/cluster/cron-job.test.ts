@@ -1,14 +1,14 @@
-/** Tests the CronJob of docs/guides/multiple-workloads.md. Only its image and its program are replaced. */
+/** Tests the CronJob of docs/guides/scheduled-jobs.md. Only its image and its program are replaced. */
 import { setTimeout as delay } from "node:timers/promises";
 import { beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { CHART } from "../support/chart/helm.ts";
+import { recipe } from "../support/chart/recipes.ts";
 import { cleanUpAfterAll } from "../support/cleanup.ts";
 import { assertSafety } from "../support/violation.ts";
 import { waitFor } from "../support/timeout.ts";
 import { installInjection } from "./support/injection.ts";
 import { before, CLUSTER_TIMEOUT_MS, faultSkipReason, IMAGE, Namespace, TIMEOUT_FLAG } from "./support/kubernetes.ts";
-import { blockOf } from "./support/pages.ts";
 
 const reason = faultSkipReason() ?? before(34);
 const DAY_MS = 86_400_000;
@@ -52,7 +52,7 @@ describe.skipIf(reason !== null)(`the manual's CronJob${reason === null ? "" : `
     await namespace.kubectl("create", "serviceaccount", "shop-worker");
     await namespace.helm("install", "lock", CHART, `--set=${values}`);
 
-    const manifest = blockOf("docs/guides/multiple-workloads.md", /kind: CronJob/u)
+    const manifest = recipe("cron-job", "docs/guides/scheduled-jobs.md")
       .replace("registry.example.com/shop:1", IMAGE)
       .replace("/app/report.sh", `node, -e, ${JSON.stringify(REPORT)}`)
       .replace("  schedule:", "  suspend: true\n  schedule:");

@@ -1,5 +1,5 @@
 /**
- * Tests the recipe in docs/reference/jobs.md. Three pods repeatedly start the same job against a real
+ * Tests the recipe in docs/guides/scheduled-jobs.md. Three pods repeatedly start the same job against a real
  * PostgreSQL server. One is paused between checking the lock and writing, the next is killed during a transaction, and
  * another is paused during one. Each invoice must be written once. Without the fence, the first pause
  * causes a duplicate.
