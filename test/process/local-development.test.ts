@@ -7,14 +7,16 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
+import { recipe } from "../support/chart/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeout.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
-const PAGE = readFileSync(join(ROOT, "docs", "getting-started", "local-development.md"), "utf8");
-const [START = "", EXPLORE = ""] = [...PAGE.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, commands = ""]) => commands);
-const [, START_GROUP = ""] = /`(npm run dev -- --replicas .*?)`/u.exec(PAGE) ?? [];
+const PAGE = "docs/getting-started/local-development.md";
+const START = recipe("start", PAGE);
+const EXPLORE = recipe("transfer", PAGE);
+const [, START_GROUP = ""] = /`(npm run dev -- --replicas .*?)`/u.exec(readFileSync(join(ROOT, PAGE), "utf8")) ?? [];
 
 const MACHINE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 /** Runs each terminal's commands in a separate shell. Their output goes to stderr too, which a failure shows. */
