@@ -1,4 +1,4 @@
-/** Replays the labels that Argo Rollouts 1.9.1 gives the pods of the Rollout in docs/guides/verified-rollouts.md#canaries. */
+/** Replays the labels that Argo Rollouts 1.9.1 gives the pods of the Rollout in docs/guides/verified-rollouts.md. */
 import { expect, it } from "vitest";
 import { exclusionOf } from "../../src/config/environment.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";

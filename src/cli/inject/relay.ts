@@ -1,4 +1,4 @@
-/** Derives a singleton's relay from the Services that select its pods. docs/reference/tenure-run.md has the port forms. */
+/** Derives a singleton's relay from the Services that select its pods. See docs/reference/tenure-run.md. */
 import type { Group } from "./group.ts";
 import type { Report } from "./report.ts";
 import { type Container, Service, type ServicePort } from "./schemas.ts";
