@@ -1,5 +1,5 @@
 /**
- * Checks the column "In a deployment" of docs/guides/leader-election.md. As in Kubernetes, the leader's container
+ * Checks the column "In a rolling update" of docs/guides/leader-election.md. As in Kubernetes, the leader's container
  * receives SIGTERM, and has the default grace period of 30 s in which to exit.
  */
 import { readFileSync } from "node:fs";
@@ -36,7 +36,7 @@ async function causeAfter(sidecar: Sidecar, token: number): Promise<unknown> {
 
 it("covers every row of the guide's table", () => {
   const guide = readFileSync(join(EXAMPLES, "..", "docs", "guides", "leader-election.md"), "utf8");
-  const rows = /^\| Route \| In a deployment .*\n.*\n(?<rows>(?:\|.*\n)+)/mu.exec(guide)?.groups?.["rows"] ?? "";
+  const rows = /^\| Route \| In a rolling update .*\n.*\n(?<rows>(?:\|.*\n)+)/mu.exec(guide)?.groups?.["rows"] ?? "";
   const promises = [...rows.matchAll(/^\| (.*?) \| (.*?) \|/gmu)].map(([, row, promise]) => [row, promise]);
   expect(promises).toEqual(Object.entries(TABLE).map(([row, [promise]]) => [row, promise]));
   expect(new Set(ROUTES.map(({ row }) => row))).toEqual(new Set(Object.keys(TABLE)));
