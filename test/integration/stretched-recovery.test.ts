@@ -1,4 +1,4 @@
-/** The recovery times that docs/operations/tuning.md states for a fully stretched lease, and the advised timeout. */
+/** The recovery times that docs/internals/operations.md states for a fully stretched lease, and the advised timeout. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -16,7 +16,7 @@ function statedMs(page: string, text: string): number {
   return 1_000 * Number.parseFloat(present(rest, `${page} must contain "${text}"`));
 }
 
-const rowMs = (row: string): number => statedMs("operations/tuning.md", `| ${row} | `);
+const rowMs = (row: string): number => statedMs("internals/operations.md", `| ${row} | `);
 
 async function stretched(size: number): Promise<NodeWorld> {
   const world = await FeatureWorld.formed(size, withDefaults());
