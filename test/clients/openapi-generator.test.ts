@@ -1,6 +1,6 @@
 /**
  * Generates clients from openapi.yaml with OpenAPI Generator, and calls a sidecar with each. With the options that the
- * reference gives, they must also accept the responses of a later version.
+ * manual gives, they must also accept the responses of a later version.
  */
 import { execFile } from "node:child_process";
 import { once } from "node:events";

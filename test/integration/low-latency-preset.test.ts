@@ -1,4 +1,4 @@
-/** The chart's low-latency preset does what docs/operations/tuning.md states. */
+/** The low-latency preset does what docs/operations/tuning.md and docs/internals/operations.md state. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
