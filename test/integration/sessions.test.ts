@@ -5,6 +5,7 @@ import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { LockQueue } from "../../src/features/locks/session/lock-queue.ts";
 import { jobRecord } from "../../src/adapters/schemas/state.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
+import { unixMs } from "../../src/ports/wall-clock.ts";
 import { D } from "../support/timing.ts";
 import { LockPods } from "./support/lock-pods.ts";
 import { SessionClient } from "./support/session-client.ts";
@@ -324,14 +325,20 @@ describe("a drain", () => {
 });
 
 describe("a call that precedes its due time", () => {
-  const DUE_AT = 1_767_225_600_000;
-  const call = (earlyMs: number, fields: object = { periodMs: 60_000 }) => ({
-    ...acquire(1),
-    job: { run: "a", calledAt: DUE_AT - earlyMs, keepMs: 0, dueAt: DUE_AT, ...fields },
-  });
+  /** `call` describes a call that was made `lateMs` ago, `earlyMs` before its due time. */
+  async function caller() {
+    const fixture = await group();
+    const { world, first } = fixture;
+    const call = (earlyMs: number, fields: object = { periodMs: 60_000 }, lateMs = 0) => {
+      const calledAt =
+        unixMs({ wallSeconds: () => world.machine(first).clock.wallSeconds(world.clock.nowMs) }) - lateMs;
+      return { ...acquire(1), job: { run: "a", calledAt, keepMs: 0, dueAt: calledAt + earlyMs, ...fields } };
+    };
+    return { ...fixture, call };
+  }
 
   it("waits for an occurrence that rounding has assigned, and leaves the lock free meanwhile", async () => {
-    const { a, b, world } = await group();
+    const { a, b, call, world } = await caller();
     a.send(call(3_000));
     b.send(acquire(1));
     await world.run(PROMPT_MS);
@@ -344,24 +351,34 @@ describe("a call that precedes its due time", () => {
   });
 
   it.each([
-    ["an explicit due time", call(3_000, {})],
-    ["a due time that no rounding explains", call(5_001)],
-  ])("does not wait for %s", async (_, message) => {
-    const { a, world } = await group();
-    a.send(message);
+    ["an explicit due time", 3_000, {}, 0],
+    ["a due time that no rounding explains", 5_001, undefined, 0],
+    ["a due time that has passed since the call", 4_000, undefined, 4_500],
+  ])("does not wait for %s", async (_, earlyMs, fields, lateMs) => {
+    const { a, call, world } = await caller();
+    a.send(call(earlyMs, fields, lateMs));
     await world.run(PROMPT_MS);
     expect(a.all("granted")).toHaveLength(1);
   });
 
+  it("waits only for the time that remains", async () => {
+    const { a, call, world } = await caller();
+    a.send(call(4_000, undefined, 3_000));
+    await world.run(1_000 - PROMPT_MS);
+    expect(a.all("granted")).toEqual([]);
+    await world.run(2 * PROMPT_MS);
+    expect(a.all("granted")).toHaveLength(1);
+  });
+
   it("claims nothing if it is released first", async () => {
-    const { a, world } = await group();
+    const { a, call, world } = await caller();
     a.send(call(3_000), release(1));
     await world.run(5_000);
     expect(a.all("granted")).toEqual([]);
   });
 
   it("is not granted to a frozen client until that client resumes", async () => {
-    const { a, world } = await group();
+    const { a, call, world } = await caller();
     a.send(call(4_000));
     a.isFrozen = true;
     await world.run(5_000);

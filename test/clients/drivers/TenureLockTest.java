@@ -60,6 +60,24 @@ final class TenureLockTest {
     }
 
     @Test
+    void aTickThatIsRoundedUpCountsAsCalledAtItsDueTime() {
+        TenureLock tick = new TenureLock("report").period(HOUR).keep(Duration.ofMinutes(10));
+        assertTrue(tick.calledAt(MIDNIGHT.minusSeconds(4)).tryRun(hold -> {}));
+        TenureLock manual = new TenureLock("report").keep(Duration.ofMinutes(10));
+        assertFalse(manual.calledAt(MIDNIGHT.plusSeconds(598)).tryRun(hold -> {}));
+    }
+
+    @Test
+    void theWaitForTheComingOccurrenceDoesNotUseUpAtMost() throws Exception {
+        long dueAt = System.currentTimeMillis() + 1_000;
+        TenureLock lock = new TenureLock("report").period(Duration.ofMillis(dueAt)).atMost(Duration.ofMillis(100));
+        try (Hold hold = lock.tryHold().orElseThrow()) {
+            while (!hold.isLost()) Thread.sleep(10);
+        }
+        assertTrue(System.currentTimeMillis() >= dueAt);
+    }
+
+    @Test
     void jobOptionsOutsideAJobAreRejected() {
         TenureLock lock = new TenureLock("digest").due(MIDNIGHT).period(HOUR).keep(HOUR).atMost(HOUR);
         lock.calledAt(MIDNIGHT).retryFailed(true);

@@ -3,6 +3,8 @@
  * because work that reads the clock would otherwise repeat the previous period.
  */
 import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import { unixMs } from "../../../ports/wall-clock.ts";
 import type { AcquireMessage } from "./api.ts";
 
 /** The libraries' limit on rounding up. A due time that is further ahead is an explicit one. */
@@ -24,15 +26,18 @@ export class EarlyCalls {
     return this.#calls.has(id);
   }
 
-  /** Returns false if the call is not early. Only the client's times count, so the sidecar's wall clock has no part. */
-  add(message: AcquireMessage, now: Now): boolean {
+  /** Returns false if the call is not early. The wall clock only shortens the wait of a call that arrives late. */
+  add(message: AcquireMessage, now: Now, clock: Clock): boolean {
     const { id, job, token } = message;
     if (token !== undefined || job?.periodMs === undefined || job.dueAt === undefined) return false;
     const earlyMs = job.dueAt - job.calledAt;
     if (earlyMs <= 0 || earlyMs > MAX_EARLY_MS) return false;
 
+    const waitMs = Math.min(earlyMs, job.dueAt - unixMs(clock));
+    if (waitMs <= 0) return false;
+
     const delayed = { ...message, job: { ...job, calledAt: job.dueAt } };
-    this.#calls.set(id, { message: delayed, dueAt: monotonicMs(now.monotonicMs + earlyMs) });
+    this.#calls.set(id, { message: delayed, dueAt: monotonicMs(now.monotonicMs + waitMs) });
     return true;
   }
 

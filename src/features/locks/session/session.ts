@@ -123,7 +123,7 @@ export class LockSession implements Session {
   #acquire(message: AcquireMessage, now: Now): void {
     const { id, name } = message;
     if (!this.#admit(id, name, isLockName(name))) return;
-    if (this.#early.add(message, now)) return this.#host.locks.countSessionRequests(1);
+    if (this.#early.add(message, now, this.#host.clock)) return this.#host.locks.countSessionRequests(1);
     const queue = this.#queues.get(name) ?? this.#openQueue(name);
     this.#addRequest(id, queue);
     queue.add(message, now);
