@@ -73,6 +73,13 @@ describe("the lease that is recommended for a singleton", () => {
     }
   });
 
+  // Their new pods at 5 s could not use the locks that a running leader grants at 2 s.
+  it("is not imposed on a group with other workloads", () => {
+    const singleton = "--set=workload.singleton=true,workload.image=a,workload.command={a}";
+    const output = install(singleton, "--set=workloads.report.serviceAccount=report");
+    expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');
+  });
+
   it("is in the chart's notes if a group that may run a singleton lacks it", () => {
     const output = install("--set=workload.singleton=true,workload.image=a,workload.command={a},lease.duration=2s");
     expect(output).toContain('TENURE_LEASE_DURATION, value: "2s"');

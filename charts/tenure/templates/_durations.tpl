@@ -20,9 +20,13 @@ syntax is that of src/base/duration.ts, and test/chart/spellings.test.ts checks 
 {{- $ms | int64 -}}
 {{- end -}}
 
-{{/* A lost lease restarts a singleton's program, which costs more than a quick failover saves. */}}
+{{/*
+A lost lease restarts a singleton's program, which costs more than a quick failover saves. A shared group keeps the short
+lease: its other workloads did not choose the slower failover, and a pod at 5 s cannot use the grants of a leader at 2 s.
+*/}}
 {{- define "tenure.leaseDuration" -}}
-{{- .Values.lease.duration | default (empty .Values.workload.singleton | ternary "2s" "5s") -}}
+{{- $isLoneSingleton := and (not (empty .Values.workload.singleton)) (empty .Values.workloads) -}}
+{{- .Values.lease.duration | default ($isLoneSingleton | ternary "5s" "2s") -}}
 {{- end -}}
 
 {{- define "tenure.leaseMs" -}}
