@@ -19,6 +19,8 @@ export interface JobCallOptions extends Omit<JobRun, "run"> {
   /** Sent with the release. */
   readonly keepAfterMs?: number;
   readonly outcome?: NonNullable<ReleaseMessage["outcome"]>;
+  /** Called for the first request, and for each repetition over a new connection. */
+  readonly onRequest?: () => void;
   readonly onStart?: (groupId: string | null) => void;
 }
 
@@ -85,6 +87,7 @@ export class JobClient {
   }
 
   #acquire(id: number, { options, run }: Request): ClientMessage {
+    options.onRequest?.();
     // Like the codec, the sidecar ignores the fields that are not part of a job.
     const [{ lock }, job] = [options, { ...options, run }];
     return { op: "acquire", id, name: lock, at: this.machine.holderNow(), job };

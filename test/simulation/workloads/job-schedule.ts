@@ -251,7 +251,11 @@ export class JobSchedule {
     if (job === "overlap") this.#periodsInUse.set(first, new Set(this.#periodsInUse.get(first)).add(periods));
 
     const run = job === "keep" ? job : `${job} ${occurrence}`;
-    if (retryFailed && client.machine.role === "job") this.#resumable.add(run);
+    // A simulated pod can change its role while a call waits. The sidecar that receives the repeated request then
+    // decides whether the call may retry an interrupted run (J10).
+    const onRequest = (): void => {
+      if (retryFailed && client.machine.role === "job") this.#resumable.add(run);
+    };
 
     const forgets = this.#forgets;
     const onStart = (groupId: string | null): void => {
@@ -291,7 +295,7 @@ export class JobSchedule {
       outcome,
       ...(job === "counted"
         ? { attemptsLeft, onStart: this.#attemptCheck(client, dueAt, attemptsLeft) }
-        : { retryFailed, onStart }),
+        : { retryFailed, onRequest, onStart }),
     });
   }
 }
