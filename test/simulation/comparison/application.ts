@@ -49,6 +49,8 @@ export class Application {
   readonly #requests = new Map<number, Request>();
   #connection: { readonly sidecar: Sidecar; readonly session: Session | null; close(): void } | null = null;
   #leadership: Hold | null = null;
+  /** When the tenure began, if it has followed a slow failover and its sidecar has yet to revoke a ticket. */
+  #lateTenureAtMs: number | null = null;
   #lastToken = 0;
   #lastId = 0;
   #lastDueAt = 0;
@@ -124,15 +126,33 @@ export class Application {
   #lead(): void {
     if (!this.#usage.leads || !this.#isConnected || this.#connection === null) return;
     if (this.#leadership !== null && !this.#isValid(this.#leadership)) {
-      if (this.isCooperative) this.#tally.lostLeadership += 1;
+      if (this.isCooperative && !this.#hasEndedWithPledge(this.#leadership)) this.#tally.lostLeadership += 1;
       this.#leadership = null;
     }
     const terms = { acceptsStretch: true, isContinuous: true };
     const response = this.#connection.sidecar.services.application.leader(this.#client, terms);
     const { token, deadlineMonotonicNs, reason } = response;
-    if (token !== null && token > this.#lastToken && deadlineMonotonicNs !== null)
+    if (token !== null && token > this.#lastToken && deadlineMonotonicNs !== null) {
+      if (token !== this.#leadership?.token) this.#lateTenureAtMs = this.#isLate ? this.#world.scheduler.nowMs : null;
+      if (!this.#connection.sidecar.isRevocationPending) this.#lateTenureAtMs = null;
       this.#leadership = this.#record(DEFAULT_LOCK, token, Number(deadlineMonotonicNs) / 1e6) ?? null;
+    }
     if (reason === "draining" && this.isCooperative) this.#resign();
+  }
+
+  /** Whether the last leader's deadline passed more than a lease ago. An ordinary failover is faster. */
+  get #isLate(): boolean {
+    const { holds, scheduler, timing } = this.#world;
+    return scheduler.nowMs - (holds.latest.get(DEFAULT_LOCK)?.untilMs ?? Infinity) > timing.leaseDurationMs;
+  }
+
+  /**
+   * After a slow failover, the rest of a lost voter's pledge can be too short for the revocation of its ticket
+   * (docs/internals/group-lease.md#late-revocations). Every version has such a window, and the duration of the pledge
+   * only determines which schedules meet it. The time without a leader still counts.
+   */
+  #hasEndedWithPledge({ untilMs }: Hold): boolean {
+    return this.#lateTenureAtMs !== null && untilMs - this.#lateTenureAtMs < this.#world.timing.leaseDurationMs;
   }
 
   #resign(): void {
