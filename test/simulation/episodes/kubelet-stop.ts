@@ -19,6 +19,8 @@ export const MAX_WAIT_MS = 20_000;
 const MAX_WAIT_LEASES = 4;
 /** The default of a sidecar that is not native. */
 const DRAIN_TIMEOUT_MS = 10_000;
+/** A stopping leader waits for a deadline that is at most this far away, instead of passing it on (L11). */
+const NEAR_DEADLINE_MS = 1_700;
 /** The rounding of a notice to whole seconds, the replacements' read interval, and their first election. */
 const BOOTSTRAP_MS = 3_000;
 const PROMPT_API = { requestMs: 10, responseMs: 10, timeoutMs: 20_000 };
@@ -53,9 +55,11 @@ export function checkKubeletStop(world: World, jobs: JobSchedule | null): void {
   while (waiting.length > 0) {
     for (const machine of waiting.splice(prng.below(waiting.length), 1)) {
       longestMs = Math.max(longestMs, ...machines.map(longestPromiseMs));
+      const signalledAt = machine.sidecar?.clock.monotonic() ?? -Infinity;
       const onKill = (): void => {
         const voters = machine.sidecar?.core?.configuration.voters ?? [];
         isExempt ||= awaitsLongerLease(machine, longestMs) || voters.some(({ id }) => killedDuringWait.has(id));
+        isExempt ||= voters.length > 1 && awaitsNearDeadline(machine, signalledAt);
         const { identity } = machine.disk;
         if (identity !== null && machines.some((each) => awaitsLongerLease(each, longestMs)))
           killedDuringWait.add(identity.id);
@@ -126,6 +130,18 @@ function awaitsLongerLease({ sidecar }: Machine, longestMs: number): boolean {
   if (sidecar === null || leading === null) return false;
   const { timing } = sidecar.node.options;
   return maxStretchOf(timing) * timing.leaseDurationMs < longestMs && sidecar.clock.monotonic() < leading.waitUntil;
+}
+
+/**
+ * The documented exception for a slow clock: a leader that is killed while it waits for a near deadline has not handed
+ * over yet. The kubelet's 2 s end before that deadline only on a clock that is more than 15% slow.
+ */
+function awaitsNearDeadline({ sidecar }: Machine, signalledAt: number): boolean {
+  const lock = sidecar?.node.replica?.lock;
+  if (sidecar === null || lock?.drainer.isWaiting !== true) return false;
+  const now = sidecar.clock.now();
+  const leftMs = lock.drainer.drain?.remainingMs(now) ?? 0;
+  return leftMs > 0 && now.monotonicMs + leftMs <= signalledAt + NEAR_DEADLINE_MS;
 }
 
 /** The application may confirm that it has stopped, or act until it is killed. */
