@@ -49,7 +49,9 @@ export function checkFailedLeaders(world: World): void {
     const token = leader?.application.token ?? null;
     if (leader === undefined || token === null) return;
     failed.add(leader);
-    const healthy = machines.find((machine) => !failed.has(machine) && machine.sidecar?.node.pod.failure === null);
+    const healthy = machines
+      .filter((machine) => !precedesDeadNamesake(machine, leader))
+      .find((machine) => !failed.has(machine) && machine.sidecar?.node.pod.failure === null);
     scheduler.after(0, () => leader.requests.resignFailed(leader.application, token));
     world.runUntil(scheduler.nowMs);
     const successor = awaitHolder(`a successor of the failed n${leader.position}`);
@@ -60,4 +62,14 @@ export function checkFailedLeaders(world: World): void {
     env.counters.failedLeaderSucceeded += 1;
   }
   checkRecovery(world, env);
+}
+
+/**
+ * The documented exception for a demoted replacement: only the last learner of a name can get a seat, and a demotion
+ * lists a pod before its own dead incarnation until the leader has evicted that one.
+ */
+function precedesDeadNamesake({ sidecar }: Machine, leader: Machine): boolean {
+  const self = sidecar?.node.self;
+  const namesakes = leader.sidecar?.core?.configuration.learners.filter(({ name }) => name === self?.name) ?? [];
+  return namesakes.slice(0, -1).some(({ id }) => id === self?.id);
 }
