@@ -212,6 +212,8 @@ class Group {
     const endMs = this.world.clock.nowMs + limitMs;
     while (!isDone()) {
       check(this.world.clock.nowMs < endMs, "liveness", () => `timed out in a race, waiting until ${description}`);
+      // The check does not throw while `mutants --checks` has disabled it.
+      if (this.world.clock.nowMs >= endMs) return;
       this.#step(stepMs);
     }
   }
