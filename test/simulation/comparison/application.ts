@@ -34,6 +34,8 @@ interface Request {
   readonly name: string;
   readonly job?: JobRun & { readonly dueAt: number };
   hold?: Hold;
+  /** A deadline has left enough time to start the work. Until then, a loss interrupts nothing. */
+  hasStarted?: boolean;
   /** The sidecar has ended the request, or asked for its release. */
   isOver?: boolean;
 }
@@ -49,8 +51,8 @@ export class Application {
   readonly #requests = new Map<number, Request>();
   #connection: { readonly sidecar: Sidecar; readonly session: Session | null; close(): void } | null = null;
   #leadership: Hold | null = null;
-  /** When the tenure began, if it has followed a slow failover and its sidecar has yet to revoke a ticket. */
-  #lateTenureAtMs: number | null = null;
+  #hasStartedLeading = false;
+  #sessionLeaseMs = 0;
   #lastToken = 0;
   #lastId = 0;
   #lastDueAt = 0;
@@ -126,33 +128,18 @@ export class Application {
   #lead(): void {
     if (!this.#usage.leads || !this.#isConnected || this.#connection === null) return;
     if (this.#leadership !== null && !this.#isValid(this.#leadership)) {
-      if (this.isCooperative && !this.#hasEndedWithPledge(this.#leadership)) this.#tally.lostLeadership += 1;
+      if (this.isCooperative && this.#hasStartedLeading) this.#tally.lostLeadership += 1;
       this.#leadership = null;
     }
     const terms = { acceptsStretch: true, isContinuous: true };
     const response = this.#connection.sidecar.services.application.leader(this.#client, terms);
     const { token, deadlineMonotonicNs, reason } = response;
     if (token !== null && token > this.#lastToken && deadlineMonotonicNs !== null) {
-      if (token !== this.#leadership?.token) this.#lateTenureAtMs = this.#isLate ? this.#world.scheduler.nowMs : null;
-      if (!this.#connection.sidecar.isRevocationPending) this.#lateTenureAtMs = null;
+      if (token !== this.#leadership?.token) this.#hasStartedLeading = false;
       this.#leadership = this.#record(DEFAULT_LOCK, token, Number(deadlineMonotonicNs) / 1e6) ?? null;
+      this.#hasStartedLeading ||= this.#canStart(this.#leadership, response.leaseMs);
     }
     if (reason === "draining" && this.isCooperative) this.#resign();
-  }
-
-  /** Whether the last leader's deadline passed more than a lease ago. An ordinary failover is faster. */
-  get #isLate(): boolean {
-    const { holds, scheduler, timing } = this.#world;
-    return scheduler.nowMs - (holds.latest.get(DEFAULT_LOCK)?.untilMs ?? Infinity) > timing.leaseDurationMs;
-  }
-
-  /**
-   * After a slow failover, the rest of a lost voter's pledge can be too short for the revocation of its ticket
-   * (docs/internals/group-lease.md#late-revocations). Every version has such a window, and the duration of the pledge
-   * only determines which schedules meet it. The time without a leader still counts.
-   */
-  #hasEndedWithPledge({ untilMs }: Hold): boolean {
-    return this.#lateTenureAtMs !== null && untilMs - this.#lateTenureAtMs < this.#world.timing.leaseDurationMs;
   }
 
   #resign(): void {
@@ -166,12 +153,12 @@ export class Application {
   }
 
   #useLocks({ clock }: Sidecar): void {
-    for (const [id, { name, job, hold, isOver }] of this.#requests) {
+    for (const [id, { name, job, hold, isOver, hasStarted }] of this.#requests) {
       const hasLapsed = hold !== undefined && !this.#isValid(hold);
       const isDone = job !== undefined && hold !== undefined;
       if (!hasLapsed && !isDone && !(isOver === true && this.isCooperative)) continue;
       // The holder of the shared lock is a matter of chance, so its losses would only add noise.
-      if (name === this.#pod.name && hold !== undefined && this.isCooperative) this.#tally.lostLocks += 1;
+      if (name === this.#pod.name && hasStarted === true && this.isCooperative) this.#tally.lostLocks += 1;
       this.#release(id);
     }
     const isRequested = (name: string): boolean => [...this.#requests.values()].some((each) => each.name === name);
@@ -210,6 +197,7 @@ export class Application {
   }
 
   #onEvent(event: SessionEvent): void {
+    if (event.event === "hello") this.#sessionLeaseMs = event.leaseMs;
     if (event.event === "renewed") return this.#renew(event);
     const request = "id" in event ? this.#requests.get(event.id ?? 0) : undefined;
     if (request === undefined) return;
@@ -221,11 +209,23 @@ export class Application {
     }
     const hold = this.#record(request.name, event.token, event.at + event.ttlMs);
     if (hold !== undefined) request.hold = hold;
+    this.#startWork();
   }
 
   #renew({ at, ttlMs }: EchoedDeadline): void {
     for (const { hold, isOver } of this.#requests.values())
       if (hold !== undefined && isOver !== true && this.#isValid(hold)) this.#record(hold.lock, hold.token, at + ttlMs);
+    this.#startWork();
+  }
+
+  #startWork(): void {
+    for (const request of this.#requests.values())
+      request.hasStarted ||= this.#canStart(request.hold ?? null, this.#sessionLeaseMs);
+  }
+
+  /** A library starts the work only with twice its stop time left, which is half a lease. */
+  #canStart(hold: Hold | null, leaseMs: number): boolean {
+    return hold !== null && hold.untilMs - this.#world.scheduler.nowMs > leaseMs / 2;
   }
 
   /** Checks a deadline on the pod's clock against those of the other applications. */
