@@ -60,7 +60,9 @@ class Hold:
         self._request = request
         self._changed = Notifier()
         #: When another holder may start.
-        self._first_deadline = self._deadline = deadline
+        self._deadline = deadline
+        #: The latest time at which the first grant can have expired.
+        self._first_deadline = inf
         #: When the work must stop. It is 0 once the loss has been signalled, and stays 0.
         self._stop_at = deadline - request.stop_time
         self._abandon_at = inf

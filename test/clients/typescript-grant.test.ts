@@ -1,0 +1,24 @@
+/** When the TypeScript client concludes that the lease is too short for its stop time. */
+import { afterEach, expect, it, vi } from "vitest";
+import { Grant } from "../../clients/typescript/src/grant.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+it("measures the lease only with a renewal after the first grant has expired", () => {
+  const clock = vi.spyOn(performance, "now");
+  const owner = { endpoint: null, renew() {}, abandon() {}, release: () => Promise.resolve() };
+  const grant = new Grant(owner, undefined, 7, 1_000, 4_000);
+  const receive = (nowMs: number, deadlineMs: number, remainingMs: number): void => {
+    clock.mockReturnValue(nowMs);
+    grant.measureLease(deadlineMs, remainingMs);
+    grant.extend(deadlineMs);
+  };
+
+  // The grant ends at 100,500 ms, but its poll was sent at 95,000 ms.
+  receive(100_000, 95_500, 500);
+  receive(100_250, 100_500, 250);
+  expect(grant.canStart()).toBe(false);
+
+  receive(101_000, 101_500, 500);
+  expect(() => grant.canStart()).toThrow("the lease is too short");
+});
