@@ -67,9 +67,14 @@ export class Application {
     this.#tickLater(0);
   }
 
+  /** Whether the application is working under this lock. */
   holds(lock: string): boolean {
     const hold = this.#world.holds.latest.get(lock);
-    return !this.#isEnded && hold?.client === this.#client && this.#isValid(hold);
+    const hasStarted =
+      lock === DEFAULT_LOCK
+        ? this.#hasStartedLeading
+        : [...this.#requests.values()].some((each) => each.name === lock && each.hasStarted === true);
+    return hasStarted && !this.#isEnded && hold?.client === this.#client && this.#isValid(hold);
   }
 
   /** Releases everything and exits. */
