@@ -40,11 +40,11 @@ func (h *Hold) apply(event backend.Event) {
 }
 
 // checkStopTime is for a caller that cannot wait for a whole lease. It returns an error if the grant is valid but has
-// never had twice the stop time left.
+// never had twice the configured stop time left.
 func (h *Hold) checkStopTime() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.longest <= 2*h.stopTime() && time.Now().Before(h.deadline) {
+	if h.configuredStopTime > 0 && h.longest <= 2*h.stopTime() && time.Now().Before(h.deadline) {
 		return h.stopTimeError()
 	}
 	return nil
