@@ -37,8 +37,12 @@ function delayInLastLeaseMs({ fault, atMs, graceMs, durationMs }: Schedule["step
   // A pledge ends up to half a lease early, because it counts from the last heartbeat, and is used before its end.
   const isInLastLease = (timeMs: number): boolean => timeMs >= 2.5 * leaseMs && timeMs <= 4 * leaseMs;
   if (fault === "apiOutage") return isInLastLease(atMs) ? durationMs + leaseMs : 0;
-  // The survivor is killed before it may release the group.
-  return fault === "recreate" && isInLastLease(atMs + graceMs) ? LONGEST_DEFAULT_GROUP_LEASE_MS : 0;
+
+  // If the survivor is killed before it has used its ticket, the other pods wait for the group lease.
+  const isDeletion = ["recreate", "roll", "scale"].includes(fault);
+  const isLoss = fault === "replaceNode" || fault === "crash";
+  const isKilled = (isLoss && isInLastLease(atMs)) || (isDeletion && isInLastLease(atMs + graceMs));
+  return isKilled ? LONGEST_DEFAULT_GROUP_LEASE_MS : 0;
 }
 
 export function allowanceOf(measure: keyof Cost, schedule: Schedule): number {
