@@ -27,7 +27,12 @@ const ACCEPTED: readonly Difference[] = [
     allows: ({ shape: { leaseMs }, steps: [first, ...later] }) => {
       if (leaseMs <= 2_500 || !["majority", "node", "zone"].includes(first?.target ?? "")) return {};
       const extraMs = Math.max(0, ...later.map((step) => delayInLastLeaseMs(step, leaseMs)));
-      return { leaderlessMs: extraMs, locklessMs: extraMs };
+      // The job records are lost with the last survivor.
+      return {
+        leaderlessMs: extraMs,
+        locklessMs: extraMs,
+        repeatedJobs: Number(extraMs === LONGEST_DEFAULT_GROUP_LEASE_MS),
+      };
     },
   },
 ];
