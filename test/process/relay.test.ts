@@ -236,9 +236,12 @@ describe.skipIf(needs !== "")(`the relay${needs}`, () => {
     application.clients.start();
     const { leader } = await application.untilServed(all);
     const outsider = newLoopbackAddress();
-    const responses = [await requestAtPeerPort(leader, outsider), await requestAtPeerPort(leader, leader.address)];
-    assertSafety(() => expect(responses).toEqual(["", ""]));
+    const outsiderResponse = await requestAtPeerPort(leader, outsider);
+    assertSafety(() => expect(outsiderResponse).toBe(""));
+    // The log omits similar messages, so a second refusal before this one is logged could take its place.
     await application.until("the log message", () => leader.run.output.includes(`${outsider}, which is not a known`));
+    const ownResponse = await requestAtPeerPort(leader, leader.address);
+    assertSafety(() => expect(ownResponse).toBe(""));
     for (const { address } of all.filter((each) => each !== leader)) {
       expect(await requestAtPeerPort(leader, address)).toMatch(/^\+HTTP\/1.1 200/u);
     }
