@@ -28,6 +28,8 @@ function environmentOf(input: Buffer): Record<string, string> {
 /** Formats each setting as a user would write it, omitting those that are unset or cannot be written. */
 function writtenOut(settings: Settings): Record<string, string> {
   const texts = KEYS.flatMap((key): readonly (readonly [string, string])[] => {
+    // Setting this timeout, even to its default, also applies it to a program that polls `GET /`.
+    if (key === "applicationTimeoutMs" && settings.keepsSilentElectors) return [];
     const text = textOf(key, settings[key]);
     return text === null ? [] : [[VARIABLES[key].name, text]];
   });
