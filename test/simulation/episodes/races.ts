@@ -20,6 +20,8 @@ const STEP_MS = 10;
 /** Shorter than the latency of a message, so that a fault can precede a reply. */
 const FINE_STEP_MS = 0.1;
 const TOKEN_HEADROOM = 20;
+/** Ends while the bootstrap write of `waiveDuringBootstrap` is in flight. */
+const STALL_MS = 7 * LEASE_MS;
 
 const RACES = [restartSuccessor, exhaustTokens, joinClosedGroup, waiveDuringBootstrap, recoverWithOldRecords];
 
@@ -84,19 +86,27 @@ function joinClosedGroup(seed: number, counters: Counters): void {
   group.until("the replacement leads", () => replacement.holds);
 }
 
-/** The request to waive a ticket is delayed until its owner has sent a bootstrap write with that ticket (R3, R5). */
+/**
+ * The request to waive a ticket is delayed until its owner has sent a bootstrap write with that ticket (R3, R5). The
+ * owner keeps the ticket if the network caused the delay. If its disk did, the request is already in its queue.
+ */
 function waiveDuringBootstrap(seed: number, counters: Counters): void {
   const group = new Group(seed, PODS);
   const { world } = group;
-  const { network, machines, prng } = world.env;
+  const { api, network, machines, prng } = world.env;
   const { leader, follower } = group.roles();
   const { groupId } = present(world.groupLease.object?.record, "the Lease names the group");
+  const hasStalledDisk = prng.happens(0.5);
+
+  const others = machines.filter((machine) => machine !== follower);
+  for (const machine of others) machine.apiTiming = UNREACHABLE;
+  const { groupLease } = world.node(leader.position);
+  group.until("the outage is about to be detected", () => groupLease.failingMs(world.clock.now()) > 2 * LEASE_MS);
+  if (hasStalledDisk) stallDisk(group, follower);
 
   // The leader discards its own ticket in the step that requests the waiver, so the link delays everything until then.
   const core = group.coreOf(leader);
   const ticket = core.ticket.id;
-  const others = machines.filter((machine) => machine !== follower);
-  for (const machine of others) machine.apiTiming = UNREACHABLE;
   network.clog(leader.position, follower.position);
   group.until("the leader requests a waiver", () => {
     if (core.ticket.id !== ticket) return true;
@@ -106,15 +116,40 @@ function waiveDuringBootstrap(seed: number, counters: Counters): void {
   });
   for (const { position } of others) if (position !== leader.position) world.cut(position, follower.position);
 
-  follower.apiTiming = { requestMs: 0, responseMs: prng.between(20, 200), timeoutMs: LEASE_MS };
+  // After three leases of one sync, a pod queues its inputs.
+  if (hasStalledDisk) {
+    group.run(3 * LEASE_MS);
+    network.release(leader.position, follower.position);
+    network.clog(leader.position, follower.position);
+  }
+
+  // The follower learns the result of its write only after it has handled the request.
+  const slowResponse = { requestMs: 0, responseMs: 2 * LEASE_MS, timeoutMs: 3 * LEASE_MS };
+  follower.apiTiming = null;
+  api.timing = (request) => (request === "write" ? slowResponse : IMMEDIATE);
   group.until("the bootstrap write succeeds", () => world.groupLease.object?.record?.groupId !== groupId);
   network.release(leader.position, follower.position);
   world.heal();
-  group.run(2 * LEASE_MS);
-  if (follower.sidecar?.node.groupId !== world.groupLease.object?.record?.groupId) counters.bootstrapAbandoned += 1;
+  follower.apiTiming = IMMEDIATE;
+  group.run(3 * LEASE_MS);
+  const isAbandoned = follower.sidecar?.node.groupId !== world.groupLease.object?.record?.groupId;
+  check(hasStalledDisk || !isAbandoned, "recovery", () => `n${follower.position} discards a ticket that is in use`);
+  if (isAbandoned) counters.bootstrapAbandoned += 1;
 
   for (const machine of machines) machine.apiTiming = IMMEDIATE;
   group.until("one group has all pods", () => group.isWhole() && world.node(0).groupId !== groupId, 2 * GROUP_LEASE_MS);
+}
+
+/** Makes the follower begin one sync that outlasts its pledge. */
+function stallDisk(group: Group, follower: Machine): void {
+  const { syncMs } = follower;
+  const job = { lock: "job", dueAt: SCHEDULE_START_MS, calledAt: SCHEDULE_START_MS, keepMs: 0, workMs: STEP_MS };
+  const client = new JobClient(group.roles().leader, group.world.env);
+
+  follower.syncMs = () => STALL_MS;
+  group.now(() => client.call({ ...job, timeoutMs: LEASE_MS, outcome: "succeeded" }));
+  group.until("the sync begins", () => follower.diskBusyUntilMs > group.world.clock.nowMs + LEASE_MS);
+  follower.syncMs = syncMs;
 }
 
 /** A voter misses a run and then bootstraps the next group, which must get that run's record from the others (J5). */
