@@ -78,9 +78,10 @@ class Pod {
     return this.sidecar.clock.monotonic();
   }
 
-  /** A frozen pod observes nothing, and one that waits outside learns of holders only from the Lease. */
+  /** A frozen or exiting pod observes nothing, and one that waits outside learns of holders only from the Lease. */
   get isObserving(): boolean {
-    return !this.sidecar.machine.paused && this.sidecar.node.joining.refusal !== "waitingOutside";
+    const { machine, closing, node } = this.sidecar;
+    return !machine.paused && !closing && node.joining.refusal !== "waitingOutside";
   }
 
   scrape(): number {
