@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
+import { recipe } from "../support/chart/recipes.ts";
 import { missingProgram } from "../support/example-worker.ts";
 import { claimsOf, violationsOf } from "../support/oracle.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -75,6 +76,19 @@ it("the guide's first consumer finishes its message before the second begins", a
   const { stdout } = await besideSidecars(context, commands);
   expect(stdout).toMatch(/^3\n(?:handling a message .*\nhandled the message\n){3}$/u);
   expect(new Set(stdout.match(/token \d+/gu)).size).toBe(2);
+});
+
+it("the guide's second charge of an order waits for the first", async (context) => {
+  context.skip(missingProgram(["python3"]) !== null, "needs python3");
+  const commands = `
+    python3 -u -c "$CHARGE" A & a=$!
+    python3 -u -c "$CHARGE" B && wait $a
+  `;
+  const env = { CHARGE: recipe("mutex", "docs/guides/distributed-locks.md"), PYTHONPATH: "clients/python/src" };
+  const { stdout } = await besideSidecars(context, commands, env);
+  expect(stdout).toMatch(/^(?:(?<name>[AB]) has token \d+\n\k<name> is done\n){2}$/u);
+  const [first = 0, second = 0] = (stdout.match(/\d+/gu) ?? []).map(Number);
+  expect(second).toBeGreaterThan(first);
 });
 
 /** A row of the view `leaders`. */
