@@ -26,28 +26,31 @@ const ACCEPTED: readonly Difference[] = [
     reason: "The survivor of a quorum loss waits for four leases instead of three, and a second event can strike then.",
     allows: ({ shape: { leaseMs }, steps: [first, ...later] }) => {
       if (leaseMs <= 2_500 || !["majority", "node", "zone"].includes(first?.target ?? "")) return {};
-      const extraMs = Math.max(0, ...later.map((step) => delayInLastLeaseMs(step, leaseMs)));
-      // The job records are lost with the last survivor.
-      return {
-        leaderlessMs: extraMs,
-        locklessMs: extraMs,
-        repeatedJobs: Number(extraMs === LONGEST_DEFAULT_GROUP_LEASE_MS),
-      };
+      // The schedule does not identify the survivor, so any loss in this time may have killed it before it used its
+      // ticket. The other pods then wait for the group lease, and the job records are lost.
+      if (later.some((step) => killsInLastLease(step, leaseMs))) {
+        const waitMs = LONGEST_DEFAULT_GROUP_LEASE_MS;
+        return { leaderlessMs: waitMs, locklessMs: waitMs, repeatedJobs: 1 };
+      }
+
+      const outages = later.filter(({ fault, atMs }) => fault === "apiOutage" && isInLastLease(atMs, leaseMs));
+      const extraMs = Math.max(0, ...outages.map(({ durationMs }) => durationMs + leaseMs));
+      return { leaderlessMs: extraMs, locklessMs: extraMs };
     },
   },
 ];
 
-/** What a step can add to a recovery, if it strikes after a pledge of three leases has ended, but not one of four. */
-function delayInLastLeaseMs({ fault, atMs, graceMs, durationMs }: Schedule["steps"][number], leaseMs: number): number {
-  // A pledge ends up to half a lease early, because it counts from the last heartbeat, and is used before its end.
-  const isInLastLease = (timeMs: number): boolean => timeMs >= 2.5 * leaseMs && timeMs <= 4 * leaseMs;
-  if (fault === "apiOutage") return isInLastLease(atMs) ? durationMs + leaseMs : 0;
+/**
+ * Whether a pledge of three leases has ended by this time, but not one of four. A pledge ends up to half a lease early,
+ * because it counts from the last heartbeat, and is used before its end.
+ */
+function isInLastLease(timeMs: number, leaseMs: number): boolean {
+  return timeMs >= 2.5 * leaseMs && timeMs <= 4 * leaseMs;
+}
 
-  // If the survivor is killed before it has used its ticket, the other pods wait for the group lease.
-  const isDeletion = ["recreate", "roll", "scale"].includes(fault);
-  const isLoss = fault === "replaceNode" || fault === "crash";
-  const isKilled = (isLoss && isInLastLease(atMs)) || (isDeletion && isInLastLease(atMs + graceMs));
-  return isKilled ? LONGEST_DEFAULT_GROUP_LEASE_MS : 0;
+function killsInLastLease({ fault, atMs, graceMs }: Schedule["steps"][number], leaseMs: number): boolean {
+  if (["recreate", "roll", "scale"].includes(fault)) return isInLastLease(atMs + graceMs, leaseMs);
+  return (fault === "replaceNode" || fault === "crash") && isInLastLease(atMs, leaseMs);
 }
 
 export function allowanceOf(measure: keyof Cost, schedule: Schedule): number {
