@@ -2,6 +2,6 @@ module worker
 
 go 1.22
 
-require example.com/tenure/clients/go v0.17.0
+require example.com/tenure/clients/go v0.18.0
 
 replace example.com/tenure/clients/go => ../../clients/go

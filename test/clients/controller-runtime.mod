@@ -5,7 +5,7 @@ module example.com/tenure/clients/go/controller
 go 1.26.0
 
 require (
-	example.com/tenure/clients/go v0.17.0
+	example.com/tenure/clients/go v0.18.0
 	github.com/go-logr/logr v1.4.3
 	k8s.io/api v0.37.1
 	k8s.io/apimachinery v0.37.1

@@ -3,7 +3,7 @@ module example.com/tenure/clients/go/controller
 go 1.22
 
 require (
-	example.com/tenure/clients/go v0.17.0
+	example.com/tenure/clients/go v0.18.0
 	github.com/go-logr/logr v1.4.1
 	k8s.io/api v0.29.2
 	k8s.io/apimachinery v0.29.2

@@ -16,7 +16,7 @@ from ._leader import Leader, LeaderWatch, set_priority, set_priority_async, watc
 from ._leader_loop import run, run_async, stop
 from ._mutex import Lock, lock
 
-__version__ = "0.17.0"
+__version__ = "0.18.0"
 __all__ = [
     "AsyncHold",
     "Election",
