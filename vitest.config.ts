@@ -1,6 +1,7 @@
 /**
- * One vitest project for each part in test/parts.ts. Run them with `npm test`, or select files with
- * `npx vitest run FILTER`. No test is retried, because a retry would also hide a rare violation of safety.
+ * One vitest project for each part in test/parts.ts. `npm test -- ARGUMENTS` builds, and passes its arguments to
+ * vitest. Parts with different values of `groupOrder` take turns. No test is retried, because a retry would also hide a
+ * rare violation of safety.
  */
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { filesOf, type Part, PARTS } from "./test/parts.ts";
@@ -47,7 +48,7 @@ const REAL_PROCESSES: Settings = {
   maxConcurrency: 12,
   // See test/support/cached-start.mjs.
   env: { SIDECAR_CODE_CACHE: `${import.meta.dirname}/.cache/sidecar` },
-  sequence: { groupOrder: 2 },
+  sequence: { groupOrder: 3 },
 };
 
 const SETTINGS: Readonly<Record<Part, Settings>> = {
@@ -56,19 +57,25 @@ const SETTINGS: Readonly<Record<Part, Settings>> = {
   simulation: SIMULATED,
   fence: { ...UNTIMED, sequence: { groupOrder: 1 } },
   installation: UNTIMED,
-  sockets: { ...TIMED, ...SHARED_PROCESS },
+  sockets: { ...TIMED, ...SHARED_PROCESS, sequence: { groupOrder: 2 } },
   process: REAL_PROCESSES,
   clients: REAL_PROCESSES,
   // Starting pods keeps two cores busy. A third file would add little throughput, and would starve the others.
-  cluster: { ...TIMED, maxWorkers: 2, sequence: { groupOrder: 3 } },
-  nodes: { ...TIMED, maxWorkers: 1, sequence: { groupOrder: 4 } },
-  "api-server-and-builds": { ...TIMED, setupFiles: ["test/support/property-seed.ts"] },
-  capacity: { ...TIMED, maxWorkers: 1, maxConcurrency: 12, sequence: { groupOrder: 5 } },
-  "searches-packaging-databases": { ...SIMULATED, isolate: true },
+  cluster: { ...TIMED, maxWorkers: 2, sequence: { groupOrder: 4 } },
+  nodes: { ...TIMED, maxWorkers: 1, sequence: { groupOrder: 5 } },
+  "api-server-and-builds": { ...TIMED, setupFiles: ["test/support/property-seed.ts"], sequence: { groupOrder: 6 } },
+  capacity: { ...TIMED, maxWorkers: 1, maxConcurrency: 12, sequence: { groupOrder: 7 } },
+  "searches-packaging-databases": { ...SIMULATED, isolate: true, sequence: { groupOrder: 8 } },
 };
+
+// Without this cache, every process that a test starts strips the types from its sources again.
+process.env["NODE_COMPILE_CACHE"] ??= `${import.meta.dirname}/.cache/node`;
+// Maven runs for only a few seconds, in which the JVM's optimizing compiler costs more than it gains.
+process.env["MAVEN_OPTS"] = `${process.env["MAVEN_OPTS"] ?? ""} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`;
 
 export default defineConfig({
   test: {
+    reporters: ["default", "./scripts/test/reporter.ts"],
     projects: PARTS.map((name) => ({ test: { name, include: filesOf(name), pool: "forks", ...SETTINGS[name] } })),
   },
 });

@@ -39,15 +39,9 @@ jobs:
           mkdir -p ~/.npm ~/.cache/go-build ~/go/pkg/mod
           read -ra arguments <<<"$ARGUMENTS"
           sudo env "PATH=$PATH" "npm_config_cache=$HOME/.npm" "GOCACHE=$HOME/.cache/go-build" \
-            "GOMODCACHE=$HOME/go/pkg/mod" "TEST_FULL_SIZE=$FULL_SIZE" .ci/run "${arguments[@]}" |
-            tee "$RUNNER_TEMP/output"
+            "GOMODCACHE=$HOME/go/pkg/mod" "TEST_FULL_SIZE=$FULL_SIZE" .ci/run "${arguments[@]}"
         env:
           ARGUMENTS: ${{ inputs.arguments }}
           FULL_SIZE: ${{ inputs.arguments == 'full' }}
-      - name: Report inconclusive tests, which a release must not have
-        run: |
-          grep '^INCONCLUSIVE: ' "$RUNNER_TEMP/output" >"$RUNNER_TEMP/inconclusive" || exit 0
-          sed 's/^/::warning::/' "$RUNNER_TEMP/inconclusive"
-          [[ $GITHUB_WORKFLOW != release ]]
       - name: Make the caches readable for the steps that save them
         run: sudo chown -R "$USER" .cache/tools ~/.npm ~/.cache/go-build ~/go/pkg/mod

@@ -1,7 +1,6 @@
 /**
  * A failure that no slow machine can explain: two holders at once, a token that did not increase, a stale or lost
- * write, a job that ran twice, or a sidecar that crashed. It fails the run even after a stall, also as the cause of
- * another error (scripts/test/verdict.ts).
+ * write, a job that ran twice, or a sidecar that crashed. Never repeat such a test to make it pass.
  */
 export class Violation extends Error {
   override readonly name = "Violation";

@@ -1,4 +1,4 @@
-/** Tests that the lint configuration rejects what it should. `npm test` lints the repository in a separate step. */
+/** Tests that the lint configuration rejects what it should. test/static.test.ts lints the repository. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { type LintErrors, lintExamples } from "./support/lint.ts";
 

@@ -4,7 +4,6 @@ import { globSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { pathsChangedSince, testsFor } from "../../scripts/test/areas.ts";
-import { planOf } from "../../scripts/test/plan.ts";
 import { readKillers } from "../mutants/killers.ts";
 import { filesOf, GATE, PARTS } from "../parts.ts";
 import { createTemporaryDirectory } from "../support/temporary-directory.ts";
@@ -12,7 +11,6 @@ import { readTree, ROOT } from "./support/tree.ts";
 
 interface ListedFile {
   readonly file: string;
-  readonly projectName: string;
 }
 
 describe("the test files", () => {
@@ -23,34 +21,23 @@ describe("the test files", () => {
     listed = JSON.parse(execFileSync(process.execPath, list, { cwd: ROOT, encoding: "utf8" })) as ListedFile[];
   });
 
-  function selectedBy(...options: readonly string[]): readonly string[] {
-    return planOf(options)
-      .stages.flat()
-      .flatMap(({ args }) => listed.filter(({ projectName }) => args.includes(`--project=${projectName}`)))
-      .map(({ file }) => relative(ROOT, file));
-  }
-
-  it.for([
-    ["the parts", PARTS.map((part) => `--part=${part}`)],
-    ["the full run", ["--full"]],
-  ] as const)("each run exactly once in %s", ([, options]) => {
+  it("each belong to exactly one project", () => {
     const tests = globSync("test/**/*.test.ts", { cwd: ROOT, exclude: ["**/node_modules"] });
     const contracts = globSync("test/contract/**/*.contract.ts", { cwd: ROOT }).filter(
       (file) => !tests.includes(file.replace(".contract.ts", ".test.ts")),
     );
-    expect(options.flatMap((option) => selectedBy(option)).toSorted()).toEqual([...tests, ...contracts].toSorted());
+    expect(listed.map(({ file }) => relative(ROOT, file)).toSorted()).toEqual([...tests, ...contracts].toSorted());
   });
 
-  it("of the gate include those of `npm test`, and its static checks", () => {
-    expect(selectedBy("--gate").toSorted()).toEqual(GATE.flatMap(filesOf).toSorted());
-    expect(selectedBy("--gate")).toEqual(expect.arrayContaining([...selectedBy()]));
-    expect(planOf(["--gate"]).hasStaticChecks).toBe(true);
+  it("each run exactly once in the full run", () => {
+    const started = readFileSync(join(ROOT, ".ci", "run"), "utf8").match(/(?<=\bstart )[a-z -]+(?= &&)/gu) ?? [];
+    expect(started.flatMap((parts) => parts.split(" ")).toSorted()).toEqual(PARTS.toSorted());
   });
 
   it("of the gate kill every mutant but one, which needs real sockets", () => {
-    const gate = selectedBy("--gate");
+    const gate = new Set(GATE.flatMap(filesOf));
     const files = [...readKillers().values()].map((killer) => ("seed" in killer ? `seed ${killer.seed}` : killer.file));
-    expect(files.filter((file) => file !== "seed 1" && !gate.includes(file))).toEqual([
+    expect(files.filter((file) => file !== "seed 1" && !gate.has(file))).toEqual([
       "test/unit/adapters/transport/backpressure.test.ts",
     ]);
   });
@@ -110,13 +97,6 @@ describe("the run for a change", () => {
 });
 
 describe("invalid arguments", () => {
-  it.for([["--part=unit"], ["--changed"], ["--gate", "--full"], ["full"], ["changed", "main"], ["--help"]])(
-    "of npm test: %s",
-    (options) => {
-      expect(() => planOf(options)).toThrow("usage: npm test");
-    },
-  );
-
   it.for([["unit"], ["fast simulation"], ["fast", "process"], ["changed"], [""]])("of .ci/run: %s", (args) => {
     // Without any programs on PATH, a script that accepts the arguments cannot start a second CI run.
     const env = { PATH: "/nonexistent" };
