@@ -30,6 +30,9 @@ export const MAX_STALL_MEMORY_MS = 900_000;
 /** How long a former leader reports its stall. In a pair, it first has to join its successor's new group. */
 const REPORT_LEASES = 5;
 
+/** How long the lease covers that of a member after its last reply. */
+const MEMBER_LEASES = 2;
+
 /** The stalls that a pod has observed. They outlive its group, because every failover of a pair starts a new one. */
 export class StallHistory {
   readonly maxMemoryMs: number;
@@ -101,6 +104,16 @@ export class LeaseStretch {
   /** Stretches the lease to at least `durationMs`, as far as the settings allow. */
   cover(durationMs: number, now: MonotonicMs): void {
     this.#raise(this.#factorFor(durationMs / LEASE_PER_STALL), this.#holdMs, now);
+  }
+
+  /** Like `cover`, for the lease that a member reports in every reply. It shrinks soon after the member has left. */
+  coverMember(durationMs: number, now: MonotonicMs): void {
+    this.#raise(this.#factorFor(durationMs / LEASE_PER_STALL), MEMBER_LEASES * this.#leaseDurationMs, now);
+  }
+
+  /** Starts from a predecessor's lease, and shrinks at once. A failover has to outwait the promises to that leader. */
+  inherit(promisedMs: number, now: MonotonicMs): void {
+    this.#raise(this.#factorFor(promisedMs / LEASE_PER_STALL), 0, now);
   }
 
   /** From now on, the lease is not stretched beyond `durationMs`. */

@@ -168,6 +168,7 @@ function reply(
     leaving,
     ...(state.drainMs !== undefined && { drainMs: state.drainMs }),
     ...(stall !== null && { stall }),
+    ...(state.usesNamedLocks && { leaseMs: state.timing.leaseDurationMs }),
     groupLeaseLeftMs,
     origin,
   };

@@ -72,6 +72,7 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
   // The stretch may shrink before then, so only what remains of it at the deadline counts.
   const inheritedDeadline = monotonicMs(now.monotonicMs + waitMs);
   state.stretch.cover(waitMs, now.monotonicMs);
+  state.stretch.inherit(Math.floor(state.promise.remainingMs(now.monotonicMs)), now.monotonicMs);
   const uncoveredMs = Math.max(0, waitMs - state.timing.leaseDurationMs * state.stretch.factorAt(inheritedDeadline));
 
   // The old leader's lease duration may be longer than this node's.

@@ -2,6 +2,7 @@
  * The calls of jobs that rounding has assigned to the coming occurrence. Each enters its lock's queue at the due time,
  * because work that reads the clock would otherwise repeat the previous period.
  */
+import { MAX_SESSION_MESSAGES_PER_TURN } from "../../../base/limits.ts";
 import { type MonotonicMs, monotonicMs, type Now } from "../../../base/types.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { unixMs } from "../../../ports/wall-clock.ts";
@@ -49,9 +50,10 @@ export class EarlyCalls {
     this.#calls.clear();
   }
 
-  /** Removes and returns the calls whose due time has come. */
+  /** Removes and returns the calls whose due time has come, but no more than one turn's budget. */
   takeDue(now: Now): readonly AcquireMessage[] {
-    const due = [...this.#calls.values()].filter(({ dueAt }) => dueAt <= now.monotonicMs);
+    const calls = [...this.#calls.values()].filter(({ dueAt }) => dueAt <= now.monotonicMs);
+    const due = calls.slice(0, MAX_SESSION_MESSAGES_PER_TURN);
     for (const { message } of due) this.#calls.delete(message.id);
     return due.map(({ message }) => message);
   }
