@@ -64,7 +64,7 @@ func (l *Lock) Elect(ctx context.Context, callbacks Callbacks) (*Election, error
 		defer endCampaign()
 		for e.ctx.Err() == nil {
 			err := lock.runLock(e.ctx, source, lock.holdOptions(lock.logOverrun), e.lead(callbacks))
-			if err != nil && !errors.Is(err, backend.JobFailed) {
+			if err != nil && e.ctx.Err() == nil && !errors.Is(err, backend.JobFailed) {
 				e.err = err
 				slog.Error(fmt.Sprintf("%v. The election has ended", e.err))
 				return

@@ -25,8 +25,12 @@ func TestDefaultStopTimeWaitsForALongerRenewal(t *testing.T) {
 	}
 }
 
-func TestConfiguredStopTimeMustFitIntoARenewal(t *testing.T) {
-	if _, err := holdWithShortRenewals(time.Minute).tryStart(context.Background(), nil, holdOptions{}); err == nil {
-		t.Fatal("tryStart returned no error for a stop time that exceeds every renewal")
+func TestConfiguredStopTimeMustFitIntoTheAnnouncedLease(t *testing.T) {
+	hasStarted, err := holdWithShortRenewals(time.Minute).tryStart(context.Background(), nil, holdOptions{})
+	if hasStarted || err != nil {
+		t.Fatalf("tryStart = %v, %v; want false, nil", hasStarted, err)
+	}
+	if _, err := holdWithShortRenewals(2*time.Minute).tryStart(context.Background(), nil, holdOptions{}); err == nil {
+		t.Fatal("tryStart returned no error for a stop time of half the announced lease")
 	}
 }

@@ -39,17 +39,6 @@ func (h *Hold) apply(event backend.Event) {
 	}
 }
 
-// checkStopTime is for a caller that cannot wait for a whole lease. It returns an error if the grant is valid but has
-// never had twice the configured stop time left.
-func (h *Hold) checkStopTime() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.configuredStopTime > 0 && h.longest <= 2*h.stopTime() && time.Now().Before(h.deadline) {
-		return h.stopTimeError()
-	}
-	return nil
-}
-
 // noteUnusable records that the work cannot start yet. It returns for how long that has been so, and how much longer
 // the caller should wait for a renewal.
 func (h *Hold) noteUnusable() (waited, left time.Duration) {
@@ -58,13 +47,8 @@ func (h *Hold) noteUnusable() (waited, left time.Duration) {
 	if h.unusableSince.IsZero() {
 		h.unusableSince = time.Now()
 	}
-	patience := h.lease
-	// If the stop time may be too long for the lease, the renewal that proves it comes only after a whole lease.
-	if h.longest > 0 && h.longest <= 2*h.configuredStopTime {
-		patience *= 2
-	}
 	waited = time.Since(h.unusableSince)
-	return waited, patience - waited
+	return waited, h.lease - waited
 }
 
 // The remaining methods require h.mu.

@@ -27,7 +27,7 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 		return false, h.loss
 	}
 	// The default stop time fits into a whole lease, although a degraded group may renew with less for a while.
-	if h.configuredStopTime > 0 && h.checkLease(h.stopTime()) != nil {
+	if h.configuredStopTime > 0 && h.lease <= 2*h.configuredStopTime {
 		return false, h.stopTimeError()
 	}
 	if time.Until(h.stopAt()) <= h.stopTime() {

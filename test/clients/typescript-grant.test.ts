@@ -20,5 +20,6 @@ it("measures the lease only with a renewal after the first grant has expired", (
   expect(grant.canStart()).toBe(false);
 
   receive(101_000, 101_500, 500);
-  expect(() => grant.canStart()).toThrow("the lease is too short");
+  expect(grant.canStart()).toBe(false);
+  expect(() => grant.hasTime(1_000)).toThrow("the lease is too short");
 });

@@ -14,6 +14,8 @@ import { Condition, onAbort, startTimer } from "./waiting.ts";
 /** An extension is requested this many times per lease, like a renewal of the default lock. */
 const EXTENSIONS_PER_LEASE = 8;
 const MIN_EXTENSION_INTERVAL_MS = 50;
+/** How long work that has reported a failure may stop before the client requests a planned handover. */
+const FAILURE_PATIENCE_MS = 5_000;
 
 /** One unit of work under a lock. */
 export interface Step {
@@ -79,7 +81,7 @@ export interface Supervision {
   /** Called once if the function or one of its steps is still running at the deadline. */
   readonly onOverrun?: (() => void) | undefined;
   /** Keeps the deadline valid while the function stops in a planned handover. */
-  readonly extender?: Pick<Control, "extend">;
+  readonly extender?: Pick<Control, "extend" | "requestDrain">;
   /** Whether the hold lets the process exit. */
   readonly isBackground?: boolean;
 }
@@ -88,6 +90,8 @@ export interface Outcome<T> {
   readonly result: PromiseSettledResult<T>;
   /** A loss had been signalled when the function finished. */
   readonly wasLost: boolean;
+  /** A check reported that loss to the function, which has therefore presumably stopped early. */
+  readonly wasCutShort: boolean;
   /** That loss was caused by the maximum hold time. */
   readonly wasAbandoned: boolean;
   /** The function or one of its steps finished after the last deadline. */
@@ -119,6 +123,7 @@ export class ActiveHold implements LeaderHold {
   /** Created on first use, because most short critical sections never read it. */
   #lossController: AbortController | undefined;
   #isLost = false;
+  #hasReportedLoss = false;
   #isAbandoned = false;
   #isExtending = false;
   #hasResigned = false;
@@ -144,8 +149,10 @@ export class ActiveHold implements LeaderHold {
 
   get lost(): AbortSignal {
     while (!this.#isLost && !this.isHeld) this.#check(true);
-    this.#lossController ??= newSharedController();
-    if (this.#isLost && !this.#lossController.signal.aborted) this.#lossController.abort(new LockLostError());
+    if (this.#lossController === undefined) {
+      this.#lossController = newSharedController();
+      if (this.#isLost) this.#abort(this.#lossController);
+    }
     return this.#lossController.signal;
   }
 
@@ -174,6 +181,7 @@ export class ActiveHold implements LeaderHold {
       if (!(remainingMs > 0)) break;
     }
     while (!this.#isLost && this.#check()) await this.#changed.wait();
+    this.#hasReportedLoss ||= this.#isLost;
     return this.#isLost;
   }
 
@@ -182,6 +190,7 @@ export class ActiveHold implements LeaderHold {
     const atLeastMs = options?.atLeastMs ?? 0;
     while (!this.isHeld || !this.#grant.hasTime(atLeastMs)) {
       this.#check();
+      this.#hasReportedLoss ||= this.#isLost;
       if (this.#isLost) throw this.lost.reason;
       this.#grant.owner.renew();
       await this.#changed.wait();
@@ -213,8 +222,19 @@ export class ActiveHold implements LeaderHold {
 
   /** Aborts `lost` because the work has failed. The outcome does not count this as a lost lock. */
   resign(): void {
-    this.#hasResigned ||= !this.#isLost;
+    if (this.#isLost) return;
+    this.#hasResigned = true;
     this.#signalLoss();
+    void this.#drainIfStuck();
+  }
+
+  /** Only the sidecar knows the drain timeout, so it decides how long work that does not stop keeps its lock. */
+  async #drainIfStuck(): Promise<void> {
+    for (;;) {
+      await delay(FAILURE_PATIENCE_MS, undefined, { ref: false });
+      if (this.#hasEnded || this.#grant.isLost) return;
+      await this.#supervision.extender?.requestDrain?.(this.#grant);
+    }
   }
 
   /** Calls `work` synchronously, and resolves once it and all of its steps have finished. Never rejects. */
@@ -232,6 +252,7 @@ export class ActiveHold implements LeaderHold {
       result = { status: "rejected", reason };
     }
     this.#hasReturned = true;
+    const wasCutShort = this.#hasReportedLoss;
     let finishedMs = performance.now();
     // If the function blocked the event loop, a renewal can still prove that the lock was held throughout.
     while (this.#check()) await this.#changed.wait();
@@ -249,7 +270,8 @@ export class ActiveHold implements LeaderHold {
     stopWatchingPauses?.();
     unsubscribe();
     const wasLate = finishedMs > grant.deadlineMs;
-    return { result, wasLost, wasAbandoned: this.#isAbandoned, wasLate, hasFailedStep: this.#hasFailedStep };
+    const hasFailedStep = this.#hasFailedStep;
+    return { result, wasLost, wasCutShort, wasAbandoned: this.#isAbandoned, wasLate, hasFailedStep };
   }
 
   #update(): void {
@@ -354,9 +376,16 @@ export class ActiveHold implements LeaderHold {
   #signalLoss(): void {
     if (this.#isLost) return;
     this.#isLost = true;
-    this.#lossController?.abort(new LockLostError());
+    if (this.#lossController !== undefined) this.#abort(this.#lossController);
     this.#lossSignalled.notify();
     this.#changed.notify();
+  }
+
+  /** The function may have saved the signal or passed it on, so the signal itself notes a check of `aborted`. */
+  #abort(controller: AbortController): void {
+    controller.abort(new LockLostError());
+    if (this.#hasReturned) return;
+    Object.defineProperty(controller.signal, "aborted", { get: () => (this.#hasReportedLoss = true) });
   }
 
   #stepForDeadline(): TimedStep {

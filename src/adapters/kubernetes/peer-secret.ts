@@ -74,6 +74,11 @@ export async function rotatePeerSecret(
   const existing = await read(options);
   if (existing === null) return create(options);
   const { ca, certificate, key } = await makePeerCertificate(options.service);
+  if (new X509Certificate(existing.data["tls.crt"]).validToDate.getTime() < Date.now()) {
+    // The peers cannot connect with an expired certificate, so a phased rotation would not help.
+    await write(options, existing, { "ca.crt": ca, "tls.crt": certificate, "tls.key": key });
+    return options.log("done: the expired certificate has been replaced");
+  }
   options.log("1 of 3: adding the new CA to the trust bundle");
   let secret = await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"] });
   await waitForPropagation();

@@ -8,11 +8,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from math import inf
 from queue import Queue
 from threading import Event, Semaphore, Thread
 from typing import Any
 
 import tenure
+from tenure._waiting import block, suspend
 from tenure.testing import FakeSidecar
 
 Command = dict[str, Any]
@@ -148,7 +150,8 @@ class ThreadedCalls:
         has_ended = Event()
 
         def report_loss(hold: tenure.Hold) -> None:
-            if hold.wait() and not has_ended.is_set():
+            # Like a notification in the other libraries. The public wait is a check, which would fail the call.
+            if block(hold._wait(inf)) and not has_ended.is_set():
                 emit("lost", call=call, lock=hold.name)
 
         def body(hold: tenure.Hold) -> None:
@@ -232,7 +235,7 @@ class AsyncCalls:
 
     async def call(self, command: Command, call: str) -> None:
         async def report_loss(hold: tenure.AsyncHold) -> None:
-            await hold.wait()
+            await suspend(hold._hold._wait(inf))
             emit("lost", call=call, lock=hold.name)
 
         async def body(hold: tenure.AsyncHold) -> None:

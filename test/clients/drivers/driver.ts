@@ -82,7 +82,8 @@ async function reportingLoss(hold: Hold, fields: object, body: () => Promise<voi
   const reportLoss = (): void => report("lost", fields);
   const { lost } = hold;
   // A short maximum hold time can elapse before this line, and a signal that is already aborted emits no event.
-  if (lost.aborted) reportLoss();
+  // Reading `aborted` would be a check, which fails a mutex.
+  if (lost.reason !== undefined) reportLoss();
   else lost.addEventListener("abort", reportLoss);
   try {
     await body();

@@ -79,6 +79,8 @@ class Hold:
         self._has_returned = False
         #: The error with which `fail` ended the work.
         self._failure: BaseException | None = None
+        #: A check has told the work that the lock is lost.
+        self._has_reported_loss = False
         self._timer = Timer(inf, None)
         #: The end times of the steps in progress. Steps modify these lists without the mutex.
         self._steps: list[float] = []
@@ -100,12 +102,12 @@ class Hold:
         now = monotonic()
         if now < self._stop_at and now < self._abandon_at:
             return False
-        return not self._stop_at or not can_block() or block(self._settle())
+        return self._report(not self._stop_at or not can_block() or block(self._settle()))
 
     def wait(self, seconds: Duration | None = None) -> bool:
         """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
         timeout = to_seconds(seconds)
-        return self.lost if timeout == 0 else block(self._wait(timeout))
+        return self.lost if timeout == 0 else self._report(block(self._wait(timeout)))
 
     def step(self, *, at_least: Duration = 0) -> Step:
         """Returns a context manager for one unit of work, which raises LockLostError if the lock is lost.
@@ -158,6 +160,11 @@ class Hold:
             yield Wait(self._changed)
         self._latest_step = Step(self)
         return self._latest_step
+
+    def _report(self, is_lost: bool) -> bool:
+        if is_lost and not self._stop_at:  # A check that cannot wait may report a loss that never comes.
+            self._has_reported_loss = True
+        return is_lost
 
     def _has_overrun(self) -> Operation[bool]:
         """Returns whether the last deadline has passed. After a process pause, the pending renewal decides."""
@@ -346,7 +353,7 @@ class AsyncHold:
     async def wait(self, seconds: Duration | None = None) -> bool:
         """Sleeps for `seconds`, or until the lock is lost. Returns whether it is lost."""
         await asyncio.sleep(0)  # A loop around this call must let other tasks run, even if it never has to wait.
-        return await suspend(self._hold._wait(to_seconds(seconds)))
+        return self._hold._report(await suspend(self._hold._wait(to_seconds(seconds))))
 
     def fail(self, error: BaseException | None = None) -> None:
         """Like `Hold.fail`. It is not a coroutine, so that a callback can call it."""

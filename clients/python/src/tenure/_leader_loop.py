@@ -12,9 +12,11 @@ from typing import TypeVar
 
 from ._client import close_request, endpoint_for, make_spec, open_request
 from ._durations import Duration
+from ._errors import LockLostError
 from ._fork import fork_handlers, notice_fork
 from ._hold import AsyncHold, Hold
-from ._reactor import mutex, reactor
+from ._names import describe_lock
+from ._reactor import logger, mutex, reactor
 from ._request import Request, Spec, open_requests
 from ._results import is_failure
 from ._runtime import spawn
@@ -22,6 +24,8 @@ from ._signals import SharedHandler, call_interruptibly
 from ._waiting import block, checking_signals, suspend
 
 T = TypeVar("T")
+
+_MAX_CAUSES = 16
 
 #: The active calls, by sidecar address, name, and whether the name is that of a set.
 _runs: dict[tuple[str, str | None, bool], Request] = {}
@@ -45,7 +49,7 @@ def run(
     When the lock is lost, `work` must return. `run` then releases the lock, acquires it again, and calls `work` again.
 
     Returns the result of `work` if it returns while the lock is held, or None after SIGTERM or `tenure.stop()`. An
-    exception from `work` is raised unless the lock was already lost. In each case, the lock has been released.
+    exception from `work` is raised, or only logged if the lock was already lost. The lock is always released.
 
     :param lock: the name of the lock; by default, the default lock is used
     :param share: the name of a set of partitions, which are divided evenly among all processes that request the set.
@@ -70,10 +74,11 @@ def run(
             while hold := block(request.next_hold()):
                 try:
                     result = call_interruptibly(work, hold)
-                except Exception:
+                except Exception as error:
                     if not hold.wait(0):
                         request.failed_token = hold.token
                         raise
+                    _report_late_error(hold, error)
                 except SystemExit as error:
                     if is_failure(error) and not hold.lost:
                         request.failed_token = hold.token
@@ -111,10 +116,11 @@ async def run_async(
             while hold := await suspend(request.next_hold()):
                 try:
                     result = await work(AsyncHold(hold))
-                except Exception:
+                except Exception as error:
                     if not await suspend(hold._wait(0)):
                         request.failed_token = hold.token
                         raise
+                    _report_late_error(hold, error)
                 except SystemExit as error:
                     if is_failure(error) and not hold.lost:
                         request.failed_token = hold.token
@@ -193,6 +199,8 @@ def _serve_share(request: Request, work: Callable[[Hold], object]) -> None:
         except Exception as error:
             if not hold.wait(0):
                 _fail_share(request, errors, error)
+            else:
+                _report_late_error(hold, error)
         finally:
             if hold._failure is not None:
                 _fail_share(request, errors, hold._failure)
@@ -221,6 +229,8 @@ async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Await
         except Exception as error:
             if not await suspend(hold._wait(0)):
                 _fail_share(request, errors, error)
+            else:
+                _report_late_error(hold, error)
         finally:
             if hold._failure is not None:
                 _fail_share(request, errors, hold._failure)
@@ -239,6 +249,17 @@ async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Await
         await suspend(close_request(request, confirm=True), shield=True)
     if errors:
         raise errors[0]
+
+
+def _report_late_error(hold: Hold, error: Exception) -> None:
+    """The error may be a failed flush, or only a driver's word for the cancellation, so the result does not change."""
+    cause: BaseException | None = error
+    for _ in range(_MAX_CAUSES):
+        if isinstance(cause, LockLostError):
+            return
+        cause = cause.__cause__ if cause is not None else None
+    message = "the work under %s ended with an error after it was told to stop"
+    logger.warning(message, describe_lock(hold.name), exc_info=error)
 
 
 def _finish(hold: Hold) -> None:

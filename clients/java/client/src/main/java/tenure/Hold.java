@@ -36,7 +36,7 @@ public final class Hold implements AutoCloseable {
      * the call waits for the renewal; see "Pauses" in docs/reference/writing-a-client.md.
      */
     public boolean isLost() {
-        return state.isLost();
+        return state.reportLoss();
     }
 
     /**
@@ -111,7 +111,8 @@ public final class Hold implements AutoCloseable {
      * Releases the lock of {@link TenureLock#acquire} or {@link TenureLock#tryHold}, once all steps have ended. Further
      * calls have no effect. {@code run}, {@code tryRun} and {@code elect} release their locks themselves.
      *
-     * @throws LockLostException if the hold came from {@code acquire} and its last deadline has passed
+     * @throws LockLostException if the hold came from {@code acquire} and its last deadline has passed, or
+     *     {@link #isLost} has returned true
      */
     @Override
     public void close() {

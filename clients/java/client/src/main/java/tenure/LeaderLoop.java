@@ -1,19 +1,23 @@
 package tenure;
 
+import java.nio.channels.ClosedByInterruptException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import tenure.internal.Clock;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
 
 /** Calls a function for each grant of a long-lived request. It implements {@code run}, shares and elections. */
 final class LeaderLoop {
+    private static final int MAX_CAUSES = 16;
     /** The active calls of {@code run}, each identified by its transport, its name and whether it is a share. */
     private static final Set<List<Object>> ACTIVE_RUNS = ConcurrentHashMap.newKeySet();
     /** The number of elections and calls of {@code run} in this process that compete for each single lock. */
@@ -115,7 +119,7 @@ final class LeaderLoop {
         }
     }
 
-    /** Returns true if the function completed its work. After a loss, its exceptions are ignored. */
+    /** Returns true if the function completed its work. After a loss, its exceptions are only logged. */
     private static <E extends Exception> boolean call(Work<E> work, HoldState state) throws E {
         try {
             work.run(state.hold);
@@ -124,6 +128,7 @@ final class LeaderLoop {
                 if (!isInterruption(e)) state.lease.markFailed();
                 throw e;
             }
+            logLateError(state, e);
         } catch (Error e) {
             if (!state.isLost()) state.lease.markFailed();
             throw e;
@@ -188,6 +193,19 @@ final class LeaderLoop {
      * An interrupt is a request to stop, even if the work has wrapped it in another exception. The interrupt that ends
      * a step at its timeout is not.
      */
+    /** The exception may be a failed flush, or only a driver's word for the interrupt, so the result does not change. */
+    private static void logLateError(HoldState state, Exception error) {
+        boolean isCancellation = Stream.<Throwable>iterate(error, Objects::nonNull, Throwable::getCause)
+                .limit(MAX_CAUSES)
+                .anyMatch(cause -> cause instanceof LockLostException || cause instanceof InterruptedException
+                        || cause instanceof ClosedByInterruptException);
+        if (isCancellation) return;
+        // The logging system may already have shut down with the JVM.
+        System.err.println("tenure: the work under " + Names.describe(state.lease.name())
+                + " ended with an error after it was told to stop");
+        error.printStackTrace();
+    }
+
     private static boolean isInterruption(Exception e) {
         return Thread.currentThread().isInterrupted()
                 || e instanceof InterruptedException

@@ -4,8 +4,11 @@ import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -37,6 +40,12 @@ final class Campaign {
     private final CompletableFuture<Void> notified = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
+    /** The threads that have found this application to be the leader in its latest term. */
+    private final Set<Thread> leaderThreads = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+
+    private volatile Election current;
+    /** The runs that have outlasted their term. They may block the scheduler, so the application cannot lead. */
+    private volatile ScheduledRuns overdue;
     private volatile Hold latestHold;
     private volatile Thread listenerThread;
     private volatile ListenerContainers containers;
@@ -62,7 +71,9 @@ final class Campaign {
     }
 
     Optional<Hold> hold() {
-        return Optional.ofNullable(latestHold).filter(hold -> !hold.isLost());
+        Optional<Hold> hold = Optional.ofNullable(latestHold).filter(latest -> !latest.isLost());
+        if (hold.isPresent()) leaderThreads.add(Thread.currentThread());
+        return hold;
     }
 
     Optional<Leader> leader() {
@@ -105,7 +116,7 @@ final class Campaign {
     }
 
     private Election elect() {
-        return new TenureLock().onOverrun(this::onOverrun).elect(this::onElected, this::onRevoked);
+        return current = new TenureLock().onOverrun(this::onOverrun).elect(this::onElected, this::onRevoked);
     }
 
     private void run(Election first) {
@@ -115,7 +126,10 @@ final class Campaign {
                 election.close();
 
                 leaveRequests.drainPermits();
-                if (!isShuttingDown) leaveRequests.tryAcquire(YIELD_PAUSE_MS, TimeUnit.MILLISECONDS);
+                while (!isShuttingDown) {
+                    leaveRequests.tryAcquire(YIELD_PAUSE_MS, TimeUnit.MILLISECONDS);
+                    if (overdue == null || !isLeaderWorkAmong(overdue)) break;
+                }
             }
         } catch (InterruptedException e) {
             LOG.log(Level.ERROR, "tenure: this application has left the election because of an interrupt", e);
@@ -127,6 +141,8 @@ final class Campaign {
 
     private void onElected(Hold hold) {
         listenerThread = Thread.currentThread();
+        leaderThreads.clear();
+        overdue = null;
         latestHold = hold;
         hasExpired = false;
 
@@ -166,11 +182,23 @@ final class Campaign {
                 notified.complete(null);
             } else if (System.nanoTime() - startedAtNs > stopTimeout.toNanos()) {
                 warnOfTimeout("releasing the lock", work);
-                return;
+                break;
             }
             LockSupport.parkNanos(POLL_INTERVAL.toNanos());
             work = unfinished(runs);
         }
+        if (isShuttingDown || !isLeaderWorkAmong(runs)) return;
+        LOG.log(Level.WARNING, "tenure: leaving the election until these runs have ended: " + runs.unfinished());
+        overdue = runs;
+        current.close();
+        leaveRequests.release();
+    }
+
+    /** A long method whose thread has never acted as the leader runs in every replica, and is no reason to stay out. */
+    private boolean isLeaderWorkAmong(ScheduledRuns runs) {
+        return !runs.unfinished().isEmpty() && Arrays.stream(leaderThreads.toArray(Thread[]::new))
+                .flatMap(thread -> Arrays.stream(thread.getStackTrace()))
+                .anyMatch(frame -> frame.getClassName().startsWith("org.springframework.scheduling.config.Task$"));
     }
 
     private List<?> unfinished(ScheduledRuns runs) {
