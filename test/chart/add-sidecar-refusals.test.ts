@@ -89,7 +89,7 @@ describe.each(["helm3", "helm"] as const)("under %s, tenure.addSidecar refuses",
     expect(at(pod, "initContainers")).toMatchObject([{ name: "tenure" }, { name: "migrate" }]);
   });
 
-  it("a NetworkPolicy only if it selects the pods, and no policy has a rule for the peers", () => {
+  it("a NetworkPolicy only if it keeps tenure's pods from the API server", () => {
     const policy = (spec: object, metadata: object = {}): string =>
       stringify({
         apiVersion: "networking.k8s.io/v1",
@@ -101,26 +101,18 @@ describe.each(["helm3", "helm"] as const)("under %s, tenure.addSidecar refuses",
       "web.yaml": wrap(documents(workload("web"), ...policies)),
     });
     const matching = (operator: string): object => ({ matchExpressions: [{ key: "app", operator, values: ["web"] }] });
-    const monitoring = { namespaceSelector: { matchLabels: { name: "monitoring" } } };
+    const egress = { policyTypes: ["Egress"], egress: [{ ports: [{ port: 53 }] }] };
 
-    refuse("no ingress rule", beside(policy({ podSelector: matching("In"), ingress: [{ from: [monitoring] }] })));
-    refuse("no ingress rule", beside(policy({ podSelector: { matchLabels: { "tenure/group": "app-tenure" } } })));
-    refuse(
-      "no ingress rule",
-      beside(policy({ podSelector: {}, ingress: [{ ports: [{ port: 7400, protocol: "UDP" }] }] })),
-    );
-    refuse(
-      "no egress rule",
-      beside(policy({ podSelector: {}, ingress: [{}], egress: [{ ports: [{ port: "dns" }] }] })),
-    );
+    refuse("needs the API server", beside(policy({ podSelector: matching("In"), ...egress })));
 
-    const opening = policy(
-      { podSelector: matching("In"), ingress: [{ ports: [{ port: 7000, endPort: 8000 }] }] },
-      { name: "peers" },
-    );
+    const opening = policy({ podSelector: matching("In"), egress: [{ ports: [{ port: 443 }] }] }, { name: "https" });
+    // The certificate Job has other labels.
+    refuse("needs the API server", beside(policy({ podSelector: {}, ...egress }), opening));
+
     for (const files of [
-      beside(policy({ podSelector: {} }), opening),
-      beside(policy({ podSelector: matching("NotIn") }), policy({ podSelector: {} }, { namespace: "other" })),
+      beside(policy({ podSelector: {} })),
+      beside(policy({ podSelector: matching("In"), ...egress }), opening),
+      beside(policy({ podSelector: {}, ...egress }, { namespace: "other" })),
     ]) {
       expect(sidecarOf(accept(files).get("Deployment"))).toBeDefined();
     }

@@ -38,7 +38,11 @@ therefore also a rollback. If it selected tenure/group, it would keep isolating 
 {{/* A rule without `to` would also let the application reach every HTTPS server. */}}
 {{- define "tenure.apiServerMessage" -}}
 networkPolicy.egress is enabled without the API server's addresses, so the application could reach its ports at every address.
-`kubectl get service,endpointslice kubernetes --namespace default` prints them. List the Service's address and the
+{{ include "tenure.apiServerRemedy" . }}
+{{- end -}}
+
+{{- define "tenure.apiServerRemedy" -}}
+`kubectl get service,endpointslice kubernetes --namespace default` prints its addresses. List the Service's address and the
 endpoints' subnet in `to`, as in `[{ ipBlock: { cidr: 198.51.100.1/32 } }, { ipBlock: { cidr: 192.0.2.0/24 } }]`.
 To allow any address instead, as Cilium may require, set this under `{{ include "tenure.valueName" (list . "networkPolicy.egress.apiServer") }}`:
 

@@ -1,6 +1,6 @@
 {{/*
-Checks the NetworkPolicies that a parent chart passes to tenure.addSidecar. Enabling this chart's own policies by
-default would be no remedy, because they isolate the pods of an application that has none.
+Complements the NetworkPolicies that a parent chart passes to tenure.addSidecar. Enabling this chart's own policies
+would be no remedy, because they isolate the application even where the parent's policy is turned off.
 */}}
 
 {{/*
@@ -32,62 +32,106 @@ the label with the fewest policies. Takes a list: a dict of lists, and the polic
 {{- end -}}
 
 {{/*
-Whether a rule names the peer port, or opens every port to the pods themselves. The template knows neither the pods'
-addresses nor the namespace's own labels. Takes a list: the chart context, the pods' labels and the rule.
+The policies that isolate a workload's pods, the witnesses and the certificate Job, as JSON. A key is the label of those
+pods, without its prefix. Takes the arguments of a check, and "Ingress" or "Egress".
 */}}
-{{- define "tenure.admitsPeers" -}}
+{{- define "tenure.isolatedPods" -}}
 {{- $t := first . -}}
-{{- $rule := last . | default dict -}}
-{{- $port := int $t.Values.sidecar.ports.peer -}}
-{{- $opensAll := not $rule.ports -}}
-{{- range $rule.ports -}}
-  {{- if ne (.protocol | default "TCP") "TCP" -}}
-  {{- else if not .port }}{{ $opensAll = true -}}
-  {{- else if or (eq (toString .port) "peer") (and (le (int .port) $port) (le $port (.endPort | default .port | int))) }}true
-  {{- end -}}
+{{- $pods := dict "group" (index . 1).spec.template.metadata.labels -}}
+{{- if $t.Values.witness.enabled -}}
+  {{- $_ := set $pods "witness" (include "tenure.witnessLabels" $t | fromYaml) -}}
+{{- end -}}
+{{- if and (eq $t.Values.tls.mode "chart") (eq (last .) "Egress") -}}
+  {{- $_ := set $pods "certificates" (merge (include "tenure.certificateSelector" $t | fromYaml) (include "tenure.jobLabels" $t | fromYaml)) -}}
 {{- end -}}
 
-{{- $namespace := dict "kubernetes.io/metadata.name" (include "tenure.namespace" $t) -}}
-{{- range $opensAll | ternary ($rule.from | default $rule.to | default (list dict)) list -}}
-  {{- if .ipBlock -}}
-    {{- if and (hasSuffix "/0" (toString .ipBlock.cidr)) (not .ipBlock.except) }}true{{ end -}}
-  {{- else if include "tenure.selects" (list .namespaceSelector $namespace) -}}
-    {{- include "tenure.selects" (list .podSelector (index $ 1)) -}}
+{{- $index := (index . 2).policies -}}
+{{- $found := dict -}}
+{{- range $role, $labels := $pods -}}
+  {{- $candidates := get $index "" | default list -}}
+  {{- range $key, $value := $labels -}}
+    {{- $candidates = concat $candidates (get $index (printf "%s=%v" $key $value) | default list) -}}
   {{- end -}}
+  {{- range $candidates -}}
+    {{- $isNeighbor := eq (.metadata.namespace | default $t.Release.Namespace | toString) (include "tenure.namespace" $t) -}}
+    {{- $spec := .spec | default dict -}}
+    {{- $types := $spec.policyTypes | default (empty $spec.egress | ternary (list "Ingress") (list "Ingress" "Egress")) -}}
+    {{- if and $isNeighbor (has (last $) $types) (include "tenure.selects" (list $spec.podSelector $labels)) -}}
+      {{- $_ := set $found $role (append (get $found $role | default list) .) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $found -}}
+{{- end -}}
+
+{{/*
+Admits tenure's traffic beside each policy that isolates its pods. The new policy has that policy's selector, so it
+isolates no further pod, and it disappears together with that policy. Takes the arguments of a check.
+*/}}
+{{- define "tenure.companionPolicies" -}}
+{{- $t := first . -}}
+{{- $values := $t.Values.networkPolicy -}}
+{{- $group := include "tenure.fullname" $t -}}
+{{- $peers := list -}}
+{{- range list "tenure/group" "tenure/witness" }}{{ $peers = append $peers (dict "podSelector" (dict "matchLabels" (dict . $group))) }}{{ end -}}
+
+{{- range $type, $hasOwn := dict "Ingress" $values.enabled "Egress" $values.egress.enabled -}}
+{{- $isolated := dict -}}
+{{- if and (index $ 2).policies (not $hasOwn) }}{{ $isolated = include "tenure.isolatedPods" (append $ $type) | fromJson }}{{ end -}}
+{{- range $role, $policies := $isolated }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "tenure.metadata" (list $t (list $group (index $ 1).metadata.name $role (lower $type) | join ".")) | nindent 2 }}
+spec:
+  podSelector: {{ merge (dict "matchLabels" (dict (print "tenure/" $role) $group)) (((first $policies).spec).podSelector | default dict) | toJson }}
+  policyTypes: [{{ $type }}]
+  {{ lower $type }}:
+    - {{ eq $type "Ingress" | ternary "from" "to" }}: {{ toJson $peers }}
+      ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.peer }} }]
+    {{- if eq $type "Ingress" }}
+    - from: {{ append $values.opsFrom (dict "podSelector" (dict "matchLabels" (dict "tenure/test" $group))) | toJson }}
+      ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.ops }} }]
+    {{- else if or $values.egress.apiServer.to $values.egress.apiServer.anywhere }}
+    {{- include "tenure.apiServerEgress" $t | nindent 4 }}
+    {{- end }}
+{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Whether an egress rule may lead to the API server, whose address the template does not know. Some platforms run it in
+a pod of another namespace, or on a port such as 8443 or 16443. Takes a list: the chart context and the rule.
+*/}}
+{{- define "tenure.mayReachApiServer" -}}
+{{- $rule := last . | default dict -}}
+{{- $known := (first .).Values.networkPolicy.egress.apiServer.ports | toStrings -}}
+{{- $leaves := not $rule.to -}}
+{{- range $rule.to }}{{ if or .ipBlock (and .namespaceSelector $rule.ports) }}{{ $leaves = true }}{{ end }}{{ end -}}
+{{- range $leaves | ternary ($rule.ports | default (list dict)) list -}}
+  {{- $isKnown := or (not .port) .endPort (has (toString .port) $known) (hasSuffix "443" (toString .port)) -}}
+  {{- if and (eq (.protocol | default "TCP") "TCP") $isKnown }}true{{ end -}}
 {{- end -}}
 {{- end -}}
 
 {{/* Policies are additive, so one rule in any of them suffices. Takes the arguments of _add-sidecar-checks.tpl. */}}
 {{- define "tenure.checkNetworkPolicies" -}}
 {{- $t := first . -}}
-{{- $labels := (index . 1).spec.template.metadata.labels -}}
-{{- $namespace := include "tenure.namespace" $t -}}
-{{- $candidates := get (last .).policies "" | default list -}}
-{{- range $key, $value := $labels -}}
-  {{- $candidates = concat $candidates (get (last $).policies (printf "%s=%v" $key $value) | default list) -}}
-{{- end -}}
-
-{{- $isolating := dict -}}
-{{- $isOpen := dict "ingress" $t.Values.networkPolicy.enabled "egress" $t.Values.networkPolicy.egress.enabled -}}
-{{- range $policy := $candidates -}}
-  {{- $isNeighbor := eq (.metadata.namespace | default $t.Release.Namespace | toString) $namespace -}}
-  {{- $spec := .spec | default dict -}}
-  {{- if and $isNeighbor (include "tenure.selects" (list $spec.podSelector $labels)) -}}
-    {{- range $type := $spec.policyTypes | default (empty $spec.egress | ternary (list "Ingress") (list "Ingress" "Egress")) -}}
-      {{- $_ := set $isolating (lower $type) $policy.metadata.name -}}
-      {{- range get $spec (lower $type) | default list -}}
-        {{- if include "tenure.admitsPeers" (list $t $labels .) }}{{ $_ := set $isOpen (lower $type) true }}{{ end -}}
-      {{- end -}}
+{{- $api := $t.Values.networkPolicy.egress.apiServer -}}
+{{- $blocking := "" -}}
+{{- if and (last .).policies (not (or $api.to $api.anywhere (last .).hasPluginPolicy)) -}}
+  {{- range $policies := include "tenure.isolatedPods" (append . "Egress") | fromJson -}}
+    {{- $reaches := false -}}
+    {{- range $policies -}}
+      {{- range (.spec).egress }}{{ $reaches = or $reaches (include "tenure.mayReachApiServer" (list $t .)) }}{{ end -}}
     {{- end -}}
+    {{- if not $reaches }}{{ $blocking = (first $policies).metadata.name }}{{ end -}}
   {{- end -}}
 {{- end -}}
 
-{{- $blocksIngress := and (hasKey $isolating "ingress") (not $isOpen.ingress) -}}
-{{- if or $blocksIngress (and $isolating.egress (not $isOpen.egress)) -}}
-{{- $direction := $blocksIngress | ternary "ingress" "egress" -}}
-is selected by the NetworkPolicy {{ get $isolating $direction }}, which has no {{ $direction }} rule for the sidecars' port {{ $t.Values.sidecar.ports.peer }}.
-Add such a rule{{ if not $blocksIngress }} and rules for DNS and the API server{{ end }}, or let the chart add its own policy with this value under `{{ $t.Chart.Name }}.networkPolicy`:
-
-{{ $blocksIngress | ternary "enabled: true" "egress:\n  enabled: true" }}
+{{- if $blocking -}}
+needs the API server, for which the NetworkPolicy {{ $blocking }} leaves tenure's pods no egress rule.
+{{ include "tenure.apiServerRemedy" $t }}
 {{- end -}}
 {{- end -}}

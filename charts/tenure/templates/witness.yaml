@@ -18,8 +18,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- /* A Service may select the application by its name and instance. */}}
-        {{- merge dict $selector (include "tenure.egressLabel" . | fromYaml) $witness.podLabels ($optOut.labels | default dict) (dict "app.kubernetes.io/name" "tenure-witness") (include "tenure.lastingLabels" . | fromYaml) | toYaml | nindent 8 }}
+        {{- include "tenure.witnessLabels" . | nindent 8 }}
       annotations:
         {{- $annotations := include "tenure.podAnnotations" . | fromYaml }}
         {{- with include "tenure.meshExclusion" . }}

@@ -9,7 +9,8 @@ import { AnyObject } from "./schemas.ts";
 import { accountOf, neighborsOfKind, titleOf, type Workload } from "./workload.ts";
 
 const HOOK_REMEDIES: Readonly<Record<string, string>> = {
-  "helm.sh/hook": "and if the release is installed, upgrade once with --take-ownership",
+  "helm.sh/hook":
+    "give a pre-install Job its own hook account, and if the release is installed, upgrade once with --take-ownership",
   "argocd.argoproj.io/hook": 'and create the account early with argocd.argoproj.io/sync-wave: "-1"',
 };
 

@@ -239,7 +239,7 @@ export const SITUATIONS: readonly Situation[] = [
     isRight: (result) => allows(result, 7400) && allows(result, 8080) && !allows(result, 9000),
     verdicts: verdicts(
       blind("the policy is not part of the chart"),
-      refuses("which has no ingress rule for the sidecars' port 7400", pasteValues()),
+      WORKS,
       refuses("[network-policy]", passOption(/Pass (--network-policy)/u)),
       NO_CHECKS,
       NO_OTHER_OBJECTS,
@@ -258,10 +258,7 @@ export const SITUATIONS: readonly Situation[] = [
     isRight: (result) => allows(result, 7400),
     verdicts: verdicts(
       absent("its pods have other labels"),
-      refuses(
-        "no egress rule for the sidecars' port 7400.\nAdd such a rule and rules for DNS and the API",
-        pasteValues(),
-      ),
+      WORKS,
       refuses("[network-policy]", passOption(/Pass (--network-policy)/u)),
       NO_CHECKS,
       NO_OTHER_OBJECTS,
