@@ -14,7 +14,7 @@ export function fakeRoutes(
   limits: Partial<LockRouteLimits> = {},
 ): readonly Routes[] {
   return [
-    jobRoutes({ list: () => application.jobs() }),
+    jobRoutes({ list: () => application.jobs(), plan: () => ({ cursor: { since: 0, seen: 0 }, waitMs: 1_000 }) }),
     lockRoutes(locks, limits),
     programRoutes(application),
     operatorRoutes(createFakeOperator(application, locks)),

@@ -23,5 +23,6 @@ export { type LeaderWatch, setPriority, watchLeader, type WatchOptions } from ".
 export { type LockOptions, withLock } from "./mutex.ts";
 export { runCoordinator } from "./node-cron.ts";
 export { run, type RunOptions } from "./run.ts";
+export { schedule, type ScheduleOptions } from "./schedule.ts";
 export type { Leader } from "./transport.ts";
 export { type TryOptions, tryRun } from "./try-run.ts";

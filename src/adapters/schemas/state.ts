@@ -125,6 +125,7 @@ export const jobRecord: Schema<JobRecord> = v.object({
   period: v.exactOptional(v.strictTuple([count, jobTime])),
   replacedRun: v.exactOptional(count),
   attemptsLeft: v.exactOptional(count),
+  schedule: v.exactOptional(v.strictTuple([count, jobTime])),
 });
 const jobChange: Schema<JobChange> = v.object({ record: jobRecord, evicts: v.exactOptional(jobName) });
 export const jobs = v.exactOptional(list(jobRecord, 0, MAX_JOB_RECORDS));

@@ -10,6 +10,8 @@ import { longestIntervalMs, periodOfLastRun } from "./interval.ts";
 /** The processes of one pod call a job for the same period within this time. */
 const SAME_PERIOD_MS = 20_000;
 
+type Call = Pick<JobClaim, "name" | "calledAt" | "dueAt">;
+
 /** What this pod's calls have shown about one run. */
 interface Observation {
   readonly run: number | null;
@@ -22,7 +24,7 @@ export class StuckJobs {
   readonly #observations = new Map<string, Observation>();
 
   /** @param isDuplicate whether the record would deny the call even if the run had ended */
-  onCall(ownPod: string, jobClaim: JobClaim, record: JobRecord | undefined, isDuplicate: boolean): void {
+  onCall(ownPod: string, jobClaim: Call, record: JobRecord | undefined, isDuplicate: boolean): void {
     if (record === undefined || !isRunning(record.state)) return;
     const { name, calledAt, dueAt } = jobClaim;
     const { run, pod, startedAt } = record;
