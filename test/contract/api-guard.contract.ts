@@ -91,6 +91,7 @@ describe("paths and methods", () => {
     ["/leader", "GET, HEAD"],
     ["/holder", "GET, HEAD"],
     ["/extend", "POST"],
+    ["/fail", "POST"],
     ["/watch", "GET"],
     ["/cluster", "GET, HEAD"],
     ["/history", "GET, HEAD"],

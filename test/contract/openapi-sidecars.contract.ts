@@ -62,7 +62,7 @@ async function readViews(group: LocalGroup): Promise<void> {
   for (const pod of group.members) for (const path of VIEWS) await call(pod, "GET", path);
 }
 
-/** Acquires the lock at `prefix`, starts its drain with the command, extends the deadline, and resigns. */
+/** Acquires the lock at `prefix`, starts its drain with the command, extends the deadline, fails, and resigns. */
 async function drain(pod: Sidecar, prefix: string, command: () => Promise<Reply>): Promise<Reply> {
   const status = prefix === "" ? "/leader" : `${prefix}/leader?client=a`;
   const held = await call(pod, "GET", status);
@@ -75,8 +75,9 @@ async function drain(pod: Sidecar, prefix: string, command: () => Promise<Reply>
   }
 
   const extended = await call(pod, "POST", `${prefix}/extend`, { token: held.token });
+  const failed = await call(pod, "POST", `${prefix}/fail`, { token: held.token });
   const resigned = await call(pod, "POST", `${prefix}/resign`, { token: held.token });
-  return { isOk: (await ended).isOk && extended.isOk && resigned.isOk, token: held.token };
+  return { isOk: (await ended).isOk && extended.isOk && failed.isOk && resigned.isOk, token: held.token };
 }
 
 /** Only a session can run a job. The job fails, which gives its record an outcome. */

@@ -29,6 +29,7 @@ interface Holder {
   /** Starts the drain that an operator requests for this kind of lock. */
   readonly evict: () => void;
   readonly extend: (token: FencingToken) => ExtensionResponse;
+  readonly fail: (token: FencingToken) => void;
   readonly release: () => void;
   readonly disconnect: () => void;
   readonly hasSuccessor: () => boolean;
@@ -52,13 +53,14 @@ async function ofDefaultLock(): Promise<Holder> {
     deadlineMs: world.clock.nowMs + remainingMs,
     evict: () => void application.transfer(null),
     extend: (given) => application.extend(given, false),
+    fail: (given) => application.fail(given),
     release: () => void application.resign(null, token),
     disconnect,
     hasSuccessor: () => [...rivals, application].some((each) => each.leader("rival").isLeader),
   };
 }
 
-function namedLockIn(pods: LockPods, pod: number): Pick<Holder, "world" | "pod" | "evict" | "extend" | "hasSuccessor"> {
+function namedLockIn(pods: LockPods, pod: number): Omit<Holder, "token" | "deadlineMs" | "release" | "disconnect"> {
   const { world } = pods;
   const operators = world.ordinals().map((each) => operatorOf(world.node(each)));
   const rival = (pod + 1) % 3;
@@ -67,6 +69,7 @@ function namedLockIn(pods: LockPods, pod: number): Pick<Holder, "world" | "pod" 
     pod,
     evict: () => void operators[0]?.revoke(LOCK, null).catch(() => undefined),
     extend: (given) => pods.locks(pod).extend(LOCK, given),
+    fail: (given) => pods.locks(pod).fail(LOCK, given),
     hasSuccessor: () => pods.request(rival, LOCK, "rival").isLeader,
   };
 }
@@ -127,6 +130,7 @@ async function keepExtending(holder: Holder, durationMs: number): Promise<void> 
 
 const CAUSES: readonly (readonly [string, (holder: Holder) => void])[] = [
   ["an operator's command", ({ evict }) => evict()],
+  ["a reported failure", ({ fail, token }) => fail(token)],
   ["SIGTERM", ({ world, pod }) => void world.leave(pod, TIMEOUT_MS)],
   ["ineligibility", ({ world, pod }) => void new NodeApplication(world.node(pod)).setEligible(false)],
 ];
@@ -198,6 +202,19 @@ describe.each([
     await holder.world.run(D / 10);
     expect(tryToExtend(holder, fencingToken(holder.token - 1))).toBeNull();
     expect(tryToExtend(holder)).not.toBeNull();
+  });
+
+  it("cannot report the failure of another token", async () => {
+    const holder = await start();
+    expect(() => holder.fail(fencingToken(holder.token - 1))).toThrow(expect.objectContaining({ code: "not_holder" }));
+    expect(tryToExtend(holder)).toBeNull();
+  });
+
+  it("does not restart a drain by reporting a failure", async () => {
+    const holder = await draining();
+    const before = holder.extend(holder.token).drainRemainingMs;
+    holder.fail(holder.token);
+    expect(holder.extend(holder.token).drainRemainingMs).toBe(before);
   });
 
   it("cannot extend a deadline that has passed", async () => {

@@ -121,6 +121,11 @@ export function createFakeApplication(): FakeApplication {
       const { name, address, self, group } = response();
       return { name, address, token: name === null ? null : fencingToken(token ?? OTHER_TOKEN), self, group, index };
     },
+    fail(given) {
+      check();
+      if (given !== token) throw new TenureError("not_holder", `token ${given} is not held`);
+      calls.push("reports a failure");
+    },
     extend(given, acceptsStretch) {
       check();
       if (given !== token) throw new TenureError("not_holder", `token ${given} is not being drained`);

@@ -148,6 +148,11 @@ export function createFakeLocks(): FakeLocks {
       calls.push(`${client ?? "anonymous"} releases ${name}, kept for ${keepMs} ms`);
       grant(lock, null);
     },
+    fail(name, token) {
+      check();
+      if (find(name).holder?.token !== token) throw new TenureError("not_holder", `token ${token} is not held`);
+      calls.push(`reports a failure of ${name}`);
+    },
     extend(name, token) {
       check();
       if (find(name).holder?.token !== token)

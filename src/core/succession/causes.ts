@@ -18,6 +18,8 @@ export interface Intent {
   readonly drainTimeoutMs: number;
   /** The application has confirmed that it stopped, so there is nothing to wait for. */
   readonly hasStopped?: boolean;
+  /** The application has reported a failure, and may still be working. */
+  readonly isReported?: boolean;
   /** Rules out another process in this pod as the next holder, whatever the cause. */
   readonly mustLeavePod?: boolean;
   /** The owner has missed its deadline, but it polls that slowly and is expected back within a lease. */

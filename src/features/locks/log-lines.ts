@@ -9,6 +9,8 @@ export function lockLogLine(event: NodeEvent): LogLine | null {
       return { level: "debug", text: "acquired a named lock" };
     case "lockGivenBack":
       return { level: "debug", text: "released a named lock" };
+    case "lockHolderFailed":
+      return { level: "warn", text: "the holder of a named lock has reported an error; see the application's log" };
     case "locksLapsed":
       return { level: "warn", text: "lost named locks: they expired before they could be renewed" };
     case "lockAwaitsLabel":

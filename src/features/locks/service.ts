@@ -144,6 +144,16 @@ export class NodeLocks implements NamedLocks, Sessions {
     this.local.release(hold, keepMs);
   }
 
+  fail(name: string, token: FencingToken): void {
+    const hold = this.local.holdOf(name);
+    if (hold?.token !== token)
+      throw new TenureError("not_holder", `this pod does not hold the lock "${name}" with token ${token}`);
+    if (hold.isDraining) return;
+
+    this.#node.observe({ kind: "lockHolderFailed", name, token });
+    this.local.requests.revoke(name, this.#node.options.drainTimeoutMs);
+  }
+
   extend(name: string, token: FencingToken): ExtensionResponse {
     const { clock } = this.#node.options;
     return toExtensionResponse(this.local.extend(name, token, clock.now()), token, clock);

@@ -31,9 +31,9 @@ const EXPIRED_CALLER_TIMEOUT_MS = 10_000;
 /** The causes in the `draining` log line. A resignation has nothing to drain, and is not logged. */
 type LoggedCause = Extract<NodeEvent, { kind: "draining" }>["cause"] | "resign";
 
-function loggedCause({ cause, hasStopped = false }: Intent): LoggedCause {
+function loggedCause({ cause, hasStopped = false, isReported = false }: Intent): LoggedCause {
   if (hasStopped || cause === "expiry") return "resign";
-  return cause === "idle" || cause === "failure" ? "silence" : cause;
+  return cause === "idle" || (cause === "failure" && !isReported) ? "silence" : cause;
 }
 
 export class Drain {

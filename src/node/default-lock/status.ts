@@ -122,7 +122,7 @@ export function notHolderError(holder: string | null): TenureError {
   return new TenureError("not_holder", `this pod does not hold the lock; ${hint}`);
 }
 
-/** The error for a resignation whose token is not the current one. */
+/** The error for a request whose token is not the current one. */
 export function wrongTokenError(token: FencingToken): TenureError {
   return new TenureError("not_holder", `token ${token} does not match the token of this pod's current tenure`);
 }
