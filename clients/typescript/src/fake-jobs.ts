@@ -29,6 +29,10 @@ export class FakeJobs {
     return run;
   }
 
+  countStarts(name: string, dueAt: number): number {
+    return this.#runsOf(name).filter(({ job }) => job.dueAt === dueAt).length;
+  }
+
   /** Returns the reason why the job must not start, whatever the state of its lock, or null if it may. */
   refusal(name: string, request: Job): WaitStatus | SidecarError | null {
     const { dueAt, calledAt } = request;
@@ -44,6 +48,8 @@ export class FakeJobs {
     if (previous === undefined) return null;
     const { job, outcome } = previous;
     if (retryFailed && outcome === "failed" && job.dueAt === dueAt) return null;
+    const isNextAttempt = (request.attemptsLeft ?? Infinity) < (job.attemptsLeft ?? 0);
+    if (isNextAttempt && (outcome === "failed" || outcome === "interrupted")) return null;
     if (dueAt === undefined) {
       const keepMs = Math.min(job.keepMs, request.keepMs || Infinity);
       return calledAt < job.calledAt + keepMs ? duplicate("the call is within the keep time of the last run") : null;

@@ -5,17 +5,15 @@ import { renewBlocking } from "./blocking-renewal.ts";
 import { LockLostError } from "./errors.ts";
 import type { Grant } from "./grant.ts";
 import { describeLock, runAsHolder } from "./local-holds.ts";
-import { log } from "./log.ts";
+import { log, logLateError } from "./log.ts";
 import { type OptionNames, rejectUnknownOptions } from "./options.ts";
 import { graceEndMs, logLossAfterPause, watchPauses } from "./pauses.ts";
-import type { Control } from "./transport.ts";
+import { type Control, RETRY_MS } from "./transport.ts";
 import { Condition, onAbort, startTimer } from "./waiting.ts";
 
 /** An extension is requested this many times per lease, like a renewal of the default lock. */
 const EXTENSIONS_PER_LEASE = 8;
 const MIN_EXTENSION_INTERVAL_MS = 50;
-/** How long work that has reported a failure may stop before the client requests a planned handover. */
-const FAILURE_PATIENCE_MS = 5_000;
 
 /** One unit of work under a lock. */
 export interface Step {
@@ -43,7 +41,7 @@ export interface Hold {
    * so `if (hold.lost)` is always true. Check `hold.lost.aborted`.
    *
    * Each read of this property checks the clock, and after a pause waits for a renewal. A signal that was saved in a
-   * variable is aborted only when the event loop runs.
+   * variable is only a notification: it is aborted when the event loop runs, and never fails a mutex.
    */
   readonly lost: AbortSignal;
   /** Whether this partition of a share should move to another process. Return when convenient; it is not revoked. */
@@ -57,9 +55,9 @@ export interface Hold {
 /** The hold that `elect` and `run` pass to their functions. */
 export interface LeaderHold extends Hold {
   /**
-   * Reports that work in the background has failed. It logs the error and aborts `lost`, and the lock is released once
-   * the work has stopped. An election then rejoins after a pause, and `run` rejects with the error. The call has no
-   * effect once `lost` is aborted.
+   * Reports that work in the background has failed. It logs the error, aborts `lost` and starts a planned handover, so
+   * the lock moves on once the work has stopped, or after the drain timeout. An election then rejoins after a pause,
+   * and `run` rejects with the error. Once `lost` is aborted, the call only logs the error.
    */
   readonly fail: (error?: unknown) => void;
 }
@@ -80,8 +78,8 @@ export interface Supervision {
   readonly signal?: AbortSignal | undefined;
   /** Called once if the function or one of its steps is still running at the deadline. */
   readonly onOverrun?: (() => void) | undefined;
-  /** Keeps the deadline valid while the function stops in a planned handover. */
-  readonly extender?: Pick<Control, "extend" | "requestDrain">;
+  /** Starts a planned handover after a failure, and keeps the deadline valid while the function stops in one. */
+  readonly extender?: Pick<Control, "extend" | "reportFailure">;
   /** Whether the hold lets the process exit. */
   readonly isBackground?: boolean;
 }
@@ -148,12 +146,13 @@ export class ActiveHold implements LeaderHold {
   }
 
   get lost(): AbortSignal {
-    while (!this.#isLost && !this.isHeld) this.#check(true);
-    if (this.#lossController === undefined) {
-      this.#lossController = newSharedController();
-      if (this.#isLost) this.#abort(this.#lossController);
+    this.#decide();
+    const { signal } = this.#controller();
+    // `hold.lost.aborted` is a check, but `hold.lost.removeEventListener` is not, so the signal has to tell them apart.
+    if (this.#isLost && !Object.hasOwn(signal, "aborted")) {
+      Object.defineProperty(signal, "aborted", { get: () => (this.#hasReportedLoss = true) });
     }
-    return this.#lossController.signal;
+    return signal;
   }
 
   get wanted(): boolean {
@@ -167,8 +166,8 @@ export class ActiveHold implements LeaderHold {
 
   /** Whether the hold has been released or its last deadline has passed. A planned handover signals `lost` earlier. */
   get isOver(): boolean {
-    // Reading `lost` after a pause can renew the lock.
-    return this.#hasEnded || (this.lost.aborted && performance.now() >= this.#grant.deadlineMs);
+    this.#decide();
+    return this.#hasEnded || (this.#isLost && performance.now() >= this.#grant.deadlineMs);
   }
 
   async wait(ms = Infinity): Promise<boolean> {
@@ -191,7 +190,7 @@ export class ActiveHold implements LeaderHold {
     while (!this.isHeld || !this.#grant.hasTime(atLeastMs)) {
       this.#check();
       this.#hasReportedLoss ||= this.#isLost;
-      if (this.#isLost) throw this.lost.reason;
+      if (this.#isLost) throw this.#controller().signal.reason;
       this.#grant.owner.renew();
       await this.#changed.wait();
     }
@@ -214,7 +213,7 @@ export class ActiveHold implements LeaderHold {
 
   /** It is bound, so that it can be passed as a listener. */
   readonly fail = (error?: unknown): void => {
-    if (this.#isLost) return;
+    if (this.#isLost) return logLateError(describeLock(this.name), error);
     this.#failure = { status: "rejected", reason: error ?? new Error("the work has stopped") };
     log(`the work under ${describeLock(this.name)} has failed:`, this.#failure.reason);
     this.resign();
@@ -225,15 +224,14 @@ export class ActiveHold implements LeaderHold {
     if (this.#isLost) return;
     this.#hasResigned = true;
     this.#signalLoss();
-    void this.#drainIfStuck();
+    void this.#reportFailure();
   }
 
   /** Only the sidecar knows the drain timeout, so it decides how long work that does not stop keeps its lock. */
-  async #drainIfStuck(): Promise<void> {
-    for (;;) {
-      await delay(FAILURE_PATIENCE_MS, undefined, { ref: false });
-      if (this.#hasEnded || this.#grant.isLost) return;
-      await this.#supervision.extender?.requestDrain?.(this.#grant);
+  async #reportFailure(): Promise<void> {
+    while (!this.#hasEnded && !this.#grant.isLost) {
+      if ((await this.#supervision.extender?.reportFailure(this.#grant)) !== false) return;
+      await delay(RETRY_MS, undefined, { ref: false });
     }
   }
 
@@ -256,6 +254,9 @@ export class ActiveHold implements LeaderHold {
     let finishedMs = performance.now();
     // If the function blocked the event loop, a renewal can still prove that the lock was held throughout.
     while (this.#check()) await this.#changed.wait();
+    if (this.#failure !== undefined && result.status === "rejected" && result.reason !== this.#failure.reason) {
+      logLateError(describeLock(this.name), result.reason);
+    }
     result = this.#failure ?? result;
     const wasLost = this.#isLost && !this.#hasResigned;
     grant.hasFailed = !wasLost && (result.status === "rejected" || this.#hasResigned);
@@ -272,6 +273,19 @@ export class ActiveHold implements LeaderHold {
     const wasLate = finishedMs > grant.deadlineMs;
     const hasFailedStep = this.#hasFailedStep;
     return { result, wasLost, wasCutShort, wasAbandoned: this.#isAbandoned, wasLate, hasFailedStep };
+  }
+
+  /** Settles whether the lock is lost. After a pause, that can renew it. */
+  #decide(): void {
+    while (!this.#isLost && !this.isHeld) this.#check(true);
+  }
+
+  #controller(): AbortController {
+    if (this.#lossController === undefined) {
+      this.#lossController = newSharedController();
+      if (this.#isLost) this.#lossController.abort(new LockLostError());
+    }
+    return this.#lossController;
   }
 
   #update(): void {
@@ -376,16 +390,9 @@ export class ActiveHold implements LeaderHold {
   #signalLoss(): void {
     if (this.#isLost) return;
     this.#isLost = true;
-    if (this.#lossController !== undefined) this.#abort(this.#lossController);
+    this.#lossController?.abort(new LockLostError());
     this.#lossSignalled.notify();
     this.#changed.notify();
-  }
-
-  /** The function may have saved the signal or passed it on, so the signal itself notes a check of `aborted`. */
-  #abort(controller: AbortController): void {
-    controller.abort(new LockLostError());
-    if (this.#hasReturned) return;
-    Object.defineProperty(controller.signal, "aborted", { get: () => (this.#hasReportedLoss = true) });
   }
 
   #stepForDeadline(): TimedStep {

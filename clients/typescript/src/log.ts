@@ -1,6 +1,6 @@
 /** Messages on standard error. Recurring problems are logged at most once a minute. */
 import { debuglog } from "node:util";
-import { describeError, type SidecarError } from "./errors.ts";
+import { describeError, isCancellation, type SidecarError } from "./errors.ts";
 
 /** Shorter outages are normal while a sidecar starts. */
 export const OUTAGE_LOG_DELAY_MS = 3_000;
@@ -21,6 +21,12 @@ export async function invoke(name: string, callback: () => unknown): Promise<boo
     log(`${name} failed:`, error);
     return false;
   }
+}
+
+/** The error may be a failed flush, or only a driver's term for the cancellation, so it changes no result. */
+export function logLateError(lock: string, error: unknown): void {
+  if (error === undefined || isCancellation(error)) return;
+  log(`the work under ${lock} has failed after it was notified to stop:`, error);
 }
 
 /** For routine events. They are logged only if `NODE_DEBUG` contains `tenure`. */

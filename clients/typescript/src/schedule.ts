@@ -1,25 +1,24 @@
-/** Runs a job on a schedule that the sidecar evaluates. This module neither parses it nor reads the clock. */
-import { setTimeout as delay } from "node:timers/promises";
-import { parseAddress } from "./address.ts";
-import { describeError, SidecarError } from "./errors.ts";
+import { describeError } from "./errors.ts";
 import type { Hold, HoldOptions } from "./hold.ts";
-import { RESPONSE_TIMEOUT_MS, sendOnce } from "./http.ts";
-import { log, logOnce } from "./log.ts";
+import { log } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
-import type { SidecarOptions } from "./sidecar.ts";
+import { onShutdown } from "./shutdown.ts";
+import { type SidecarOptions, transportFor } from "./sidecar.ts";
+import type { PlannedRun } from "./transport.ts";
 import { runJob } from "./try-run.ts";
-
-const OUTAGE_WAIT_MS = 1_000;
+import { checkLockName, checkPositiveDuration } from "./validation.ts";
 
 export interface ScheduleOptions extends HoldOptions, SidecarOptions {
   /** A name such as `Europe/Berlin`. The default is UTC. */
   readonly timeZone?: string | undefined;
-  /** How often an occurrence may start if it fails or is interrupted. The default is 1. */
+  /** How often an occurrence may start if it fails or is interrupted, from 1 to 100. The default is 1. */
   readonly attempts?: number | undefined;
-  /** How late an occurrence may start. After that, it is missed. The default is one hour. */
+  /** How late an occurrence may start, at least 10 s. After that, it is missed. The default is one hour. */
   readonly maxDelayMs?: number | undefined;
-  /** Ends the schedule. A run in progress may finish. */
+  /** Ends the schedule, but lets a run in progress finish. By default, SIGTERM and SIGINT do. */
   readonly signal?: AbortSignal | undefined;
+  /** Called if a run is still in progress at the deadline. By default, a message is written to standard error. */
+  readonly onOverrun?: (() => void) | undefined;
 }
 
 const OPTIONS: OptionNames<ScheduleOptions> = {
@@ -28,17 +27,16 @@ const OPTIONS: OptionNames<ScheduleOptions> = {
   attempts: true,
   maxDelayMs: true,
   signal: true,
+  onOverrun: true,
 };
-
-interface Plan {
-  readonly cursor?: string;
-  readonly run?: { readonly dueAt: number; readonly attemptsLeft: number };
-  readonly waitMs: number;
-}
 
 /**
  * Calls `work` for each occurrence of a cron expression, in one of the pods that call this function. An error of `work`
- * is logged and recorded. Resolves after `signal` has been aborted, and rejects if the schedule is invalid.
+ * is logged and recorded, and the schedule continues.
+ *
+ * Resolves when the schedule has been stopped and its run in progress has finished.
+ *
+ * @throws SidecarError if the sidecar rejects the schedule
  */
 export async function schedule(
   name: string,
@@ -46,33 +44,42 @@ export async function schedule(
   work: (hold: Hold, due: Date) => unknown,
   options: ScheduleOptions = {},
 ): Promise<void> {
-  rejectUnknownOptions("schedule", options, OPTIONS);
-  const { timeZone = "UTC", attempts = 1, maxDelayMs, signal, ...holdOptions } = options;
-  const url = parseAddress(options.url ?? process.env["TENURE_URL"]);
-  const query = new URLSearchParams({ name, cron, timeZone, attempts: String(attempts) });
-  if (maxDelayMs !== undefined) query.set("maxDelayMs", String(maxDelayMs));
-
-  for (;;) {
-    if (signal?.aborted === true) return;
-    const { cursor, run, waitMs } = await requestPlan(url, query);
-    if (cursor !== undefined) query.set("cursor", cursor);
-    if (run !== undefined) {
-      const job = { ...holdOptions, due: run.dueAt, attemptsLeft: run.attemptsLeft };
-      await runJob(name, (hold) => work(hold, new Date(run.dueAt)), job).catch((error: unknown) =>
-        log(`job ${JSON.stringify(name)} has not succeeded`, error),
-      );
-    }
-    await delay(waitMs, undefined, { signal }).catch(() => {});
+  // Without these checks, a mistake would appear only at the first due time.
+  if (typeof cron !== "string" || typeof work !== "function") {
+    throw new TypeError('tenure: expected a name, an expression and a function: schedule("report", "0 2 * * *", work)');
   }
-}
+  rejectUnknownOptions("schedule", options, OPTIONS);
+  checkLockName(name);
+  checkPositiveDuration("maxHoldMs", options.maxHoldMs);
 
-async function requestPlan(url: string, query: URLSearchParams): Promise<Plan> {
+  const shutdown = new AbortController();
+  const { timeZone, attempts = 1, maxDelayMs, signal = shutdown.signal, ...holdOptions } = options;
+  const transport = transportFor(options.url);
+  let lastProblem = "";
+  const execute = async ({ dueAt, attemptsLeft }: PlannedRun): Promise<void> => {
+    const due = new Date(dueAt);
+    const run = `job ${JSON.stringify(name)} (due ${due.toISOString()}, attempt ${attempts - attemptsLeft} of ${attempts})`;
+    let hasStarted = false;
+    const start = (hold: Hold): unknown => {
+      hasStarted = true;
+      return work(hold, due);
+    };
+
+    try {
+      await runJob(name, start, { ...holdOptions, due: dueAt, attemptsLeft, plan: { transport, signal } });
+    } catch (error) {
+      if (hasStarted) return log(`${run} has failed:`, error);
+      // The sidecar plans the same run again each second.
+      const problem = `${run} could not start: ${describeError(error)}`;
+      if (problem !== lastProblem && !signal.aborted) log(problem);
+      lastProblem = problem;
+    }
+  };
+
+  const unsubscribe = options.signal === undefined ? onShutdown(() => shutdown.abort()) : undefined;
   try {
-    const path = `/schedule?${query.toString()}`;
-    return (await sendOnce(url, { method: "GET", path, timeoutMs: RESPONSE_TIMEOUT_MS })) as Plan;
-  } catch (error) {
-    if (error instanceof SidecarError && !error.isTemporary) throw error;
-    logOnce(`waiting for the sidecar: ${describeError(error)}`);
-    return { waitMs: OUTAGE_WAIT_MS };
+    await transport.control.followSchedule({ name, cron, timeZone, attempts, maxDelayMs }, execute, signal);
+  } finally {
+    unsubscribe?.();
   }
 }

@@ -51,6 +51,16 @@ export class FakeSidecar {
     this.#transport.drain(name);
   }
 
+  /**
+   * Runs an occurrence of an active `schedule` now, and resolves when that run has ended. As with a sidecar, an error of
+   * the function is only logged, and a due time that has run is skipped unless it failed and has attempts left.
+   *
+   * @param due the due time that the function receives; by default, the current time
+   */
+  runSchedule(name: string, due?: Date | number): Promise<void> {
+    return this.#transport.control.schedules.run(name, due);
+  }
+
   /** Sets the leader that `watchLeader` reports, which is initially null. It does not affect any lock. */
   setLeader(leader: Leader | null): void {
     this.#transport.control.setLeader(leader);
