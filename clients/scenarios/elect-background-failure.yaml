@@ -1,4 +1,4 @@
-# `hold.fail` ends its own term and no other. The release waits for `onRevoked`, even beyond a lease.
+# `hold.fail` ends its own term and no other. The handover that it requests waits for `onRevoked`, even beyond a lease.
 - { lock: mails }
 - { program: elects, blocks: true }
 - { sidecar: holds, token: 7 }
@@ -6,11 +6,13 @@
 - { program: ends the term, token: 7 }
 - { seen: revoked }
 - { logs: the consumer has died }
+- { until: { failures: 1 } }
+- { sidecar: drains, drainTimeoutMs: 60000 }
 - { program: checks }
 - { seen: not leading }
 - { quiet: 4500 }
 - { program: continues }
-- { seen: release, token: 7 }
+- { seen: release, token: 7, by: deadline }
 - { logs: rejoining the election in 1 s }
 - { sidecar: holds, token: 9 }
 - { seen: elected, token: 9 }

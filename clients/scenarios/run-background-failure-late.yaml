@@ -1,11 +1,13 @@
-# `hold.fail` has no effect after a loss, because work often fails when it is stopped.
+# `hold.fail` only logs its error after a loss, because work often fails when it is stopped.
 - { sidecar: holds, token: 7 }
 - { program: runs }
 - { seen: held, token: 7 }
 - { sidecar: drains }
 - { seen: lost }
 - { program: reports a failure }
+- { logs: the consumer has died }
 - { quiet: 300 }
+- { until: { failures: 0 } }
 - { program: returns }
 - { seen: release, token: 7, failed: false }
 - { sidecar: holds, token: 9 }

@@ -1,10 +1,12 @@
-# `hold.fail` counts as an error of that partition's function.
+# `hold.fail` counts as an error of that partition's function, also after the handover that it requests.
 - { share: orders }
 - { assigns: { orders/2: 7, orders/5: 8 } }
 - { program: runs }
 - { seen: [held, held] }
 - { program: reports a failure, lock: orders/5 }
 - { seen: lost, lock: orders/5 }
+- { until: { failures: 1 } }
+- { sidecar: drains, lock: orders/5, drainTimeoutMs: 60000 }
 - { program: returns, lock: orders/5 }
 - { seen: [release, lost] }
 - { program: returns, lock: orders/2 }

@@ -11,6 +11,7 @@ export interface DriverEvent {
   readonly call?: string;
   readonly token?: number | null;
   readonly lock?: string;
+  readonly dueAt?: number;
   readonly more?: boolean;
   readonly status?: number | null;
   readonly connections?: number;

@@ -15,6 +15,7 @@ const LOG_TIMEOUT_MS = 10_000;
 export const DENIAL_OF: Readonly<Record<string, string>> = {
   step: "no step",
   leading: "not leading",
+  holding: "not holding",
   returned: "lock lost",
 };
 
@@ -24,6 +25,7 @@ const FIELD_APPLIES: Readonly<Record<string, (event: DriverEvent) => boolean>> =
   token: ({ seen }) => ["held", "step", "elected", "release"].includes(seen),
   lock: ({ seen, call }) =>
     ["held", "release"].includes(seen) || (call === undefined && /^(?:lost|step|wanted)/u.test(seen)),
+  dueAt: ({ seen }) => seen === "held",
   status: ({ seen }) => seen === "exit",
   // A session has no polling connections.
   connections: ({ connections }) => connections !== undefined,

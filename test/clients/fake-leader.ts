@@ -1,8 +1,8 @@
-/** The routes of the fake sidecar that request no lock: watching the leader, priorities, and extending a drain. */
+/** The routes of the fake sidecar that request no lock: watching the leader, priorities, extensions and failures. */
 import { type FakeLock, type FakeState, LEASE_MS, OWN_POD } from "./fake-state.ts";
 import { check, isIntegerIn } from "./session-messages.ts";
 
-const EXTEND_ROUTE = /^POST (?:\/locks\/(?<lock>.+))?\/extend$/u;
+const HOLDER_ROUTE = /^POST (?:\/locks\/(?<lock>.+))?\/(?<action>extend|fail)$/u;
 const ADDRESSES: Readonly<Record<string, string>> = { "app-0": "10.0.0.7", "app-1": "fd00::8" };
 
 export type Reply = readonly [status: number, body: object];
@@ -10,10 +10,14 @@ type Body = Readonly<Record<string, unknown>>;
 
 const failure = (status: number, code: string): Reply => [status, { error: { code, message: "rejected" } }];
 
+export const NO_ROUTE = failure(404, "not_found");
+
 export class FakeLeaderRoutes {
   priority = 0;
   /** Counts the requests for an extension, whether or not they succeed. */
   extensions = 0;
+  /** Counts the reports of a failure that have the token of their lock. */
+  failures = 0;
   readonly #state: FakeState;
 
   constructor(state: FakeState) {
@@ -21,17 +25,18 @@ export class FakeLeaderRoutes {
   }
 
   static handles(route: string): boolean {
-    return ["GET /holder", "PUT /priority"].includes(route) || EXTEND_ROUTE.test(route);
+    return ["GET /holder", "PUT /priority"].includes(route) || HOLDER_ROUTE.test(route);
   }
 
   /** @param longPoll waits for a change of the default lock, if the query requests that */
   async reply(route: string, body: Body, longPoll: () => Promise<void>): Promise<Reply> {
-    const extend = EXTEND_ROUTE.exec(route);
+    const { action, lock: name } = HOLDER_ROUTE.exec(route)?.groups ?? {};
     const lock = this.#state.lock(null);
-    if (extend !== null) {
-      this.extensions += 1;
-      const name = extend.groups?.["lock"];
-      return this.#extend(name === undefined ? lock : this.#state.lock(decodeURIComponent(name)), body);
+    if (action !== undefined) {
+      const { token, ...unknown } = body;
+      check(isIntegerIn(token, 1) && Object.keys(unknown).length === 0, "the body must have only a token");
+      const held = name === undefined ? lock : this.#state.lock(decodeURIComponent(name));
+      return action === "fail" ? this.#fail(held, token) : this.#extend(held, token);
     }
     if (route === "PUT /priority") return this.#setPriority(body);
     await longPoll();
@@ -47,8 +52,15 @@ export class FakeLeaderRoutes {
     return [200, { priority }];
   }
 
-  #extend(lock: FakeLock, { token, ...unknown }: Body): Reply {
-    check(isIntegerIn(token, 1) && Object.keys(unknown).length === 0, "an extension must have only a token");
+  /** The scenario starts the handover that follows. */
+  #fail(lock: FakeLock, token: number): Reply {
+    if (token !== lock.token) return failure(409, "not_holder");
+    this.failures += 1;
+    return this.#state.isOlder ? NO_ROUTE : [200, {}];
+  }
+
+  #extend(lock: FakeLock, token: number): Reply {
+    this.extensions += 1;
     const drainRemainingMs = Math.floor(lock.drainEndMs - performance.now());
     const isValid = token === lock.token && lock.deadlineNs > process.hrtime.bigint();
     if (!isValid || lock.reason !== "draining" || drainRemainingMs <= 0) return failure(409, "not_holder");

@@ -6,6 +6,7 @@ import { text } from "node:stream/consumers";
 import { isLockName } from "../../src/base/lock-name.ts";
 import type { LeaderResponse } from "../../src/ports/application.ts";
 import { FakeLeaderRoutes } from "./fake-leader.ts";
+import { FakeSchedules } from "./fake-schedules.ts";
 import {
   CLIENT_ID,
   ERRORS,
@@ -52,6 +53,7 @@ export class FakePolling {
   /** The polls that a renewal has ended. */
   awaitedRenewals = 0;
   readonly leaderRoutes: FakeLeaderRoutes;
+  readonly schedules: FakeSchedules;
   readonly #state: FakeState;
   /** The open connections on which a client has polled, with the ID of that client. */
   readonly #connections = new Map<Socket, string>();
@@ -62,6 +64,7 @@ export class FakePolling {
 
   constructor(state: FakeState) {
     this.leaderRoutes = new FakeLeaderRoutes(state);
+    this.schedules = new FakeSchedules(state);
     this.#state = state;
   }
 
@@ -107,6 +110,7 @@ export class FakePolling {
       const reply = await this.leaderRoutes.reply(`${method} ${path}`, body, longPoll);
       return this.#send(response, ...reply);
     }
+    if (method === "GET" && path === "/schedule") return this.#send(response, ...this.schedules.reply(query));
     const route = ROUTE.exec(`${method} ${path}`);
     check(route !== null, "there is no such route");
     const encodedName = route.groups?.["lock"];

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { FakePolling } from "./fake-polling.ts";
+import type { FakeSchedule } from "./fake-schedules.ts";
 import { FakeSessions } from "./fake-session.ts";
 import { type ErrorCode, FakeState, type Health, type ReleaseRecord } from "./fake-state.ts";
 import type { Job } from "./session-messages.ts";
@@ -43,6 +44,8 @@ export type Action =
   | LockAction
   | "grants all"
   | "lacks the lock API"
+  | "is older"
+  | "is upgraded"
   | "is in the pod of a Job"
   | "forgets the priority"
   | "hangs"
@@ -78,6 +81,8 @@ export interface Counts {
   readonly awaitedRenewals: number;
   /** Requests to extend a drain. */
   readonly extensions: number;
+  /** Reports of a failure by the holder. */
+  readonly failures: number;
   readonly priority: number;
 }
 
@@ -151,6 +156,7 @@ export class FakeSidecar {
       renewals: this.#sessions.log.renewals,
       awaitedRenewals: this.#polling.awaitedRenewals,
       extensions: this.#polling.leaderRoutes.extensions,
+      failures: this.#polling.leaderRoutes.failures,
       priority: this.#polling.leaderRoutes.priority,
     };
   }
@@ -215,6 +221,15 @@ export class FakeSidecar {
     this.#polling.stretchedMs = remainingMs;
   }
 
+  /** Sets the time left in each grant and renewal of a named lock. The announced lease does not change. */
+  shortenGrants(remainingMs: number): void {
+    this.#state.namedLeaseMs = remainingMs;
+  }
+
+  schedule(name = this.lock): FakeSchedule {
+    return this.#polling.schedules.get(name);
+  }
+
   /** Lets the holder extend a drain of the lock for this long. */
   allowExtension(timeoutMs: number, name = this.lock): void {
     this.#state.lock(name).drainEndMs = performance.now() + timeoutMs;
@@ -255,6 +270,10 @@ export class FakeSidecar {
         return state.grantAll(token);
       case "lacks the lock API":
         state.lacksLockApi = true;
+        return;
+      case "is older":
+      case "is upgraded":
+        state.isOlder = action === "is older";
         return;
       case "is in the pod of a Job":
         state.isJobPod = true;

@@ -17,6 +17,7 @@ export const ERRORS = {
   too_many_waiters: { status: 503, message: "the limit of 2048 pending requests is reached" },
   job_unrecorded: { status: 503, message: "the run could not be recorded" },
   lock_invalid: { status: 400, message: "this sidecar does not accept the lock name" },
+  query_invalid: { status: 400, message: "the schedule must have five fields" },
 } as const;
 
 export type ErrorCode = keyof typeof ERRORS;
@@ -101,8 +102,12 @@ export class FakeState {
   health: Health = "healthy";
   /** Whether `/session` returns 404, and `/leader` announces no lease. */
   lacksLockApi = false;
+  /** Whether `/schedule` and `/fail` return 404. */
+  isOlder = false;
   isJobPod = false;
-  /** Counts new requests for locks, so that a scenario can wait until a call has reached the sidecar. */
+  /** The time left in each grant and renewal of a named lock. */
+  namedLeaseMs = LEASE_MS;
+  /** Counts new requests for locks and plans, so that a scenario can wait until a call has reached the sidecar. */
   requests = 0;
   /** Counts the requests to open a session. */
   sessionRequests = 0;
@@ -173,7 +178,7 @@ export class FakeState {
   }
 
   /** Returns the time left in the current grant or renewal. */
-  takeRemainingMs(leaseMs = LEASE_MS): number {
+  takeRemainingMs(leaseMs = this.namedLeaseMs): number {
     const remainingMs = this.isAboutToExpire ? 0 : leaseMs;
     this.isAboutToExpire = false;
     return remainingMs;

@@ -111,7 +111,11 @@ describe.each(LANGUAGES)("the client for $name", ({ name, needs, command, lacksC
     await play(resolve(lines, title), driver, null);
   });
 
-  it.concurrent.for(scenarios)("with a real sidecar passes %s", async ([title, lines], context) => {
+  // A real sidecar runs an occurrence only when it is due.
+  const realScenarios = scenarios.filter(([, lines]) =>
+    lines.every(({ program: each }) => each !== "runs the schedule"),
+  );
+  it.concurrent.for(realScenarios)("with a real sidecar passes %s", async ([title, lines], context) => {
     context.skip(missing !== null, `needs ${missing}`);
     const controls = await RealControls.open(await sidecarPort());
     const driver = new Driver(program, controls.url);

@@ -21,6 +21,7 @@ export interface Job {
   readonly name?: string;
   readonly periodMs?: number;
   readonly retryFailed?: boolean;
+  readonly attemptsLeft?: number;
 }
 
 export interface Acquire {
@@ -108,7 +109,7 @@ function checkAcquire({ name, try: isTry, fifo, permits, job, token }: Fields): 
 
 function checkJob(job: unknown): void {
   check(isObject(job), "job must be an object");
-  const { run, calledAt, keepMs, dueAt, periodMs, retryFailed, name: jobName } = job;
+  const { run, calledAt, keepMs, dueAt, periodMs, retryFailed, attemptsLeft, name: jobName } = job;
   const nowMs = Date.now();
   check(typeof run === "string" && RUN_ID.test(run), "job.run must have 1 to 32 letters and digits");
   check(isIntegerIn(calledAt, nowMs - MAX_CALL_AGE_MS, nowMs + 1_000), "job.calledAt is not the time of the call");
@@ -118,6 +119,7 @@ function checkJob(job: unknown): void {
   check(periodMs === undefined || isIntegerIn(periodMs, 1), "job.periodMs must be a positive integer");
   check(periodMs === undefined || dueAt !== undefined, "job.periodMs requires job.dueAt");
   check(retryFailed === undefined || retryFailed === true, "job.retryFailed must be true or absent");
+  check(attemptsLeft === undefined || isIntegerIn(attemptsLeft, 0, 99), "job.attemptsLeft must be 0 to 99");
 }
 
 function checkShare({ name, of, more, held = {} }: Fields): void {

@@ -12,6 +12,7 @@ import {
   LockTimeoutError,
   LockUnknownError,
   run,
+  schedule,
   setPriority,
   type TryOptions,
   tryRun,
@@ -38,6 +39,10 @@ interface Command {
   readonly dueAt?: number;
   readonly periodMs?: number;
   readonly retryFailed?: boolean;
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly attempts?: number;
+  readonly maxDelayMs?: number;
   readonly continuous?: boolean;
   readonly priority?: number;
   readonly name?: string;
@@ -57,6 +62,7 @@ const calls = new Map<string, AbortController>();
 const fake = process.env["DRIVER_FAKE"] === "1" ? FakeSidecar.install() : undefined;
 /** The holds of the election, by token. */
 const terms = new Map<number | undefined, LeaderHold>();
+let activeSchedules = 0;
 let election: Election | undefined;
 let watch: LeaderWatch | undefined;
 
@@ -182,15 +188,34 @@ async function runOrTry(command: Command): Promise<void> {
   input.close();
 }
 
-/** The function of `locks` and `schedules`. */
-function bodyOf(call: string): (hold: Hold) => Promise<void> {
-  return (hold) => {
-    report("held", { call, token: hold.token, lock: hold.name });
+/** The function of `locks`, `schedules` and `keeps a schedule`. */
+function bodyOf(call: string): (hold: Hold, due?: Date) => Promise<void> {
+  return (hold, due) => {
+    report("held", { call, token: hold.token, lock: hold.name, dueAt: due?.getTime() });
     return reportingLoss(hold, { call }, async () => {
-      const { program } = await receive((command) => command.call === call);
-      if (program === "fails") throw BODY_ERROR;
+      for (;;) {
+        const { program } = await receive((command) => command.call === call);
+        if (program === "fails") throw BODY_ERROR;
+        if (program !== "checks the lock") return;
+        report(hold.lost.aborted ? "not holding" : "holding", { call });
+      }
     });
   };
+}
+
+async function keepSchedule({
+  lock = "",
+  call = "a",
+  cron = "",
+  timeZone,
+  attempts,
+  maxDelayMs,
+}: Command): Promise<void> {
+  activeSchedules += 1;
+  const ended = schedule(lock, cron, bodyOf(call), { timeZone, attempts, maxDelayMs });
+  report(await ended.then(() => "ended", classify), { call });
+  activeSchedules -= 1;
+  if (activeSchedules === 0) input.close();
 }
 
 async function scheduleJob(command: Command): Promise<void> {
@@ -234,6 +259,10 @@ function dispatch(command: Command): void {
       return void callMutex(command);
     case "schedules":
       return void scheduleJob(command);
+    case "keeps a schedule":
+      return void keepSchedule(command);
+    case "runs the schedule":
+      return void fake?.runSchedule(command.lock ?? "", command.dueAt).then(() => report("occurrence ended"));
     case "denies":
       return fake?.deny(command.lock);
     case "grants":

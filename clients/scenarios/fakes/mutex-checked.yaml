@@ -1,0 +1,18 @@
+# A call fails if a check has reported the loss to its body. A signal alone does not fail it, nor does an earlier check.
+- { lock: orders/7 }
+- { program: locks, call: a }
+- { seen: held, call: a }
+- { program: drains }
+- { seen: lost, call: a }
+- { program: checks the lock, call: a }
+- { seen: not holding, call: a }
+- { program: returns, call: a }
+- { seen: lock lost, call: a }
+- { program: locks, call: b }
+- { seen: held, call: b }
+- { program: checks the lock, call: b }
+- { seen: holding, call: b }
+- { program: drains }
+- { seen: lost, call: b }
+- { program: returns, call: b }
+- { seen: returned, call: b }

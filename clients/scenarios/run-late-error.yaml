@@ -1,0 +1,18 @@
+# An error after the request to stop is logged, and does not change the result of `run`.
+- { sidecar: holds, token: 7 }
+- { program: runs }
+- { seen: held, token: 7 }
+- { sidecar: drains }
+- { seen: lost }
+- { program: fails }
+- { seen: release, token: 7, failed: false }
+- { logs: rejected by the store }
+- { sidecar: holds, token: 9 }
+- { seen: held, token: 9 }
+- { signal: SIGTERM }
+- { seen: lost }
+- { program: fails }
+- { seen: release, token: 9, failed: false }
+- { seen: ended }
+- { seen: exit, status: 0 }
+- { logs: rejected by the store, count: 2 }

@@ -1,0 +1,14 @@
+# An error of the function is logged and recorded. The schedule continues, and only the sidecar plans another attempt.
+- { lock: report }
+- { sidecar: grants all, token: 7 }
+- { plans: { run: { dueAt: 1767225600000, attemptsLeft: 1 } } }
+- { program: keeps a schedule, call: a, cron: "@daily", attempts: 2 }
+- { seen: held, call: a, token: 7 }
+- { job: { dueAt: 1767225600000, attemptsLeft: 1, keepMs: 20000 } }
+- { program: fails, call: a }
+- { seen: release, token: 7, outcome: failed }
+- { logs: rejected by the store }
+- { quiet: 500 }
+- { plans: { run: { dueAt: 1767225600000, attemptsLeft: 0 } } }
+- { seen: held, call: a, token: 8, dueAt: 1767225600000 }
+- { job: { dueAt: 1767225600000, attemptsLeft: 0, keepMs: 20000 } }

@@ -1,0 +1,15 @@
+# SIGTERM ends all schedules. A run in progress is not notified, keeps its lock beyond a lease, and succeeds.
+- { sidecar: holds, lock: report, token: 7 }
+- { plans: { run: { dueAt: 1767225600000, attemptsLeft: 0 } }, lock: report }
+- { program: keeps a schedule, call: a, lock: report, cron: "@daily" }
+- { seen: held, call: a, token: 7 }
+- { plans: { waitMs: 60000 }, lock: cleanup }
+- { program: keeps a schedule, call: b, lock: cleanup, cron: "@hourly" }
+- { until: plan sent, lock: cleanup }
+- { signal: SIGTERM }
+- { seen: ended, call: b }
+- { quiet: 4500 }
+- { program: returns, call: a }
+- { seen: release, token: 7, outcome: succeeded }
+- { seen: ended, call: a }
+- { seen: exit, status: 0 }

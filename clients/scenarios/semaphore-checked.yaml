@@ -1,0 +1,18 @@
+# Like a mutex, a semaphore fails if a check has reported the loss to its body, but not after a signal alone.
+- { sidecar: grants all, token: 7 }
+- { program: locks, call: a, lock: exports, permits: 2 }
+- { seen: held, call: a, lock: exports/0 }
+- { program: locks, call: b, lock: exports, permits: 2 }
+- { seen: held, call: b, lock: exports/1 }
+- { sidecar: drains, lock: exports/0 }
+- { seen: lost, call: a }
+- { program: checks the lock, call: a }
+- { seen: not holding, call: a }
+- { program: returns, call: a }
+- { seen: [release, lock lost], call: a }
+- { program: checks the lock, call: b }
+- { seen: holding, call: b }
+- { sidecar: drains, lock: exports/1 }
+- { seen: lost, call: b }
+- { program: returns, call: b }
+- { seen: [release, returned], call: b }

@@ -1,0 +1,11 @@
+# The error of a partition's function after SIGTERM is logged, and does not change the result of `run`.
+- { share: orders }
+- { assigns: { orders/2: 7 } }
+- { program: runs }
+- { seen: held }
+- { signal: SIGTERM }
+- { seen: lost }
+- { program: fails, lock: orders/2 }
+- { seen: release, token: 7 }
+- { seen: ended }
+- { logs: rejected by the store }
