@@ -3,7 +3,8 @@
 //   - [Acquire] is a mutex or a semaphore for a short operation.
 //   - [Elect] notifies a service when it becomes the leader and when it stops being the leader.
 //   - [Run] runs a long-lived function in one process at a time, or once for each partition of a share.
-//   - [Lock.TryRun] runs each occurrence of a scheduled job in one process.
+//   - [Lock.Schedule] runs each occurrence of a cron schedule in one process.
+//   - [Lock.TryRun] does the same for a job that another scheduler starts.
 //
 // Each of them provides a [Hold], which has a fencing token and a deadline and is renewed in the background.
 // [WatchLeader] reports which pod leads, and [SetPriority] influences that choice.
@@ -45,7 +46,7 @@ type Lock struct {
 	// the deadline. The default is a quarter of the lease.
 	StopTime time.Duration
 	// OnOverrun is called if the work is still running at the deadline, when another process may acquire the lock. By
-	// default, Run exits the process, TryRun and Elect log a warning, and Acquire leaves the report to Release.
+	// default, Run exits the process, Acquire leaves the report to Release, and the other calls log a warning.
 	OnOverrun func()
 	// Permits makes Acquire and TryAcquire a semaphore for up to 64 holders, with the locks Name/0 to Name/Permits-1.
 	// With 0 or 1, they use the lock Name itself.
@@ -56,7 +57,7 @@ type Lock struct {
 	// Due is the time at which this occurrence of a job was due. TryRun skips an occurrence that has already started,
 	// however late this process is.
 	Due time.Time
-	// Period is the interval of a job. If Due is zero, TryRun derives it from the current time: see [DueTime].
+	// Period is the shortest gap between two runs of a job. If Due is zero, TryRun derives it with [DueTime].
 	Period time.Duration
 	// RetryFailed lets TryRun run an occurrence again if its last run returned an error or panicked. A run that
 	// was interrupted is repeated only in the pod of a Kubernetes Job. TryRun does not retry by itself.

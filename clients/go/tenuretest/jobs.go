@@ -49,7 +49,7 @@ func (r jobRecord) refusal(job *backend.Job) (event backend.Event, isRefused boo
 		return backend.Event{Kind: backend.Failed, Err: rejection}, true
 	}
 	switch outcome := outcomes[dueAt]; {
-	case outcome == "", outcome == backend.JobFailed && job.RetryFailed:
+	case outcome == "", outcome == backend.JobFailed && job.RetryFailed, job.Attempt != nil && r.awaitsAttempt(job.DueAt):
 		return event, false
 	case outcome == backend.JobFailed:
 		event.Message = "this occurrence has already failed; set the option to retry failed runs to run it again"
@@ -60,6 +60,28 @@ func (r jobRecord) refusal(job *backend.Job) (event backend.Event, isRefused boo
 		event.IsRoutine = outcome != backend.Unknown || !job.RetryFailed
 	}
 	return event, true
+}
+
+func (r jobRecord) runsOf(due time.Time) jobRecord {
+	return slices.DeleteFunc(slices.Clone(r), func(each *run) bool { return each.DueAt.UnixMilli() != due.UnixMilli() })
+}
+
+// awaitsAttempt reports whether the last run of an occurrence has ended without success, and has attempts left.
+func (r jobRecord) awaitsAttempt(due time.Time) bool {
+	runs := r.runsOf(due)
+	last := runs[len(runs)-1]
+	hasFailed := last.outcome == backend.JobFailed || last.outcome == backend.Interrupted
+	return hasFailed && last.Attempt != nil && last.Attempt.Left > 0
+}
+
+// unusedDueTime returns the earliest time from now on that follows every recorded occurrence.
+func (r jobRecord) unusedDueTime(now time.Time) time.Time {
+	for _, each := range r {
+		if next := each.DueAt.Add(time.Millisecond); next.After(now) {
+			now = next
+		}
+	}
+	return now
 }
 
 // floorOf returns the latest due time that a sidecar would no longer list.

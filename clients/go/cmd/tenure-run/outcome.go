@@ -21,6 +21,8 @@ type outcome struct {
 	wasHungUp bool
 	// isUnhealthy is true if a startup or liveness probe has failed.
 	isUnhealthy bool
+	// wasWithdrawn is true if the program was not started, because tenure-run was already stopping.
+	wasWithdrawn bool
 	// failsJob is true if the run was interrupted in the pod of a Kubernetes Job.
 	failsJob bool
 }

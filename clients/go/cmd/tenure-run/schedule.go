@@ -1,74 +1,72 @@
 package main
 
-// This file implements --schedule. The sidecar evaluates the schedule, and says what to run or how long to wait.
+// This file implements --schedule, by running the program as the function of Lock.Schedule.
 
 import (
 	"context"
-	"errors"
-	"net/url"
+	"fmt"
 	"os"
+	"runtime/debug"
 	"strconv"
+	"syscall"
 	"time"
 
 	tenure "example.com/tenure/clients/go"
 	"example.com/tenure/clients/go/internal/backend"
-	"example.com/tenure/clients/go/internal/sidecar"
 )
 
-// runSchedule returns when this process is told to stop, or if the sidecar rejects the schedule.
-func (s *supervisor) runSchedule(ctx context.Context, lock tenure.Lock, o *options) error {
-	client, attempts := sidecar.At(o.relay.SidecarURL), max(1, o.attempts)
-	query := url.Values{"name": {lock.Name}, "cron": {o.schedule}, "timeZone": {o.timeZone}, "attempts": {strconv.Itoa(attempts)}}
-	if o.given["max-delay"] {
-		query.Set("maxDelayMs", strconv.FormatInt(o.maxDelay.Milliseconds(), 10))
-	}
-	for wasReached := true; ctx.Err() == nil; {
-		plan, err := client.Plan(ctx, query)
-		switch {
-		case errors.As(err, new(backend.Rejection)):
-			return err
-		case err == nil:
-			query.Set("cursor", plan.Cursor)
-		case wasReached:
-			say("warning: waiting for the sidecar: %v", err)
-		}
-		wasReached = err == nil
+// runSchedule returns the exit status: that of the run during which this process was stopped, or else 0.
+func (s *supervisor) runSchedule(ctx context.Context, lock tenure.Lock, o *options) (status int, err error) {
+	schedule := tenure.Schedule{Cron: o.schedule, TimeZone: o.timeZone, Attempts: max(1, o.attempts), MaxDelay: o.maxDelay}
+	say("scheduling job %q at %q in %s", lock.Name, schedule.Cron, schedule.TimeZone)
 
-		if plan.Run != nil {
-			s.runPlanned(ctx, lock, plan.Run, attempts)
-			if !s.resume() {
-				return nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Duration(plan.WaitMs) * time.Millisecond):
-		}
-	}
-	return nil
-}
+	err = lock.Schedule(ctx, schedule, func(held context.Context, hold *tenure.Hold, due time.Time) error {
+		defer abortOnPanic()
+		number, _ := held.Value(backend.AttemptNumberKey{}).(int)
+		_ = os.Setenv("TENURE_DUE", strconv.FormatInt(due.Unix(), 10))
+		_ = os.Setenv("TENURE_ATTEMPT", strconv.Itoa(number))
+		attempt := fmt.Sprintf("attempt %d of %d of job %q", number, schedule.Attempts, lock.Name)
+		say("starting %s, due at %s", attempt, due.Format(time.RFC3339))
 
-func (s *supervisor) runPlanned(ctx context.Context, lock tenure.Lock, run *sidecar.PlannedRun, attempts int) {
-	lock.Due = time.UnixMilli(run.DueAt)
-	number := max(1, attempts-run.AttemptsLeft)
-	_ = os.Setenv("TENURE_DUE", strconv.FormatInt(lock.Due.Unix(), 10))
-	_ = os.Setenv("TENURE_ATTEMPT", strconv.Itoa(number))
+		inputs := markInputs()
+		defer closeWatches(inputs)
+		own := s.hold(held, hold)
+		if own.wasWithdrawn {
+			say("leaving %s to another pod, because this process is stopping", attempt)
+			return backend.NotStarted
+		}
+		v := own.judge(true)
+		say("%s has ended with status %d (%s)", attempt, own.status, string(v.record))
 
-	ctx = context.WithValue(ctx, backend.AttemptKey{}, &backend.Attempt{Left: run.AttemptsLeft})
-	own, err := s.runJob(ctx, lock, func() {
-		say("starting attempt %d of %d of job %q, due at %s", number, attempts, lock.Name, lock.Due.UTC().Format(time.RFC3339))
+		// Ctrl+C at a terminal reaches only the program.
+		wasCancelled := own.status == bySignal+int(syscall.SIGINT) && foreground() != -1
+		if !s.resume() || wasCancelled || ctx.Err() != nil {
+			status = v.status
+			s.end()
+		} else if err := restoreInputs(inputs); err != nil {
+			say("exiting with status %d before the next run, because %v", fault, err)
+			status = fault
+			s.end()
+		}
+		return v.record
 	})
-	if own != nil {
-		say("job %q: %s, with status %d", lock.Name, string(own.judge(false).record), own.status)
-	} else if err != nil {
-		say("warning: %s", words(err.Error()))
+	return status, err
+}
+
+// abortOnPanic keeps Schedule from releasing the lock and continuing while the program may be running.
+func abortOnPanic() {
+	if value := recover(); value != nil {
+		abort(fmt.Sprintf("panic: %v\n%s", value, debug.Stack()))
 	}
 }
 
-// letFinish lets a scheduled run in progress be the last one. The pod's grace period limits the wait.
-func (s *supervisor) letFinish() bool {
+// endSchedule handles the stop signal. A run in progress is not notified, so only the pod's grace period limits it.
+func (s *supervisor) endSchedule() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isLastRun = s.isScheduled && s.running != nil
-	return s.isLastRun
+	s.isScheduleOver = true
+	s.end()
+	if s.running != nil {
+		say("exiting once %s has finished its run. To interrupt the run, send SIGINT", s.path)
+	}
 }

@@ -106,6 +106,9 @@ func (p *program) stop(isPlanned bool) {
 
 // handoverLimit explains why a program was killed in a planned handover. A job does not extend its deadline.
 func (s *supervisor) handoverLimit() string {
+	if s.isScheduled {
+		return "with --schedule, a planned handover waits only for the rest of the lease"
+	}
 	if s.isJob {
 		return "with --try, a planned handover waits only for the rest of the lease"
 	}

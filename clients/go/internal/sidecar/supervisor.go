@@ -19,6 +19,13 @@ func Supervise(ctx context.Context, address, program string) context.Context {
 	return context.WithValue(ctx, supervisorKey{}, supervisor{client})
 }
 
+// IsJobPod reports whether the pod belongs to a Kubernetes Job. ctx must be that of a hold under Supervise.
+func IsJobPod(ctx context.Context) bool {
+	source, _ := ctx.Value(supervisorKey{}).(supervisor)
+	client, ok := source.Backend.(*Client)
+	return ok && client.isJobPod.Load()
+}
+
 // For returns the backend for a call: that of Supervise if ctx has one, and otherwise the shared client of the address.
 func For(ctx context.Context, address string) backend.Backend {
 	if source, ok := ctx.Value(supervisorKey{}).(supervisor); ok {

@@ -1,0 +1,96 @@
+package sidecar
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"example.com/tenure/clients/go/internal/backend"
+)
+
+const (
+	// maxPlanRequests limits the connections of schedules that are due together.
+	maxPlanRequests = 4
+	planRetryDelay  = time.Second
+)
+
+var plans = &http.Client{Transport: &http.Transport{
+	MaxConnsPerHost: maxPlanRequests, MaxIdleConnsPerHost: maxPlanRequests, IdleConnTimeout: responseTimeout,
+}}
+
+var errNoSchedules = backend.Rejection{
+	Code: backend.NotFound, Message: "schedule needs a sidecar of tenure 0.18.0 or later",
+}
+
+// Plan retries until the sidecar responds or ctx is done.
+func (c *Client) Plan(ctx context.Context, query backend.ScheduleQuery) (backend.Plan, error) {
+	for {
+		sentAt := time.Now()
+		plan, err := c.requestPlan(ctx, query)
+		switch code := backend.CodeOf(err); {
+		case err == nil:
+			c.reportResponse()
+			return plan, nil
+		case ctx.Err() != nil:
+			return plan, ctx.Err()
+		case code == "":
+			c.reportOutage(sentAt, c.unreachable(err))
+		case code != backend.NotFound:
+			return plan, err
+		case query.Cursor == "":
+			return plan, errNoSchedules
+		default:
+			// The sidecar has been rolled back, and this process is probably about to be replaced too.
+			c.reportRetry(backend.Request{}, errNoSchedules)
+		}
+		sleep(ctx, planRetryDelay)
+	}
+}
+
+func (c *Client) requestPlan(ctx context.Context, query backend.ScheduleQuery) (backend.Plan, error) {
+	// The wait for a connection must not count toward the timeout.
+	select {
+	case c.planRequests <- struct{}{}:
+		defer func() { <-c.planRequests }()
+	case <-ctx.Done():
+		return backend.Plan{}, ctx.Err()
+	}
+
+	var response struct {
+		Cursor string
+		WaitMs float64
+		Run    *struct {
+			DueAt        int64
+			AttemptsLeft int
+		}
+	}
+	call := httpCall{method: http.MethodGet, url: c.address + "/schedule?" + encodeQuery(query), timeout: responseTimeout}
+	if err := call.send(ctx, plans, &response); err != nil {
+		return backend.Plan{}, err
+	}
+	if response.Cursor == "" {
+		return backend.Plan{}, errUnexpectedResponse
+	}
+
+	plan := backend.Plan{Cursor: response.Cursor, Wait: milliseconds(response.WaitMs)}
+	if run := response.Run; run != nil {
+		plan.Run = &backend.PlannedRun{DueAt: time.UnixMilli(run.DueAt).UTC(), AttemptsLeft: run.AttemptsLeft}
+	}
+	return plan, nil
+}
+
+func encodeQuery(query backend.ScheduleQuery) string {
+	values := url.Values{"name": {query.Name}, "cron": {query.Cron}, "attempts": {strconv.Itoa(query.Attempts)}}
+	if query.TimeZone != "" {
+		values.Set("timeZone", query.TimeZone)
+	}
+	if query.MaxDelay != 0 {
+		values.Set("maxDelayMs", strconv.FormatInt(query.MaxDelay.Milliseconds(), 10))
+	}
+	if query.Cursor != "" {
+		values.Set("cursor", query.Cursor)
+	}
+	return values.Encode()
+}
