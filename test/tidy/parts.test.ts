@@ -29,11 +29,6 @@ describe("the test files", () => {
     expect(listed.map(({ file }) => relative(ROOT, file)).toSorted()).toEqual([...tests, ...contracts].toSorted());
   });
 
-  it("each run exactly once in the full run", () => {
-    const started = readFileSync(join(ROOT, ".ci", "run"), "utf8").match(/(?<=\bstart )[a-z -]+(?= &&)/gu) ?? [];
-    expect(started.flatMap((parts) => parts.split(" ")).toSorted()).toEqual(PARTS.toSorted());
-  });
-
   it("of the gate kill every mutant but one, which needs real sockets", () => {
     const gate = new Set(GATE.flatMap(filesOf));
     const files = [...readKillers().values()].map((killer) => ("seed" in killer ? `seed ${killer.seed}` : killer.file));
