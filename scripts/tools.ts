@@ -7,7 +7,7 @@
  *   crane, supercronic, Node-RED, PostgreSQL 18, MySQL 8.4 and Prometheus. Debian's Prometheus cannot discover pods.
  * - `npm run tools -- bench-etcd` builds the current etcd for the benchmarks. No test needs it, so `--all` omits it.
  *
- * Each tool is a Go program with a pinned version in .cache/tools, so that all machines use the same one. If
+ * Each tool is a Go program with a pinned version, in a folder of .cache/tools that is named after that version. If
  * `micromamba` is available, most tools are downloaded from conda-forge in seconds. Otherwise, `go install` builds them
  * in minutes. The schemas of Kubernetes and third-party resources are extracted from Go modules. Node-RED, which a
  * cluster test runs, comes from npm. The databases and Prometheus are available only from conda-forge.
@@ -48,9 +48,9 @@ interface Tool {
    */
   readonly module?: string;
   readonly ldflags?: string;
-  /** The conda-forge package that provides the same version. */
+  /** The conda-forge package, followed by `=VERSION` if conda-forge spells the version differently. */
   readonly conda?: string;
-  /** A different version to install from conda-forge, for when its version is too old to build from source. */
+  /** The version on conda-forge, if it is another one. That version is too old to build from source. */
   readonly condaVersion?: string;
   /** Installed only if it is requested by name or with `--all`. */
   readonly slow?: true;
@@ -78,7 +78,7 @@ const TABLE = {
     version: "v3.6.11",
     module: "go.etcd.io/etcd/server/v3",
     conda: "etcd",
-    condaVersion: "3.4.16",
+    condaVersion: "v3.4.16",
     slow: true,
   },
   "bench-etcd": {
@@ -90,8 +90,7 @@ const TABLE = {
   minio: {
     path: "github.com/minio/minio",
     version: "RELEASE.2025-01-20T14-49-07Z",
-    conda: "minio-server",
-    condaVersion: "2025.01.20.14.49.07",
+    conda: "minio-server=2025.01.20.14.49.07",
     slow: true,
   },
   supercronic: { path: "github.com/aptible/supercronic", version: "v0.2.48", slow: true },
@@ -118,9 +117,12 @@ const FOR_TESTS = ALL.filter((name) => name !== "bench-etcd");
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const FETCH_TIMEOUT_MS = 300_000;
 
-/** The path of a tool, whether or not it is installed. */
+const pathOfVersion = (name: ToolName, version: string): string => join(TOOLS, `${name}-${version}`, name);
+
+/** The path of a tool, whether or not it is installed. The version from conda-forge takes precedence. */
 export function pathOf(name: ToolName): string {
-  return join(TOOLS, `${name}-${TABLE[name].version}`, name);
+  const { version, condaVersion = version }: Tool = TABLE[name];
+  return pathOfVersion(name, existsSync(pathOfVersion(name, condaVersion)) ? condaVersion : version);
 }
 
 /** Returns the skip reason for a test that needs these tools, or null if all of them are installed. */
@@ -185,15 +187,18 @@ function createEnvironment(prefix: string, conda: string, downloads: string): bo
 function installFromConda(names: readonly ToolName[]): void {
   const directory = join(TOOLS, `.conda-${process.pid}`);
   for (const name of names) {
-    const { conda, version, condaVersion = version.slice(1) }: Tool = TABLE[name];
-    if (conda === undefined) continue;
+    const { conda, version, condaVersion = version }: Tool = TABLE[name];
+    const path = pathOfVersion(name, condaVersion);
+    if (conda === undefined || existsSync(path)) continue;
+
     const startedMs = performance.now();
     const prefix = join(directory, name);
-    createEnvironment(prefix, `${conda}=${condaVersion}`, directory);
+    createEnvironment(prefix, conda.includes("=") ? conda : `${conda}=${condaVersion.slice(1)}`, directory);
     const program = join(prefix, "bin", name === "helm3" ? "helm" : name);
     if (!existsSync(program)) continue;
-    mkdirSync(dirname(pathOf(name)), { recursive: true });
-    renameSync(program, pathOf(name));
+
+    mkdirSync(dirname(path), { recursive: true });
+    renameSync(program, path);
     console.log(`${name} ${condaVersion} from conda-forge: ${secondsSince(startedMs)} s`);
   }
   rmSync(directory, { recursive: true, force: true });
@@ -264,10 +269,9 @@ function run(wanted: readonly string[]): void {
   }
   mkdirSync(TOOLS, { recursive: true });
   const tools: Readonly<Record<ToolName, Tool>> = TABLE;
-  const isAbsent = (name: ToolName): boolean =>
-    (wanted.length === 0 ? tools[name].slow !== true : wanted.includes(name)) && !existsSync(pathOf(name));
-  installFromConda(NAMES.filter(isAbsent));
-  for (const name of NAMES) if (isAbsent(name) && !install(name)) process.exitCode = 1;
+  const names = NAMES.filter((name) => (wanted.length === 0 ? tools[name].slow !== true : wanted.includes(name)));
+  installFromConda(names);
+  for (const name of names) if (!existsSync(pathOf(name)) && !install(name)) process.exitCode = 1;
   if (wanted.includes("node-red") && !existsSync(NODE_RED) && !installNodeRed()) process.exitCode = 1;
   for (const [name, conda] of Object.entries(SERVER_PACKAGES)) {
     if (wanted.includes(name) && !existsSync(environmentOf(conda)) && !installServer(conda)) process.exitCode = 1;
