@@ -41,6 +41,7 @@ const FORBIDDEN_IMPORTS = [
   ["src/adapters/api/unknown.ts", 'import "lodash";'],
   ["src/adapters/ops/express.ts", 'export * from "express";'],
   ["src/adapters/kubernetes/pino.ts", 'import "pino";'],
+  ["src/features/jobs/croner.ts", 'import "croner";'],
 ] as const;
 
 const ALLOWED = [

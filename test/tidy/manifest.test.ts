@@ -7,6 +7,7 @@ const RUNTIME = [
   "@exodus/bytes",
   "@kubernetes/client-node",
   "@peculiar/x509",
+  "croner",
   "express",
   "pino",
   "prom-client",
