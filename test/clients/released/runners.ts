@@ -5,7 +5,6 @@ import { delimiter, dirname, join } from "node:path";
 import { installPython, pythonWith } from "../../../scripts/python.ts";
 import { HANG_TIMEOUT_MS } from "../../support/timeout.ts";
 import { compileTests, downloadJars, SPRING_AND_JUNIT } from "../java.ts";
-import { SKIPPED_TITLES } from "./exclusions.ts";
 
 export interface Workspace {
   /** Has the layout of the repository. */
@@ -140,7 +139,6 @@ async function runJUnit(workspace: Workspace): Promise<Report> {
 async function runVitest(workspace: Workspace): Promise<Report> {
   const options = [
     `--testTimeout=${HANG_TIMEOUT_MS}`,
-    ...(SKIPPED_TITLES.length > 0 ? [`--testNamePattern=^(?!.*(?:${SKIPPED_TITLES.join("|")}))`] : []),
     "--reporter=default",
     "--reporter=junit",
     "--outputFile=vitest.xml",
@@ -154,10 +152,7 @@ async function runVitest(workspace: Workspace): Promise<Report> {
     "--maxWorkers=3",
     ...options,
   );
-  const { results } = withResults(run, join(workspace.root, "vitest.xml"));
-  const unused = SKIPPED_TITLES.filter((title) => !results.some(({ name }) => name.includes(title)));
-  if (unused.length > 0) throw new Error(`no test has these skipped titles: ${unused.join("; ")}\n${run.output}`);
-  return { ...run, results: results.filter(({ name }) => !SKIPPED_TITLES.some((title) => name.includes(title))) };
+  return withResults(run, join(workspace.root, "vitest.xml"));
 }
 
 /** Adds the results from a report in JUnit's XML format. */
