@@ -1,6 +1,7 @@
 /** Parses the environment into `Settings`, or into a list of all its errors. Never throws, regardless of the input. */
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
+import { DEFAULT_MAX_DRAIN_MS } from "../base/limits.ts";
 import { crossChecks } from "./cross-checks.ts";
 import { FILE_PREFIX } from "./setting-types.ts";
 import { readEnvironment, type Environment } from "./environment.ts";
@@ -40,7 +41,9 @@ export function readSettings(env: Environment, hostname: string): SettingsResult
 
   if (errors.length > 0) return { kind: "faults", faults: errors };
   assert(isComplete(draft), "settings without errors must be complete");
-  return { kind: "settings", settings: { ...draft, keepsSilentElectors: !isGiven("applicationTimeoutMs") } };
+  const keepsSilentElectors = !isGiven("applicationTimeoutMs");
+  const maxDrainMs = isGiven("drainTimeoutMs") ? draft.drainTimeoutMs : DEFAULT_MAX_DRAIN_MS;
+  return { kind: "settings", settings: { ...draft, keepsSilentElectors, maxDrainMs } };
 }
 
 function configError(name: string, given: string | undefined, problem: string, allowed: string): ConfigError {

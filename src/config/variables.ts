@@ -329,7 +329,8 @@ export const VARIABLES = {
     default: text("10s"),
     description:
       "How long the application has to finish its work and confirm. Without confirmation, the lock moves after " +
-      "both this timeout and the application's last deadline.",
+      "both this timeout and the application's last deadline. Unless this variable is set, a holder that keeps " +
+      "extending its deadline, as the libraries and tenure-run do, gets up to 30s in any drain but that of SIGTERM.",
   }),
   httpHost: setting({
     name: "TENURE_HTTP_HOST",
@@ -412,6 +413,8 @@ export type Settings = {
 } & {
   /** See `NodeOptions`. A user who sets the application timeout has chosen it for the application's longest job. */
   readonly keepsSilentElectors: boolean;
+  /** See `NodeOptions`. A drain timeout that the user has set applies to every holder. */
+  readonly maxDrainMs: number;
 };
 
 /** Partially parsed settings. A field is missing if it has not been read yet or is invalid. */

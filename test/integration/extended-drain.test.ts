@@ -15,6 +15,7 @@ import { SessionClient } from "./support/session-client.ts";
 import { operatorOf } from "../simulation/engine/features.ts";
 
 const TIMEOUT_MS = 8 * D;
+const MAX_MS = 3 * TIMEOUT_MS;
 /** Shorter than the drain, so a client that only extends would time out if that ended its hold. */
 const APPLICATION_TIMEOUT_MS = 3 * D;
 const LOCK = "report";
@@ -35,12 +36,14 @@ interface Holder {
   readonly hasSuccessor: () => boolean;
 }
 
-function startPods(): Promise<LockPods> {
-  return LockPods.start(3, { drainTimeoutMs: TIMEOUT_MS, applicationTimeoutMs: APPLICATION_TIMEOUT_MS });
+type Options = Parameters<typeof LockPods.start>[1];
+
+function startPods(options: Options): Promise<LockPods> {
+  return LockPods.start(3, { drainTimeoutMs: TIMEOUT_MS, applicationTimeoutMs: APPLICATION_TIMEOUT_MS, ...options });
 }
 
-async function ofDefaultLock(): Promise<Holder> {
-  const { world, byRole } = await startPods();
+async function ofDefaultLock(options: Options = {}): Promise<Holder> {
+  const { world, byRole } = await startPods(options);
   const [pod = 0, ...others] = byRole;
   const application = new NodeApplication(world.node(pod));
   const rivals = others.map((other) => new NodeApplication(world.node(other)));
@@ -74,8 +77,8 @@ function namedLockIn(pods: LockPods, pod: number): Omit<Holder, "token" | "deadl
   };
 }
 
-async function ofPolledLock(): Promise<Holder> {
-  const pods = await startPods();
+async function ofPolledLock(options: Options = {}): Promise<Holder> {
+  const pods = await startPods(options);
   const pod = pods.world.leader();
   const disconnect = pods.locks(pod).trackConnection("worker");
   await pods.acquire(pod, LOCK, "worker");
@@ -89,8 +92,8 @@ async function ofPolledLock(): Promise<Holder> {
   };
 }
 
-async function ofSessionLock(): Promise<Holder & { readonly session: SessionClient }> {
-  const pods = await startPods();
+async function ofSessionLock(options: Options = {}): Promise<Holder & { readonly session: SessionClient }> {
+  const pods = await startPods(options);
   const pod = pods.world.follower();
   const session = new SessionClient(pods, pod, "worker");
   session.send({ op: "acquire", id: 1, name: LOCK });
@@ -139,7 +142,7 @@ describe.each([
   ["the default lock", ofDefaultLock],
   ["a polled lock", ofPolledLock],
   ["a lock in a session", ofSessionLock],
-])("the holder of %s", (_kind, start: () => Promise<Holder>) => {
+])("the holder of %s", (_kind, start: (options?: Options) => Promise<Holder>) => {
   async function draining(): Promise<Holder> {
     const holder = await start();
     holder.evict();
@@ -158,6 +161,45 @@ describe.each([
     await keepExtending(holder, D);
     expect(holder.deadlineMs - fromMs).toBeCloseTo(TIMEOUT_MS, -2);
     expect(holder.hasSuccessor()).toBe(true);
+  });
+
+  describe("that may extend beyond the drain timeout", () => {
+    const options = { maxDrainMs: MAX_MS, applicationTimeoutMs: 0 };
+    const handovers = CAUSES.filter(([cause]) => cause !== "SIGTERM");
+
+    it.each(handovers)("keeps a valid deadline until that limit after %s", async (_cause, drain) => {
+      const holder = await start(options);
+      const fromMs = holder.world.clock.nowMs;
+      drain(holder);
+      await keepExtending(holder, MAX_MS - D / 2);
+      expect(holder.hasSuccessor()).toBe(false);
+      await keepExtending(holder, D);
+      expect(holder.deadlineMs - fromMs).toBeCloseTo(MAX_MS, -2);
+      expect(holder.hasSuccessor()).toBe(true);
+    });
+
+    it.each(handovers)("loses the lock by the drain timeout if it is silent after %s", async (_cause, drain) => {
+      const holder = await start(options);
+      const fromMs = holder.world.clock.nowMs;
+      drain(holder);
+      await holder.world.until("the successor starts", holder.hasSuccessor, MAX_MS);
+      expect(holder.world.clock.nowMs - fromMs).toBeLessThan(TIMEOUT_MS + D / 2);
+    });
+
+    it.each([
+      ["at once", 0],
+      ["early in a drain", D],
+      ["after the timeout of a drain", TIMEOUT_MS + D],
+    ])("gets only the drain timeout from a SIGTERM that arrives %s", async (_when, drainedMs) => {
+      const holder = await start(options);
+      if (drainedMs > 0) holder.evict();
+      await keepExtending(holder, drainedMs);
+      const fromMs = holder.world.clock.nowMs;
+      void holder.world.leave(holder.pod, TIMEOUT_MS);
+      await keepExtending(holder, TIMEOUT_MS + D / 2);
+      expect(holder.deadlineMs - fromMs).toBeCloseTo(TIMEOUT_MS, -2);
+      expect(holder.hasSuccessor()).toBe(true);
+    });
   });
 
   it("hands over as soon as it has stopped, and cannot extend afterwards", async () => {

@@ -9,6 +9,7 @@
 import { TenureError } from "../../base/errors.ts";
 import { type FencingToken, type MonotonicMs, type Now, term, type Term } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
+import { maxDrainMsOf } from "../../node/options.ts";
 import { toExtensionResponse } from "../../node/services/extension.ts";
 import type { ExtensionResponse } from "../../ports/application.ts";
 import type { Hooks } from "../../ports/hooks.ts";
@@ -51,7 +52,7 @@ export class NodeLocks implements NamedLocks, Sessions {
   #wasPolled = false;
 
   constructor(node: TenureNode, jobs: JobOperations, overrides: Partial<PodLockLimits>) {
-    const { clock, timing, name: podName, observer } = node.options;
+    const { clock, timing, name: podName, jobName, observer } = node.options;
     const limits = podLockLimits(overrides);
     const group = new NodeGroupHealth(node);
     this.#node = node;
@@ -74,7 +75,7 @@ export class NodeLocks implements NamedLocks, Sessions {
     this.local.onChange((topics) => this.#recordChanges(topics));
 
     const leaseMs = Math.floor(lockTimingOf(timing).usableTtlMs);
-    this.#sessionHost = { locks: this.local, clock, leaseMs };
+    this.#sessionHost = { locks: this.local, clock, leaseMs, isJobPod: typeof jobName === "string" };
   }
 
   openSession(client: string, send: (event: SessionEvent) => void): Session {
@@ -151,7 +152,7 @@ export class NodeLocks implements NamedLocks, Sessions {
     if (hold.isDraining) return;
 
     this.#node.observe({ kind: "lockHolderFailed", name, token });
-    this.local.requests.revoke(name, this.#node.options.drainTimeoutMs);
+    this.local.requests.revoke(name, maxDrainMsOf(this.#node.options));
   }
 
   extend(name: string, token: FencingToken): ExtensionResponse {

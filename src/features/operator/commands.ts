@@ -2,6 +2,7 @@
 import { TenureError } from "../../base/errors.ts";
 import type { FencingToken, Member } from "../../base/types.ts";
 import type { TenureNode } from "../../node/node.ts";
+import { maxDrainMsOf } from "../../node/options.ts";
 import type { LocalLocks } from "../locks/pod/local-locks.ts";
 import type { ListCommand, OperatorCommand, OperatorResult } from "./api.ts";
 import { CALL_TIMEOUT_MS } from "./peer-calls.ts";
@@ -27,7 +28,7 @@ function revoke(node: TenureNode, locks: LocalLocks, name: string, token: Fencin
     locks.requests.expire(hold);
   } else {
     node.observe({ kind: "lockRevoked", name, token, requestedBy: from.name });
-    locks.requests.revoke(name, node.options.drainTimeoutMs);
+    locks.requests.revoke(name, maxDrainMsOf(node.options));
   }
   return PENDING;
 }

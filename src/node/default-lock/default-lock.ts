@@ -29,6 +29,8 @@ export interface DefaultLockOptions {
   readonly clock: Clock;
   /** The usable part of the configured lease duration. */
   readonly usableMs: number;
+  /** See `NodeOptions`. */
+  readonly maxDrainMs: number;
   readonly pod: PodState;
   readonly observe: (event: NodeEvent) => void;
   /** Called when the lock status may have changed. */

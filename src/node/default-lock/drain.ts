@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - Throughout a drain, no response reports leadership. The application may still extend a deadline that has not
- *   passed, but not beyond the lease or the drain timeout (L10).
+ *   passed, but not beyond the lease or the drain's limit, which may be later than its timeout (L10).
  * - A drain that starts with an outstanding deadline or a live owner ends when the application confirms that it has
  *   stopped. Failing that, it lasts until the deadline has passed *and* either the drain timeout has elapsed or the
  *   owner's session has expired. SIGTERM, a closed connection and inactivity are not confirmations.
@@ -39,10 +39,12 @@ function loggedCause({ cause, hasStopped = false, isReported = false }: Intent):
 export class Drain {
   /** The token of the tenure that is being drained. */
   readonly token: FencingToken;
-  /** How long the application is given to stop. */
+  /** How long the application is given to stop without an extension. */
   readonly timeoutMs: number;
   #issuedDeadline: MonotonicMs | null;
   #timeoutAt: number;
+  /** No extension exceeds this time. It is never before `#timeoutAt`. */
+  #limitAt: number;
   #confirmed = false;
   #isShutdown = false;
 
@@ -51,6 +53,7 @@ export class Drain {
    *   complete immediately, unless the owner is alive.
    * @param isOwnerAlive The owner's session has not expired. The owner may be blocked in an item of work, which it
    *   could finish under the lock if there were no drain.
+   * @param maxMs How far the application may extend the drain.
    */
   constructor(
     token: FencingToken,
@@ -58,11 +61,13 @@ export class Drain {
     timeoutMs: number,
     issuedDeadline: MonotonicMs | null,
     isOwnerAlive = false,
+    maxMs = timeoutMs,
   ) {
     this.token = token;
     this.#issuedDeadline = isOwnerAlive || (issuedDeadline ?? 0) > startedAt.monotonicMs ? issuedDeadline : null;
     this.timeoutMs = timeoutMs;
     this.#timeoutAt = startedAt.monotonicMs + timeoutMs;
+    this.#limitAt = startedAt.monotonicMs + maxMs;
   }
 
   /** Whether the application could still have been working when the drain started. */
@@ -78,17 +83,18 @@ export class Drain {
     this.#confirmed = true;
   }
 
-  /** The pod is shutting down. Makes the timeout elapse no later than `timeoutMs` from now. */
+  /** The pod is shutting down. Makes the timeout and the limit elapse no later than `timeoutMs` from now. */
   onShutdown(now: Now, timeoutMs: number): void {
     this.#isShutdown = true;
-    this.#timeoutAt = Math.min(this.#timeoutAt, now.monotonicMs + timeoutMs);
+    this.#limitAt = Math.min(this.#limitAt, now.monotonicMs + timeoutMs);
+    this.#timeoutAt = Math.min(this.#timeoutAt, this.#limitAt);
   }
 
   /** Records and returns a new deadline. Null if the application has stopped or has run out of time. */
   extend(leaseEnd: HolderMs, now: Now, maxLeftMs: number): Extension | null {
     const previous = this.#issuedDeadline;
     if (this.#confirmed || previous === null || now.monotonicMs >= previous) return null;
-    const extension = extensionOf(leaseEnd, this.#timeoutAt, now, maxLeftMs);
+    const extension = extensionOf(leaseEnd, this.#limitAt, now, maxLeftMs);
     if (extension !== null) this.#issuedDeadline = monotonicMs(Math.max(previous, extension.deadline));
     return extension;
   }
@@ -100,14 +106,16 @@ export class Drain {
   /** The time until the drain completes without a confirmation, or 0 once it has. */
   remainingMs(now: Now): number {
     if (this.#issuedDeadline === null) return 0;
-    const isDistant = this.#isShutdown && this.#issuedDeadline > this.#timeoutAt + LATEST_DEADLINE_MS;
-    const deadline = isDistant ? this.#timeoutAt + SHUTDOWN_REPLY_TIMEOUT_MS : this.#issuedDeadline;
+    const isDistant = this.#isShutdown && this.#issuedDeadline > this.#limitAt + LATEST_DEADLINE_MS;
+    const deadline = isDistant ? this.#limitAt + SHUTDOWN_REPLY_TIMEOUT_MS : this.#issuedDeadline;
     return Math.max(0, this.#timeoutAt - now.monotonicMs, deadline - now.monotonicMs);
   }
 }
 
 export interface DrainerOptions {
   readonly clock: Clock;
+  /** See `NodeOptions`. */
+  readonly maxDrainMs: number;
   readonly pod: PodState;
   readonly issued: DeadlineIssuer;
   readonly observe: (event: NodeEvent) => void;
@@ -139,7 +147,7 @@ export class Drainer {
 
   /** Resolves once the application has stopped. The drain continues to hide the lock until `finish` is called. */
   start(intent: Intent, token: FencingToken, now: Now): Promise<void> {
-    const { pod, issued, changed } = this.#options;
+    const { pod, issued, maxDrainMs, changed } = this.#options;
     assert(this.#drain === null, "one drain runs at a time");
 
     const isAnonymous = issued.owner?.token !== token;
@@ -147,8 +155,10 @@ export class Drainer {
     const ignoresDeadlines = pod.activity.ignoresDeadlines(now.monotonicMs, intent.drainTimeoutMs);
     const knowsOfExpiry = !ignoresDeadlines && (issued.until ?? 0) <= now.monotonicMs;
     const limitMs = isAnonymous && isOwnerAlive && knowsOfExpiry ? EXPIRED_CALLER_TIMEOUT_MS : Infinity;
+    const timeoutMs = Math.min(intent.drainTimeoutMs, limitMs);
+    const maxMs = intent.cause === "signal" || timeoutMs === 0 ? timeoutMs : maxDrainMs;
 
-    this.#drain = new Drain(token, now, Math.min(intent.drainTimeoutMs, limitMs), issued.until, isOwnerAlive);
+    this.#drain = new Drain(token, now, timeoutMs, issued.until, isOwnerAlive, maxMs);
     if (intent.hasStopped === true) this.#drain.confirm();
     const drained = this.#run(this.#drain, loggedCause(intent));
     changed();

@@ -30,6 +30,8 @@ function writtenOut(settings: Settings): Record<string, string> {
   const texts = KEYS.flatMap((key): readonly (readonly [string, string])[] => {
     // Setting this timeout, even to its default, also applies it to a program that polls `GET /`.
     if (key === "applicationTimeoutMs" && settings.keepsSilentElectors) return [];
+    // Setting this timeout, even to its default, also applies it to a holder that extends its deadline.
+    if (key === "drainTimeoutMs" && settings.maxDrainMs !== settings.drainTimeoutMs) return [];
     const text = textOf(key, settings[key]);
     return text === null ? [] : [[VARIABLES[key].name, text]];
   });

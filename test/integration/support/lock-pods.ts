@@ -6,7 +6,8 @@ import type { LockRequest, LockResponse, ShareRequest } from "../../../src/featu
 import { type NodeWorld, FeatureWorld } from "../../simulation/engine/node-world.ts";
 import { D } from "../../support/timing.ts";
 
-type Options = Partial<Pick<SidecarOptions, "applicationTimeoutMs" | "drainTimeoutMs" | "fastRecovery" | "limits">>;
+type Option = "applicationTimeoutMs" | "drainTimeoutMs" | "fastRecovery" | "jobName" | "limits" | "maxDrainMs";
+type Options = Partial<Pick<SidecarOptions, Option>>;
 
 export const requestFor = (name: string, client: string | null): LockRequest => ({ name, client, wants: "lock" });
 

@@ -38,6 +38,7 @@ describe("settings", () => {
       clockDrift: 0.1,
       sigterm: "drain",
       drainTimeoutMs: 10_000,
+      maxDrainMs: 30_000,
       applicationTimeoutMs: 20_000,
       renewalTimeoutMs: 4_000,
       maxLeaseStretch: 4,
@@ -75,6 +76,14 @@ describe("settings", () => {
     [{ TENURE_APPLICATION_TIMEOUT: "0" }, 0],
   ])("derive the renewal timeout from %j", (env, expectedMs) => {
     expect(settingsOf({ ...BASE, ...env }).renewalTimeoutMs).toBe(expectedMs);
+  });
+
+  it.each([
+    ["10s", 10_000],
+    ["70s", 70_000],
+    ["0", 0],
+  ])("limit an extended drain to a drain timeout of %s that is set", (timeout, expectedMs) => {
+    expect(settingsOf({ ...BASE, TENURE_DRAIN_TIMEOUT: timeout }).maxDrainMs).toBe(expectedMs);
   });
 
   it.each([

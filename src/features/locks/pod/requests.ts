@@ -78,6 +78,8 @@ export class PendingRequests {
   readonly #labelWaits: LabelWaits;
   /** The deadline of the latest drain. It also applies to holds that are still draining after that drain has ended. */
   #drainUntil = Infinity;
+  /** How far a client may extend its deadline in that drain. */
+  #extendUntil = Infinity;
 
   constructor(options: PendingRequestsOptions, clients: ClientSessions, subscribers: Pick<Notifications, "has">) {
     const { clock, timeoutMs, maxReleasesPerTurn } = options;
@@ -133,7 +135,7 @@ export class PendingRequests {
   attach(driver: NamedLockDriver | null): readonly Topic[] {
     const topics = new Set([...this.#requests.values()].map(({ interest }) => topicOf(interest)));
     this.#driver = driver;
-    if (!this.#rights.mayWork) driver?.step({ kind: "setRights", rights: this.#rights, drainUntil: this.#drainUntil });
+    if (!this.#rights.mayWork) driver?.step({ kind: "setRights", rights: this.#rights, drainUntil: this.#extendUntil });
     this.batchEach(this.#requests.values(), ({ interest, isSuspended }) => {
       if (!isSuspended) driver?.step({ kind: "request", interest });
     });
@@ -248,10 +250,10 @@ export class PendingRequests {
 
   /**
    * Takes a lock from its client without an overlap: the hold is no longer renewed, and is released when the client
-   * resigns or the last issued deadline has passed. The client may extend that deadline for up to `drainTimeoutMs`.
+   * resigns or the last issued deadline has passed. The client may extend that deadline for up to `maxMs`.
    */
-  revoke(name: string, drainTimeoutMs = 0): void {
-    this.#driver?.step({ kind: "revoke", name, drainUntil: this.#clock.monotonic() + drainTimeoutMs });
+  revoke(name: string, maxMs = 0): void {
+    this.#driver?.step({ kind: "revoke", name, drainUntil: this.#clock.monotonic() + maxMs });
     const hold = this.holdOf(name);
     if (hold !== null) this.expire(hold);
   }
@@ -267,13 +269,19 @@ export class PendingRequests {
   /**
    * Drains the holds that the pod may no longer keep, which stay draining even if the right returns. Each is
    * released when its client resigns, or at the latest when both the timeout and its issued deadline have passed.
+   *
+   * @param maxMs How far a client may extend that deadline.
    */
-  setRights(rights: Rights, timeoutMs: number): void {
-    const until = this.#clock.monotonic() + timeoutMs;
-    // While the pod has no rights, every hold is draining already, and gets no more time.
-    if (!rights.mayWork) this.#drainUntil = this.#rights.mayServe ? until : Math.min(until, this.#drainUntil);
+  setRights(rights: Rights, timeoutMs: number, maxMs = timeoutMs): void {
+    if (!rights.mayWork) {
+      const at = this.#clock.monotonic();
+      // While the pod has no rights, every hold is draining already, and gets no more time.
+      const isNew = this.#rights.mayServe;
+      this.#drainUntil = Math.min(at + timeoutMs, isNew ? Infinity : this.#drainUntil);
+      this.#extendUntil = Math.min(at + maxMs, isNew ? Infinity : this.#extendUntil);
+    }
     this.#rights = rights;
-    this.#driver?.step({ kind: "setRights", rights, drainUntil: this.#drainUntil });
+    this.#driver?.step({ kind: "setRights", rights, drainUntil: this.#extendUntil });
 
     this.batchEach(this.#requests.values(), (request) => {
       const now = this.#clock.now();

@@ -79,7 +79,12 @@ export interface Obstacle {
 }
 
 export type SessionEvent =
-  | { readonly event: "hello"; readonly leaseMs: number; readonly features: readonly string[] }
+  | {
+      readonly event: "hello";
+      readonly leaseMs: number;
+      readonly features: readonly string[];
+      readonly isJobPod?: true;
+    }
   | ({ readonly event: "granted" } & GrantFields & EchoedDeadline & JobGrant)
   | ({ readonly event: "renewed" } & EchoedDeadline)
   | ({ readonly event: "waiting" | "denied"; readonly id: number } & Obstacle & Partial<JobSkip>)

@@ -15,6 +15,7 @@ export interface SessionHost {
   readonly clock: Clock;
   /** The most time that a grant can have left. */
   readonly leaseMs: number;
+  readonly isJobPod: boolean;
 }
 
 /** A lock that the client has been granted and has not released. */

@@ -66,7 +66,12 @@ export class LockSession implements Session {
       () => (this.#isPaused ? null : this.#early.nextDueAt),
       () => this.#admitDueCalls(),
     );
-    send({ event: "hello", leaseMs: host.leaseMs, features: SESSION_FEATURES });
+    send({
+      event: "hello",
+      leaseMs: host.leaseMs,
+      features: SESSION_FEATURES,
+      ...(host.isJobPod && { isJobPod: true }),
+    });
   }
 
   receive(messages: readonly ClientMessage[]): void {
