@@ -22,4 +22,17 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
 ];
 
 /** Keyed by the name of the runner. */
-export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {};
+export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
+  Python: [
+    {
+      name: "test_checks.CheckTest.test_every_check_follows_the_maximum_hold_time",
+      reason: "Corrected result: a mutex whose block was cut short raises an error.",
+    },
+  ],
+  Vitest: [
+    {
+      name: "measures the lease only with a renewal after the first grant has expired",
+      reason: "Uses internals: Grant, which now compares the stop time only with the announced lease.",
+    },
+  ],
+};

@@ -64,7 +64,13 @@ export const RUNNERS: readonly Runner[] = [
   },
 ];
 
-const PYTHON_PACKAGES = ["celery==5.7.0", "apscheduler==3.11.4", "freezegun==1.5.5", "time-machine==3.6.0"];
+const PYTHON_PACKAGES = [
+  "celery==5.7.0",
+  "apscheduler==3.11.4",
+  "freezegun==1.5.5",
+  "time-machine==3.6.0",
+  "sqlalchemy==2.1.10",
+];
 
 function execute({ root, env, signal }: Workspace, program: string, ...args: readonly string[]): Promise<Execution> {
   return new Promise((resolve) => {
