@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -91,9 +92,44 @@ class LeadershipTest {
 
         @Scheduled(fixedRate = 3_600_000)
         void run() {
-            until(leadership::isLeader);
+            while (!leadership.isLeader()) LockSupport.parkNanos(1_000_000);
             EVENTS.add("working");
             await().forever().until(() -> mayFinish);
+        }
+    }
+
+    @EnableAsync
+    @EnableScheduling
+    static class AsyncJob {
+        @Autowired
+        Leadership leadership;
+
+        @Async
+        @Scheduled(fixedRate = 3_600_000)
+        void run() {
+            while (!leadership.isLeader()) LockSupport.parkNanos(1_000_000);
+            EVENTS.add("working");
+            await().forever().until(() -> mayFinish);
+        }
+    }
+
+    /** Every replica runs two endless methods, of which only one looks at leadership. */
+    @EnableScheduling
+    static class EndlessJobs {
+        @Autowired
+        Leadership leadership;
+
+        @Scheduled(fixedDelay = 1)
+        void follow() {
+            await().forever().until(() -> mayFinish);
+        }
+
+        @Scheduled(fixedDelay = 1)
+        void relay() {
+            while (!mayFinish) {
+                if (leadership.isLeader() && !EVENTS.contains("working")) EVENTS.add("working");
+                LockSupport.parkNanos(1_000_000);
+            }
         }
     }
 
@@ -226,6 +262,39 @@ class LeadershipTest {
         sidecar.deny(DEFAULT_LOCK);
         sidecar.drain(DEFAULT_LOCK);
         expectReleaseAfterWork();
+    }
+
+    @Test
+    void keepsTheLockDuringAnAsynchronousScheduledMethodInAHandover() {
+        start(AsyncJob.class, ENABLED);
+        until(() -> EVENTS.contains("working"));
+
+        sidecar.deny(DEFAULT_LOCK);
+        sidecar.drain(DEFAULT_LOCK);
+        expectReleaseAfterWork();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"default", "thread-per-run", "due-times", "async"})
+    void staysOutOfTheElectionWhileAMethodOfTheLeaderOverruns(String profile) {
+        Class<?> job = profile.equals("async") ? AsyncJob.class : Job.class;
+        start(job, ENABLED, TIMEOUT + "1s", "spring.profiles.active=" + profile);
+        until(() -> EVENTS.contains("working"));
+
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> sidecar.held().isEmpty());
+        await().during(Duration.ofSeconds(2)).until(() -> sidecar.held().isEmpty());
+        mayFinish = true;
+        until(leadership()::isLeader);
+    }
+
+    @Test
+    void leadsAgainDespiteEndlessMethodsThatAreNotStuckAsTheLeader() {
+        start(EndlessJobs.class, ENABLED, TIMEOUT + "1s", "spring.task.scheduling.pool.size=2");
+        until(() -> EVENTS.contains("working"));
+
+        sidecar.drain(DEFAULT_LOCK);
+        until(() -> EVENTS.stream().filter("granted"::equals).count() == 2);
     }
 
     @Test

@@ -40,11 +40,12 @@ final class Campaign {
     private final CompletableFuture<Void> notified = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-    /** The threads that have found this application to be the leader in its latest term. */
-    private final Set<Thread> leaderThreads = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    /** The threads whose latest check found this application to be the leader. */
+    private final Set<Thread> leaderThreads =
+            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
     private volatile Election current;
-    /** The runs that have outlasted their term. They may block the scheduler, so the application cannot lead. */
+    /** The runs that have outlasted their term and keep this application out of the election, or null. */
     private volatile ScheduledRuns overdue;
     private volatile Hold latestHold;
     private volatile Thread listenerThread;
@@ -73,6 +74,7 @@ final class Campaign {
     Optional<Hold> hold() {
         Optional<Hold> hold = Optional.ofNullable(latestHold).filter(latest -> !latest.isLost());
         if (hold.isPresent()) leaderThreads.add(Thread.currentThread());
+        else leaderThreads.remove(Thread.currentThread());
         return hold;
     }
 
@@ -126,10 +128,7 @@ final class Campaign {
                 election.close();
 
                 leaveRequests.drainPermits();
-                while (!isShuttingDown) {
-                    leaveRequests.tryAcquire(YIELD_PAUSE_MS, TimeUnit.MILLISECONDS);
-                    if (overdue == null || !isLeaderWorkAmong(overdue)) break;
-                }
+                pause();
             }
         } catch (InterruptedException e) {
             LOG.log(Level.ERROR, "tenure: this application has left the election because of an interrupt", e);
@@ -139,10 +138,17 @@ final class Campaign {
         }
     }
 
+    private void pause() throws InterruptedException {
+        while (!isShuttingDown) {
+            leaveRequests.tryAcquire(YIELD_PAUSE_MS, TimeUnit.MILLISECONDS);
+            if (overdue == null || overdue.occupying(leaderThreads).isEmpty()) break;
+        }
+        if (overdue != null && !isShuttingDown) LOG.log(Level.INFO, "tenure: rejoining the election");
+        overdue = null;
+    }
+
     private void onElected(Hold hold) {
         listenerThread = Thread.currentThread();
-        leaderThreads.clear();
-        overdue = null;
         latestHold = hold;
         hasExpired = false;
 
@@ -187,22 +193,27 @@ final class Campaign {
             LockSupport.parkNanos(POLL_INTERVAL.toNanos());
             work = unfinished(runs);
         }
-        if (isShuttingDown || !isLeaderWorkAmong(runs)) return;
-        LOG.log(Level.WARNING, "tenure: leaving the election until these runs have ended: " + runs.unfinished());
+        if (!isShuttingDown) leaveIfOccupied(runs);
+    }
+
+    /**
+     * A stuck thread could not do the work of the next term. A long method is no reason to leave if its thread has never
+     * acted as the leader, or has noticed the revocation, because such a method runs in every replica.
+     */
+    private void leaveIfOccupied(ScheduledRuns runs) {
+        List<String> stuck = runs.occupying(leaderThreads);
+        if (stuck.isEmpty()) return;
+
+        LOG.log(Level.WARNING, "tenure: leaving the election until these runs have ended: " + stuck);
         overdue = runs;
+        // The campaign's thread would close the election only after it had requested the lock again.
         current.close();
         leaveRequests.release();
     }
 
-    /** A long method whose thread has never acted as the leader runs in every replica, and is no reason to stay out. */
-    private boolean isLeaderWorkAmong(ScheduledRuns runs) {
-        return !runs.unfinished().isEmpty() && Arrays.stream(leaderThreads.toArray(Thread[]::new))
-                .flatMap(thread -> Arrays.stream(thread.getStackTrace()))
-                .anyMatch(frame -> frame.getClassName().startsWith("org.springframework.scheduling.config.Task$"));
-    }
-
+    /** In a shutdown, an executor's own settings decide whether Spring waits for its asynchronous runs. */
     private List<?> unfinished(ScheduledRuns runs) {
-        return Stream.concat(runs.unfinished().stream(), containers.unfinished().stream()).toList();
+        return Stream.concat(runs.unfinished(!isShuttingDown).stream(), containers.unfinished().stream()).toList();
     }
 
     private static void warnOfTimeout(String action, List<?> work) {

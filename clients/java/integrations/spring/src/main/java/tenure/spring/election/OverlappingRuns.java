@@ -11,7 +11,7 @@ import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanFactoryUtils;
-import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.scheduling.SchedulingAwareRunnable;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
@@ -20,29 +20,31 @@ import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
 import org.springframework.scheduling.config.TaskSchedulerRouter;
 
-/** Records each scheduled run if the runs of one task can overlap, because Spring reports only the latest one. */
+/** Records each scheduled run with its thread, because Spring reports only a task's latest run, and no thread. */
 final class OverlappingRuns implements SchedulingConfigurer {
-    /** The task or method of each run in progress, by its invocation or observation. */
-    final Map<Object, Object> running = new ConcurrentHashMap<>();
-    private final ListableBeanFactory beans;
+    /** The runs in progress, by their invocation or observation. */
+    final Map<Object, Run> running = new ConcurrentHashMap<>();
+    private final ConfigurableListableBeanFactory beans;
 
-    OverlappingRuns(ListableBeanFactory beans) {
+    OverlappingRuns(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
     }
 
     @Override
     public void configureTasks(ScheduledTaskRegistrar registrar) {
-        if (ScheduledRuns.IS_SUPPORTED) ReactiveRuns.record(registrar, running);
+        if (!ScheduledRuns.IS_SUPPORTED) return;
+        ReactiveRuns.record(registrar, running);
+        AsyncRuns.record(beans, running);
+
         TaskScheduler selected = registrar.getScheduler();
-        if (!ScheduledRuns.IS_SUPPORTED || selected == null) return;
+        if (selected == null) return;
         Collection<TaskScheduler> schedulers = selected instanceof TaskSchedulerRouter
                 ? BeanFactoryUtils.beansOfTypeIncludingAncestors(beans, TaskScheduler.class, false, true).values()
                 : List.of(selected);
-        if (schedulers.stream().allMatch(OverlappingRuns::isPool)) return;
         if (!schedulers.stream().allMatch(OverlappingRuns::acceptsWrappedTasks)) {
             var tasks = Stream.of(
                     registrar.getFixedRateTaskList(), registrar.getCronTaskList(), registrar.getTriggerTaskList());
-            if (tasks.allMatch(List::isEmpty)) return;
+            if (tasks.allMatch(List::isEmpty) || schedulers.stream().allMatch(OverlappingRuns::isPool)) return;
             Campaign.LOG.log(Level.WARNING, "tenure: leadership can move during a scheduled run that overlaps the next "
                     + "one, because a scheduler is proxied or has a custom class: " + schedulers + ". Use fixedDelay, "
                     + "a ThreadPoolTaskScheduler or a plain SimpleAsyncTaskScheduler");
@@ -61,7 +63,7 @@ final class OverlappingRuns implements SchedulingConfigurer {
         Class<? extends Runnable> type =
                 task instanceof SchedulingAwareRunnable ? SchedulingAwareRunnable.class : Runnable.class;
         return intercept(type, task, call -> {
-            if (call.getMethod().getName().equals("run")) running.put(call, task);
+            if (call.getMethod().getName().equals("run")) running.put(call, new Run(task, Thread.currentThread(), false));
             try {
                 return call.proceed();
             } finally {

@@ -13,14 +13,14 @@ import org.springframework.util.ClassUtils;
  * Spring's observation of the run lasts until the subscription ends.
  */
 final class ReactiveRuns implements ObservationHandler<ScheduledTaskObservationContext> {
-    private final Map<Object, Object> running;
+    private final Map<Object, Run> running;
 
-    private ReactiveRuns(Map<Object, Object> running) {
+    private ReactiveRuns(Map<Object, Run> running) {
         this.running = running;
     }
 
     /** Keeps the name of the method in {@code running} for the duration of each run. */
-    static void record(ScheduledTaskRegistrar registrar, Map<Object, Object> running) {
+    static void record(ScheduledTaskRegistrar registrar, Map<Object, Run> running) {
         ObservationRegistry registry = registrar.getObservationRegistry();
         if (registry == null || registry == ObservationRegistry.NOOP) registry = ObservationRegistry.create();
         registry.observationConfig().observationHandler(new ReactiveRuns(running));
@@ -34,7 +34,7 @@ final class ReactiveRuns implements ObservationHandler<ScheduledTaskObservationC
 
     @Override
     public void onStart(ScheduledTaskObservationContext run) {
-        running.put(run, ClassUtils.getQualifiedMethodName(run.getMethod()));
+        running.put(run, new Run(ClassUtils.getQualifiedMethodName(run.getMethod()), null, false));
     }
 
     @Override

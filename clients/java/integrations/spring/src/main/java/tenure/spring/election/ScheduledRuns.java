@@ -4,6 +4,7 @@ import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.scheduling.config.ScheduledTask;
@@ -20,7 +21,7 @@ final class ScheduledRuns {
     static final boolean IS_SUPPORTED = ClassUtils.hasMethod(Task.class, "getLastExecutionOutcome");
 
     private final Map<Task, TaskExecutionOutcome> running = new HashMap<>();
-    private final Map<Object, Object> overlapping = new HashMap<>();
+    private final Map<Object, Run> overlapping = new HashMap<>();
     private OverlappingRuns recorder;
 
     ScheduledRuns(ConfigurableApplicationContext context) {
@@ -39,13 +40,24 @@ final class ScheduledRuns {
                 + "running, so leadership can move during one. Upgrade to Spring Boot 3.4 or later");
     }
 
-    List<String> unfinished() {
+    List<String> unfinished(boolean includesAsync) {
         running.entrySet().removeIf(run -> !run.getKey().getLastExecutionOutcome().equals(run.getValue()));
+        Stream<Object> recorded = recordedRuns().filter(run -> includesAsync || !run.isAsync()).map(Run::task);
+        return describe(Stream.concat(running.keySet().stream(), recorded));
+    }
+
+    /** Returns the unfinished runs that occupy one of these threads. */
+    List<String> occupying(Set<Thread> threads) {
+        return describe(recordedRuns().filter(run -> threads.contains(run.thread())).map(Run::task));
+    }
+
+    private Stream<Run> recordedRuns() {
         overlapping.keySet().removeIf(run -> !recorder.running.containsKey(run));
-        return Stream.concat(running.keySet().stream(), overlapping.values().stream())
-                .map(Object::toString)
-                .distinct()
-                .toList();
+        return overlapping.values().stream();
+    }
+
+    private static List<String> describe(Stream<Object> tasks) {
+        return tasks.map(Object::toString).distinct().toList();
     }
 
     private static List<Task> tasksOf(ConfigurableApplicationContext context) {
