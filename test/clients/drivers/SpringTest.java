@@ -14,6 +14,7 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TimeZone;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledFuture;
 import net.javacrumbs.shedlock.core.ClockProvider;
@@ -88,6 +89,17 @@ final class SpringTest {
 
         @Scheduled(cron = "${cron}", zone = "Europe/Berlin")
         @SchedulerLock(name = "report", lockAtLeastFor = "${lockAtLeastFor}")
+        public void write() {
+            work.run();
+        }
+    }
+
+    static class DefaultZoneReport {
+        @Autowired
+        private Work work;
+
+        @Scheduled(cron = "0 30 2 * * *")
+        @SchedulerLock(name = "report")
         public void write() {
             work.run();
         }
@@ -210,9 +222,8 @@ final class SpringTest {
         "0 30 * * * *, 2025-10-26T02:00+02:00, 2025-10-26T02:30+02:00 2025-10-26T02:30+01:00 2025-10-26T03:30+01:00",
         "0 0 12 * * *, 2025-03-29T00:00+01:00, 2025-03-29T12:00+01:00 2025-03-30T12:00+02:00 2025-03-31T12:00+02:00",
         "0 0 12 * * *, 2025-10-25T00:00+02:00, 2025-10-25T12:00+02:00 2025-10-26T12:00+01:00 2025-10-27T12:00+01:00",
-        // Spring omits a local time that does not exist, and fires twice at one that is repeated.
+        // Spring omits a local time that does not exist.
         "0 30 2 * * *, 2025-03-29T00:00+01:00, 2025-03-29T02:30+01:00 2025-03-31T02:30+02:00 2025-04-01T02:30+02:00",
-        "0 30 2 * * *, 2025-10-26T00:00+02:00, 2025-10-26T02:30+02:00 2025-10-26T02:30+01:00 2025-10-27T02:30+01:00",
     })
     void eachOccurrenceRunsOnceAcrossADaylightSavingChange(String expression, OffsetDateTime start, String expected) {
         cron = expression;
@@ -222,6 +233,54 @@ final class SpringTest {
         // This pod starts between two occurrences, and must agree with the others on the following due times.
         fire(2, punctual, late, startPod(ProxyMethod.class, ClockProvider.now(), null));
         assertEquals(List.of(expected.split(" ")), runs);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "0 30 2 * * *     | 3 | 02:30+02:00 02:30+01:00/27",
+        "0 30 2,14 * * *  | 3 | 02:30+02:00 14:30+01:00",
+        "0 30 1-3 * * *   | 4 | 01:30+02:00 02:30+02:00 03:30+01:00",
+        "0 0,30 2 * * *   | 5 | 02:00+02:00 02:30+02:00 02:00+01:00/27",
+        // An expression with * or a step in its minute or hour follows elapsed time.
+        "0 */30 2 * * *   | 4 | 02:00+02:00 02:30+02:00 02:00+01:00 02:30+01:00",
+        "0 30 2/12 * * *  | 3 | 02:30+02:00 02:30+01:00 14:30+01:00",
+        "@hourly          | 3 | 01:00+02:00 02:00+02:00 02:00+01:00",
+    })
+    void aRepeatedTimeRunsOnceUnlessTheExpressionFollowsElapsedTime(String expression, int calls, String expected) {
+        cron = expression;
+        Instant start = Instant.parse("2025-10-25T22:10:00Z");
+        fire(calls, startPod(ProxyMethod.class, start, null), startPod(ProxyScheduler.class, start, null));
+        List<String> times = runs.stream().map(run -> run.substring(11) + (run.contains("-27T") ? "/27" : "")).toList();
+        assertEquals(List.of(expected.split(" ")), times);
+        assertEquals(0, log.count(WARNING, ""));
+    }
+
+    @Test
+    void anHourWithMoreOccurrencesThanTheGroupListsIsNotRepeated() {
+        cron = "0 0-19 2 * * *";
+        ManualScheduler pod = startPod(ProxyMethod.class, Instant.parse("2025-10-25T22:00:00Z"), null);
+        fire(40, pod);
+        assertEquals(20, runs.size());
+    }
+
+    @Test
+    void aRepeatedTimeRunsIfNoPodRanItTheFirstTime() {
+        cron = "0 30 2 * * *";
+        fire(1, startPod(ProxyMethod.class, Instant.parse("2025-10-26T00:40:00Z"), null));
+        assertEquals(List.of("2025-10-26T02:30+01:00"), runs);
+    }
+
+    @Test
+    void aRepeatedTimeRunsOnceInTheDefaultZone() {
+        TimeZone original = TimeZone.getDefault();
+        TimeZone.setDefault(TimeZone.getTimeZone(BERLIN));
+        try {
+            report = DefaultZoneReport.class;
+            fire(3, startPod(ProxyMethod.class, Instant.parse("2025-10-25T22:00:00Z"), null));
+        } finally {
+            TimeZone.setDefault(original);
+        }
+        assertEquals(List.of("2025-10-26T02:30+02:00", "2025-10-27T02:30+01:00"), runs);
     }
 
     @Test
@@ -351,6 +410,6 @@ final class SpringTest {
     }
 
     private static Clock frozenAt(Instant time) {
-        return Clock.fixed(time, ZoneOffset.UTC);
+        return Clock.fixed(time, ZoneId.systemDefault());
     }
 }

@@ -21,6 +21,7 @@ public final class Occurrence {
         Timing timing = (lock, name, lockAtLeastFor) -> {
             // A lockAtLeastFor that outlasts the interval is meant to suppress occurrences, which a due time prevents.
             if (nextDue == null || !due.plus(lockAtLeastFor).isAfter(nextDue)) lock.due(due);
+            return true;
         };
         timing.run(task);
     }

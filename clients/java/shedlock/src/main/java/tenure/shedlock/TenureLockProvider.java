@@ -17,6 +17,9 @@ import tenure.shedlock.internal.Timing;
  *
  * <p>In a job, {@link Hold#current} has the fencing token. If the lock is lost before {@code lockAtMostFor}, because
  * the sidecar is away, the thread of the job is interrupted.
+ *
+ * <p>The holder's JVM enforces {@code lockAtMostFor}, which counts from the request for the lock. A frozen JVM keeps the
+ * lock until it resumes or times out. A {@code lockAtLeastFor} that has been extended is recorded at the release.
  */
 public final class TenureLockProvider implements ExtensibleLockProvider {
     @Override
@@ -27,7 +30,8 @@ public final class TenureLockProvider implements ExtensibleLockProvider {
                 .calledAt(createdAt)
                 .keep(configuration.getLockAtLeastFor())
                 .atMost(configuration.getLockAtMostFor());
-        Timing.applyCurrent(lock, configuration.getName(), configuration.getLockAtLeastFor());
+        boolean mayRun = Timing.applyCurrent(lock, configuration.getName(), configuration.getLockAtLeastFor());
+        if (!mayRun) return Optional.empty();
         try {
             return lock.tryHold().map(hold -> new HeldLock(configuration, hold));
         } catch (LockUnknownException e) {

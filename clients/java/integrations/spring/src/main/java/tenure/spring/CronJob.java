@@ -11,7 +11,8 @@ import tenure.shedlock.internal.Timing;
 /** Replaces both a cron task and its trigger, in order to learn the due time of each run. */
 final class CronJob extends TimedTask implements Trigger {
     private final CronTrigger trigger;
-    private Clock clock;
+    private final RepeatedTimes repeatedTimes;
+    private volatile Clock clock;
     /** The last two times that the trigger has returned. Each is cleared when a run takes it. */
     private Instant previous;
     private Instant latest;
@@ -19,6 +20,7 @@ final class CronJob extends TimedTask implements Trigger {
     CronJob(Runnable task, LockNames names, CronTrigger trigger) {
         super(task, names);
         this.trigger = trigger;
+        repeatedTimes = new RepeatedTimes(trigger);
     }
 
     @Override
@@ -31,8 +33,13 @@ final class CronJob extends TimedTask implements Trigger {
 
     @Override
     Timing takeTiming() {
-        Instant due = takeDueTime();
-        if (due == null) return null;
+        Instant firedFor = takeDueTime();
+        if (firedFor == null) return null;
+
+        // A repeated time is the same occurrence, which runs now only if no pod ran it the first time.
+        Instant due = repeatedTimes.firstInstantOf(firedFor, clock.getZone());
+        // The group lists only a job's latest occurrences, so it cannot decide that for an hour that has many.
+        if (!due.equals(firedFor) && !firedFor.equals(nextAfter(due))) return Timing.SKIP;
         return (lock, name, lockAtLeastFor) -> {
             // A lockAtLeastFor that reaches from one occurrence to another is meant to suppress the later one.
             Instant earlier = nextAfter(due.minus(lockAtLeastFor));
@@ -40,6 +47,7 @@ final class CronJob extends TimedTask implements Trigger {
             boolean followsClosely = earlier != null && earlier.isBefore(due);
             boolean precedesClosely = next != null && next.isBefore(due.plus(lockAtLeastFor));
             if (!followsClosely && !precedesClosely) lock.due(due);
+            return true;
         };
     }
 

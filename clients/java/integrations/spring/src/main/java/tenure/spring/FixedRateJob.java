@@ -31,9 +31,10 @@ final class FixedRateJob extends TimedTask {
         Instant tick = Instant.ofEpochMilli(startMs + ticks * periodMs);
         return (lock, name, lockAtLeastFor) -> {
             // Tasks share a name in order to exclude each other. With a period, only one of them would ever run.
-            if (names.isShared(name)) return;
+            if (names.isShared(name)) return true;
             // Runs in two consecutive periods can be close together, which a long lockAtLeastFor is meant to prevent.
             if (lockAtLeastFor.compareTo(period.dividedBy(2)) < 0) lock.period(period).calledAt(tick);
+            return true;
         };
     }
 }

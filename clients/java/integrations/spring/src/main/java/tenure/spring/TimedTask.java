@@ -23,7 +23,7 @@ abstract class TimedTask implements SchedulingAwareRunnable {
         Timing timing = takeTiming();
         Timing counted = (lock, name, lockAtLeastFor) -> {
             if (!hasName.getAndSet(true)) names.add(name);
-            if (timing != null) timing.applyTo(lock, name, lockAtLeastFor);
+            return timing == null || timing.applyTo(lock, name, lockAtLeastFor);
         };
         counted.run(task);
     }

@@ -8,8 +8,14 @@ import tenure.TenureLock;
 public interface Timing {
     ThreadLocal<Timing> CURRENT = new ThreadLocal<>();
 
-    /** Sets the lock's due time or period, unless {@code lockAtLeastFor} is meant to space out the runs. */
-    void applyTo(TenureLock lock, String name, Duration lockAtLeastFor);
+    /** The timing of a call that repeats an earlier occurrence. */
+    Timing SKIP = (lock, name, lockAtLeastFor) -> false;
+
+    /**
+     * Sets the lock's due time or period, unless {@code lockAtLeastFor} is meant to space out the runs. Returns false if
+     * the task must not run.
+     */
+    boolean applyTo(TenureLock lock, String name, Duration lockAtLeastFor);
 
     /** Runs a task with this timing, which applies only to the first lock that the task requests. */
     default void run(Runnable task) {
@@ -22,9 +28,9 @@ public interface Timing {
     }
 
     /** Applies the timing of the current task, if there is one and it has not been applied yet. */
-    static void applyCurrent(TenureLock lock, String name, Duration lockAtLeastFor) {
+    static boolean applyCurrent(TenureLock lock, String name, Duration lockAtLeastFor) {
         Timing timing = CURRENT.get();
         CURRENT.remove();
-        if (timing != null) timing.applyTo(lock, name, lockAtLeastFor);
+        return timing == null || timing.applyTo(lock, name, lockAtLeastFor);
     }
 }
