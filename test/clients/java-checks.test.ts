@@ -15,9 +15,11 @@ import { compileTests, downloadJars, JAVAC_OPTIONS, JVM_OPTIONS, OPTIONAL_SPRING
 const ROOT = join(import.meta.dirname, "..", "..");
 const JUNIT_TESTS = [
   "BurstTest",
+  "EndingsTest",
   "FakeSidecarTest",
   "InterruptTest",
   "LateTimerTest",
+  "ScheduleTest",
   "TenureLockTest",
   "ShedLockTest",
   "SpringTest",

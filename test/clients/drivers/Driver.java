@@ -24,6 +24,7 @@ import tenure.LeaderWatch;
 import tenure.LockLostException;
 import tenure.LockTimeoutException;
 import tenure.LockUnknownException;
+import tenure.ScheduleBuilder;
 import tenure.Step;
 import tenure.Tenure;
 import tenure.TenureLock;
@@ -46,18 +47,20 @@ public final class Driver {
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         String first = input.readLine();
-        if (!wordOf(first, "program").matches("runs|tries")) {
+        if (!wordOf(first, "program").matches("runs|tries|keeps a schedule")) {
             dispatch(first);
             readOn(input);
         }
         Thread main = Thread.currentThread();
         Thread reads = new Thread(() -> readOn(input));
         reads.setDaemon(true);
+        boolean isSchedule = wordOf(first, "program").equals("keeps a schedule");
+        if (isSchedule) dispatch(first);
         reads.start();
         // After SIGTERM, the JVM would end with another status, and before the last line.
         Runtime.getRuntime().addShutdownHook(new Thread(() -> pause(main::join)));
-        start(first);
-        for (Thread run : RUNS) pause(run::join);
+        if (!isSchedule) start(first);
+        for (Thread run; (run = RUNS.poll()) != null; ) pause(run::join);
         Runtime.getRuntime().halt(0);
     }
 
@@ -87,6 +90,11 @@ public final class Driver {
             }
             case "sets the priority" -> setPriority(Integer.parseInt(wordOf(order, "priority")));
             case "schedules" -> CALLS.put(call, spawn(() -> scheduleJob(order, call)));
+            case "keeps a schedule" -> {
+                CALLS.put(call, spawn(() -> keepSchedule(order, call)));
+                RUNS.add(CALLS.get(call));
+            }
+            case "runs the schedule" -> spawn(() -> runOccurrence(fakeLock, wordOf(order, "dueAt")));
             case "runs" -> RUNS.add(spawn(() -> start(order)));
             case "locks" -> CALLS.put(call, spawn(() -> callMutex(order, call)));
             case "cancels" -> CALLS.get(call).interrupt();
@@ -136,7 +144,7 @@ public final class Driver {
         Duration timeout = durationOf(order, "timeoutMs");
         String result = "returned";
         try (Hold hold = timeout == null ? lock.acquire() : lock.acquire(timeout)) {
-            runBody(hold, call);
+            runBody(hold, call, "");
         } catch (IOException | InterruptedException | RuntimeException e) {
             System.err.println(e.getMessage());
             result = resultOf(e);
@@ -147,7 +155,7 @@ public final class Driver {
     private static void scheduleJob(String order, String call) {
         String result;
         try {
-            result = lockOf(order).tryRun(hold -> runBody(hold, call)) ? "ran" : "skipped";
+            result = lockOf(order).tryRun(hold -> runBody(hold, call, "")) ? "ran" : "skipped";
         } catch (IOException | RuntimeException e) {
             System.err.println(e.getMessage());
             result = resultOf(e);
@@ -155,11 +163,38 @@ public final class Driver {
         say(result, ",\"call\":" + quote(call));
     }
 
-    private static void runBody(Hold hold, String call) throws IOException {
+    private static void keepSchedule(String order, String call) {
+        String result = "ended";
+        try {
+            ScheduleBuilder schedule = Tenure.schedule(wordOf(order, "lock"), wordOf(order, "cron"));
+            if (wordOf(order, "timeZone") != null) schedule.timeZone(wordOf(order, "timeZone"));
+            if (wordOf(order, "attempts") != null) schedule.attempts(Integer.parseInt(wordOf(order, "attempts")));
+            schedule.maxDelay(durationOf(order, "maxDelayMs"));
+            schedule.run((hold, due) -> runBody(hold, call, ",\"dueAt\":" + due.toEpochMilli()));
+        } catch (IllegalArgumentException | LockUnknownException e) {
+            System.err.println(e.getMessage());
+            result = e instanceof IllegalArgumentException ? "invalid" : "failed";
+        }
+        say(result, ",\"call\":" + quote(call));
+    }
+
+    private static void runOccurrence(String name, String dueAt) {
+        pause(() -> {
+            if (dueAt == null) FAKE.runSchedule(name);
+            else FAKE.runSchedule(name, Instant.ofEpochMilli(Long.parseLong(dueAt)));
+            say("occurrence ended", "");
+        });
+    }
+
+    private static void runBody(Hold hold, String call, String fields) throws IOException {
         String label = ",\"call\":" + quote(call);
-        say("held", label + ",\"token\":" + hold.token() + about(hold));
+        say("held", label + ",\"token\":" + hold.token() + about(hold) + fields);
         hold.onLost(() -> say("lost", label));
-        if (wordOf(takeUninterruptibly(call), "program").equals("fails")) throw new IOException("the body failed");
+        String command;
+        while ((command = wordOf(takeUninterruptibly(call), "program")).equals("checks the lock")) {
+            say(hold.isLost() ? "not holding" : "holding", label);
+        }
+        if (command.equals("fails")) throw new IOException("rejected by the store");
     }
 
     private static String resultOf(Exception error) {
@@ -269,7 +304,7 @@ public final class Driver {
                     if (isTold != isLost && pause(() -> Thread.sleep(5_000))) say("wrong interrupt", "");
                     return;
                 }
-                case "fails" -> throw new IOException("refused by the store");
+                case "fails" -> throw new IOException("rejected by the store");
                 case "reports a failure" -> spawn(() -> hold.fail(new IOException("the consumer has died")));
                 case "measures" -> measure(hold);
                 default -> step(hold, order);

@@ -67,6 +67,7 @@ public final class Election implements AutoCloseable {
         } catch (InterruptedException | RuntimeException e) {
             Log.error("this process has left the election because of an error", e);
         }
+        Log.flush();
     }
 
     /** Ends the request after a failed term, because a lock that is granted during the pause would go unused. */
@@ -100,12 +101,9 @@ public final class Election implements AutoCloseable {
     private boolean lead(HoldState state) {
         long startedAt = Clock.now();
         term = state;
-        if (invoke("onElected", () -> onElected.accept(state.hold))) {
-            state.awaitLoss();
-        } else {
-            if (!state.isLost()) state.lease.markFailed();
-            state.signalLoss();
-        }
+        Throwable failure = invoke("onElected", () -> onElected.accept(state.hold));
+        if (failure != null && !state.isLost()) state.fail(failure);
+        state.awaitLoss();
         term = null;
         // The loss interrupts this thread in order to end a blocking onElected, but onRevoked must run undisturbed.
         Thread.interrupted();
@@ -118,14 +116,15 @@ public final class Election implements AutoCloseable {
         return isFailure;
     }
 
-    private boolean invoke(String name, Runnable callback) {
+    /** Returns the callback's exception, or null. */
+    private Throwable invoke(String name, Runnable callback) {
         try {
             callback.run();
-            return true;
+            return null;
         } catch (Exception | Error e) {
             Log.error(name + " failed, which ends this term of leadership", e);
             hasFailed = true;
-            return false;
+            return e;
         }
     }
 }

@@ -48,17 +48,19 @@ public final class Hold implements AutoCloseable {
     }
 
     /**
-     * Reports that work in the background has failed. It logs the cause and signals a loss, and the lock is released
-     * once the work has stopped. An election then rejoins after a pause. {@code run} throws the cause, which it wraps
+     * Reports that work in the background has failed. It logs the cause, signals a loss and starts a planned
+     * handover, so the lock moves once the work has stopped, or at the drain timeout.
+     * An election then rejoins after a pause. {@code run} throws the cause, which it wraps
      * in a {@link java.util.concurrent.CompletionException} unless it is a {@link RuntimeException}.
      *
-     * <p>Any thread may call this method. It does not wait, and has no effect on a hold that is lost or has ended.
+     * <p>Any thread may call this method. It does not wait, and only logs the cause if the hold is lost or has ended.
      *
      * @param cause the error, or null if the work has stopped without one
      */
     public void fail(Throwable cause) {
         Throwable failure = cause != null ? cause : new IllegalStateException("the work has stopped");
         if (state.fail(failure)) Log.error("the work under " + Names.describe(name()) + " has failed", failure);
+        else if (cause != null) state.logLateError(cause);
     }
 
     /** Another process is to have this lock of a share. Return when that suits: it is never taken from you. */
@@ -111,8 +113,11 @@ public final class Hold implements AutoCloseable {
      * Releases the lock of {@link TenureLock#acquire} or {@link TenureLock#tryHold}, once all steps have ended. Further
      * calls have no effect. {@code run}, {@code tryRun} and {@code elect} release their locks themselves.
      *
+     * <p>In the hold's own thread, this clears the interrupt of a loss, unless the thread was already interrupted or
+     * another of its holds is lost too. An interrupt that other code has sent since the loss is cleared with it.
+     *
      * @throws LockLostException if the hold came from {@code acquire} and its last deadline has passed, or
-     *     {@link #isLost} has returned true
+     *     {@link #isLost}, {@link #remaining} or {@link #step} has reported a loss
      */
     @Override
     public void close() {

@@ -55,21 +55,6 @@ final class Json {
         return fields.get(name) instanceof Json value ? value : EMPTY;
     }
 
-    /** Whether the field is an array that contains the string. */
-    boolean contains(String name, String value) {
-        return fields.get(name) instanceof List<?> values && values.contains(value);
-    }
-
-    List<Json> objects(String name) {
-        List<Json> objects = new ArrayList<>();
-        if (fields.get(name) instanceof List<?> values) {
-            for (Object value : values) {
-                if (value instanceof Json object) objects.add(object);
-            }
-        }
-        return objects;
-    }
-
     private static final class Parser {
         private final String text;
         private int position;

@@ -1,23 +1,19 @@
 package tenure;
 
-import java.nio.channels.ClosedByInterruptException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Stream;
 import tenure.internal.Clock;
 import tenure.internal.Lease;
 import tenure.internal.Transport;
 
 /** Calls a function for each grant of a long-lived request. It implements {@code run}, shares and elections. */
 final class LeaderLoop {
-    private static final int MAX_CAUSES = 16;
     /** The active calls of {@code run}, each identified by its transport, its name and whether it is a share. */
     private static final Set<List<Object>> ACTIVE_RUNS = ConcurrentHashMap.newKeySet();
     /** The number of elections and calls of {@code run} in this process that compete for each single lock. */
@@ -115,6 +111,7 @@ final class LeaderLoop {
             Thread.currentThread().interrupt();
         } finally {
             close();
+            Log.flush();
             hook.remove();
         }
     }
@@ -128,7 +125,7 @@ final class LeaderLoop {
                 if (!isInterruption(e)) state.lease.markFailed();
                 throw e;
             }
-            logLateError(state, e);
+            state.logLateError(e);
         } catch (Error e) {
             if (!state.isLost()) state.lease.markFailed();
             throw e;
@@ -156,7 +153,7 @@ final class LeaderLoop {
 
     /** Serves each partition in its own thread until the loop is stopped, and then throws the first failure. */
     @SuppressWarnings("unchecked") // a partition's thread can fail only with E or an unchecked exception
-    private <E extends Exception> void serveShare(Term<E> term) throws E, InterruptedException {
+    private <E extends Exception> void serveShare(Term<E> term) throws E {
         Map<String, Thread> threads = new HashMap<>();
         AtomicReference<Throwable> failure = new AtomicReference<>();
         try {
@@ -169,6 +166,10 @@ final class LeaderLoop {
                 thread.start();
                 threads.put(lease.name(), thread);
             }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (RuntimeException e) {
+            keepFirst(failure, e);
         } finally {
             stop();
             for (Thread thread : threads.values()) Threads.uninterruptibly(thread::join);
@@ -183,29 +184,22 @@ final class LeaderLoop {
             if (previous != null) Threads.uninterruptibly(previous::join);
             serve(lease, term);
         } catch (Exception | Error e) {
-            failure.compareAndSet(null, e);
+            keepFirst(failure, e);
             stop();
         }
         lease.request().release(lease);
+    }
+
+    /** The caller receives only the first failure of a share, so the others are logged. */
+    private void keepFirst(AtomicReference<Throwable> failure, Throwable error) {
+        if (failure.compareAndSet(null, error)) return;
+        Log.warn("the share " + Json.quote(options.name()) + " is ending, and has had a further error", error);
     }
 
     /**
      * An interrupt is a request to stop, even if the work has wrapped it in another exception. The interrupt that ends
      * a step at its timeout is not.
      */
-    /** The exception may be a failed flush, or only a driver's word for the interrupt, so the result does not change. */
-    private static void logLateError(HoldState state, Exception error) {
-        boolean isCancellation = Stream.<Throwable>iterate(error, Objects::nonNull, Throwable::getCause)
-                .limit(MAX_CAUSES)
-                .anyMatch(cause -> cause instanceof LockLostException || cause instanceof InterruptedException
-                        || cause instanceof ClosedByInterruptException);
-        if (isCancellation) return;
-        // The logging system may already have shut down with the JVM.
-        System.err.println("tenure: the work under " + Names.describe(state.lease.name())
-                + " ended with an error after it was told to stop");
-        error.printStackTrace();
-    }
-
     private static boolean isInterruption(Exception e) {
         return Thread.currentThread().isInterrupted()
                 || e instanceof InterruptedException

@@ -33,7 +33,7 @@ final class SessionFields {
     private static String describe(Transport.Job job) {
         return "{\"run\":" + Json.quote(job.run()) + field("calledAt", job.calledAt()) + field("keepMs", job.keepMs())
                 + field("dueAt", job.dueAt()) + field("periodMs", job.periodMs())
-                + flag("retryFailed", job.retryFailed()) + "}";
+                + flag("retryFailed", job.retryFailed()) + field("attemptsLeft", job.attemptsLeft()) + "}";
     }
 
     private static String flag(String name, boolean isSet) {

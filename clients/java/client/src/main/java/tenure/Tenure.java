@@ -54,6 +54,11 @@ public final class Tenure {
         new TenureLock(name).run(work);
     }
 
+    /** Describes a job that runs in one pod at the times of a cron expression. See {@link TenureLock#schedule}. */
+    public static ScheduleBuilder schedule(String name, String cron) {
+        return new TenureLock(name).schedule(cron);
+    }
+
     /** {@link TenureLock#tryRun} for the lock of this name. */
     public static <E extends Exception> boolean tryRun(String name, Work<E> work) throws E {
         return new TenureLock(name).tryRun(work);

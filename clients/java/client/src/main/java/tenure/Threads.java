@@ -25,6 +25,14 @@ final class Threads {
         return thread;
     }
 
+    /** Whether the thread has called System.exit, which never returns. */
+    static boolean isExiting(Thread thread) {
+        for (StackTraceElement frame : thread.getStackTrace()) {
+            if (frame.getClassName().equals("java.lang.Shutdown")) return true;
+        }
+        return false;
+    }
+
     /** Repeats the action until it completes without an interrupt, and then restores the interrupt status. */
     static void uninterruptibly(Blocking action) {
         boolean wasInterrupted = Thread.interrupted();

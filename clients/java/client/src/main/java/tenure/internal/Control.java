@@ -16,6 +16,12 @@ public interface Control {
     /** Requests more time for a lost lease whose work is stopping. */
     Extension extend(Lease lease);
 
+    /** Reports that the work under a lease has failed, which starts a handover. Returns false without a response. */
+    boolean fail(Lease lease);
+
+    /** Opens a schedule without blocking. */
+    Planner planner(Planner.Spec spec);
+
     /** Reports the leader or null, possibly without a change, until the returned action is run. Does not block. */
     Runnable watchLeader(Consumer<Leader> listener);
 

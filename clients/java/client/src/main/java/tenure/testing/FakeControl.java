@@ -6,9 +6,11 @@ import java.util.function.Consumer;
 import tenure.Leader;
 import tenure.internal.Control;
 import tenure.internal.Lease;
+import tenure.internal.Planner;
 
-/** The leader and the priority of a {@link FakeSidecar}. */
+/** The leader, the priority and the schedules of a {@link FakeSidecar}. */
 final class FakeControl implements Control {
+    final FakePlanners planners = new FakePlanners();
     private final List<Consumer<Leader>> listeners = new CopyOnWriteArrayList<>();
     private Leader leader;
     private volatile int priority;
@@ -17,6 +19,18 @@ final class FakeControl implements Control {
     @Override
     public Extension extend(Lease lease) {
         return new Extension(0, true);
+    }
+
+    /** The handover is that of {@link FakeSidecar#drain}. */
+    @Override
+    public boolean fail(Lease lease) {
+        lease.lose();
+        return true;
+    }
+
+    @Override
+    public Planner planner(Planner.Spec spec) {
+        return planners.open(spec);
     }
 
     @Override

@@ -57,13 +57,21 @@ final class JobRecord {
         }
 
         private boolean isRetriedBy(Job request) {
-            return request.retryFailed() && outcome == Outcome.FAILED;
+            if (request.attemptsLeft() == null) return request.retryFailed() && outcome == Outcome.FAILED;
+            boolean isUnfinished = outcome == Outcome.FAILED || outcome == Outcome.INTERRUPTED;
+            return isUnfinished && job.attemptsLeft() != null && request.attemptsLeft() < job.attemptsLeft();
         }
     }
 
     /** Whether the occurrence is too old to determine if it has run. */
     boolean hasForgotten(Job job) {
         return job.dueAt() != null && job.dueAt() <= floor;
+    }
+
+    /** Returns how many of a schedule's attempts the occurrence has left. */
+    int attemptsLeft(long dueAt, int attempts) {
+        Run run = occurrences.get(dueAt);
+        return run == null || run.job.attemptsLeft() == null ? attempts : run.job.attemptsLeft();
     }
 
     /** Returns null if the request is not a duplicate. */

@@ -1,0 +1,78 @@
+package tenure;
+
+import java.io.IOException;
+import java.util.concurrent.locks.ReentrantLock;
+import tenure.internal.Planner;
+
+/** Requests the plans of all schedules. They take turns on one connection, because the sidecar limits connections. */
+final class HttpPlanners {
+    private static final Planner.Plan AFTER_OUTAGE = new Planner.Plan(null, 1_000);
+    private static final String UNSUPPORTED = "schedule needs a sidecar of tenure 0.18.0 or later";
+    private static final int BAD_REQUEST = 400;
+    private static final int NOT_FOUND = 404;
+
+    /** Guards the connection and the outage. */
+    private final ReentrantLock lock = new ReentrantLock(true);
+    private final HttpConnection connection;
+    private final Outage outage;
+
+    HttpPlanners(Address address) {
+        connection = new HttpConnection(address);
+        outage = new Outage(address);
+    }
+
+    Planner open(Planner.Spec spec) {
+        return new HttpPlanner(spec);
+    }
+
+    private final class HttpPlanner implements Planner {
+        private final String name;
+        private final String path;
+        /** Null until the first plan. */
+        private String cursor;
+
+        HttpPlanner(Spec spec) {
+            name = spec.name();
+            path = "/schedule?name=" + Names.percentEncode(name) + "&cron=" + Names.percentEncode(spec.cron())
+                    + "&timeZone=" + Names.percentEncode(spec.timeZone()) + "&attempts=" + spec.attempts()
+                    + (spec.maxDelay() == null ? "" : "&maxDelayMs=" + spec.maxDelay().toMillis());
+        }
+
+        @Override
+        public Plan next() throws InterruptedException {
+            String query = cursor == null ? "" : "&cursor=" + Names.percentEncode(cursor);
+            lock.lockInterruptibly();
+            try {
+                Plan plan = read(connection.send("GET", path + query, "", 0));
+                outage.end();
+                return plan;
+            } catch (IOException e) {
+                outage.record(e);
+                return AFTER_OUTAGE;
+            } finally {
+                lock.unlock();
+            }
+        }
+
+        private Plan read(HttpResponse response) throws IOException {
+            // A sidecar that has had the route has been rolled back, and may be upgraded again.
+            if (response.status() == NOT_FOUND && cursor != null) throw new IOException(UNSUPPORTED);
+            if (response.status() / 100 == 4) throw rejectionOf(response);
+
+            Json plan = response.json();
+            if (plan.string("cursor") == null || !plan.has("waitMs")) throw response.unexpected();
+            cursor = plan.string("cursor");
+
+            Json run = plan.object("run");
+            return new Plan(plan.has("run") ? new Run(run.integer("dueAt"), (int) run.integer("attemptsLeft")) : null,
+                    Math.max(0, plan.integer("waitMs")));
+        }
+
+        private RuntimeException rejectionOf(HttpResponse response) {
+            String cause = response.status() == NOT_FOUND ? UNSUPPORTED : response.errorMessage();
+            String message = "cannot schedule job " + Json.quote(name) + ": " + cause;
+            if (response.status() == BAD_REQUEST) return new IllegalArgumentException("tenure: " + message);
+            return new LockUnknownException(message);
+        }
+    }
+}
