@@ -1,4 +1,4 @@
-/** The leader's application reports a failure while its work may still be running. extended-drain.test.ts has the drain. */
+/** The leader reports a failure while its work may still be running. extended-drain.test.ts covers the drain. */
 import { expect, it } from "vitest";
 import { present } from "../../src/base/assert.ts";
 import { TenureError } from "../../src/base/errors.ts";

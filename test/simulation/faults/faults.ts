@@ -355,10 +355,11 @@ export class FaultInjector {
     return true;
   }
 
-  /** An operator transfers the lock without the application's involvement. */
+  /** An operator transfers the lock without the application's involvement, or the application reports a failure. */
   #transfer(target: Machine, to: number | null): boolean {
     if (target.paused || !target.leads || target.sidecar?.lastView?.held === null) return false;
-    target.requests.transfer(to === null ? null : (this.#env.machines[to]?.name ?? null));
+    if (to === null && this.#env.swarm.failedResignation > 0) target.requests.fail();
+    else target.requests.transfer(to === null ? null : (this.#env.machines[to]?.name ?? null));
     return true;
   }
 

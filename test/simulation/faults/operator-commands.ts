@@ -43,11 +43,12 @@ export function awaitOperatorCommands(world: World): void {
   waitUntil(world, haveReturned, { untilMs, stepMs: swarm.unitMs / 4, rule: "liveness", missing });
 }
 
-/** Revokes a lock or a partition that is in use. */
+/** Revokes a lock or a partition that is in use. In some pods, its holder starts that drain by reporting a failure. */
 async function revoke(env: Environment, operator: Operator, position: number): Promise<void> {
   const { scheduler, prng, checks, transcript, counters } = env;
   const hold = prng.pickOrUndefined(checks.namedLocks.activeHolds);
   if (hold === undefined) return;
+  if (hold.machine.variant % 4 === 2) return hold.machine.requests.failLock(hold.lock, hold.token);
   transcript.add(scheduler.nowMs, position, hold.lock.length, () => `an operator revokes ${hold.lock}`);
   const { client } = await operator.revoke(hold.lock, prng.happens(0.5) ? hold.token : null);
   counters[client?.startsWith(SESSION_CLIENT_PREFIX) === true ? "revokedFromSession" : "revokedFromPoller"] += 1;

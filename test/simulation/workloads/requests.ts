@@ -1,4 +1,4 @@
-/** The default-lock commands that applications and operators send to a sidecar's API. */
+/** The commands that applications and operators send to a sidecar's API. */
 import { TenureError } from "../../../src/base/errors.ts";
 import type { FencingToken } from "../../../src/base/types.ts";
 import { UNPROMOTED } from "../../../src/ports/rights.ts";
@@ -61,6 +61,24 @@ export class Requests {
     process.stop();
     process.workToken = null;
     this.#send(({ application: api }) => api.resign(null, token, false, true));
+  }
+
+  /** `POST /fail`: the application keeps working, and sends its latest token however old that is. */
+  fail(): void {
+    const { token } = this.#machine.application;
+    if (token === null) return;
+    this.#send(async ({ application: api }) => {
+      api.fail(token);
+      this.#env.counters.leaderFailedAtWork += 1;
+    });
+  }
+
+  /** `POST /locks/NAME/fail`, likewise. */
+  failLock(name: string, token: FencingToken): void {
+    this.#send(async ({ locks }) => {
+      locks.fail(name, token);
+      this.#env.counters.holderFailedAtWork += 1;
+    });
   }
 
   /** `POST /transfer`: an operator moves the lock, and the application drains. */
