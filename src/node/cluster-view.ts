@@ -121,16 +121,20 @@ export function describeQuorumProblem(members: readonly ClusterMember[], hasLead
   );
 }
 
-/** Describes an application that has stopped sending requests. Returns null if it has not. */
+/**
+ * Describes an application that has stopped sending requests. Returns null if it has not.
+ *
+ * @param isUnrivaled This pod holds the lock, and no other pod requests it.
+ */
 export function describeIdleApplication(
   activity: ApplicationActivity,
-  isHolder: boolean,
+  isUnrivaled: boolean,
   { monotonicMs }: Now,
 ): string | null {
   if (!activity.isOverdue(monotonicMs)) return null;
   const seconds = Math.round(activity.idleMs(monotonicMs) / MS_PER_SECOND);
   const message = `this pod's application has not requested the lock for ${seconds} s. Is it running?`;
-  return isHolder ? `${message} This pod keeps the lock because no other pod has an active application.` : message;
+  return isUnrivaled ? `${message} This pod keeps the lock because no other pod has an active application.` : message;
 }
 
 export function historyOf({ history }: CoreView, watch: HolderWatch, now: Now): readonly PastTenure[] {

@@ -1,4 +1,5 @@
 /** The HTTP API of named locks and shares: responses, long polls, cancellation and validation. */
+import { execFileSync } from "node:child_process";
 import { connect } from "node:net";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { TenureError } from "../../src/base/errors.ts";
@@ -122,6 +123,17 @@ it.each(KINDS)("$kind is not granted without a client ID, because two processes 
   const error = { code: "query_invalid", message: expect.stringContaining("send ?client=ID") as unknown };
   expect([response.status, json(response)]).toMatchObject([400, { error }]);
   expect(locks.calls).toEqual([]);
+});
+
+it("advises a client ID that differs between the background workers of one script", async () => {
+  const { request: send } = await startApiFixture();
+  const { error } = json(await send(put("/locks/a/leader"))) as { error: { message: string } };
+  const advice = error.message.slice(error.message.lastIndexOf("ID="));
+
+  const script = `worker() { ${advice}; echo "$ID"; }; worker & worker; wait`;
+  const ids = execFileSync("sh", ["-c", script], { encoding: "utf8" }).trim().split("\n");
+  expect(new Set(ids).size).toBe(2);
+  for (const id of ids) expect((await send(put(`/locks/a/leader?client=${id}`))).status).not.toBe(400);
 });
 
 describe.each(KINDS)("a pending request for $kind that is refused later", ({ name, request }) => {

@@ -469,6 +469,15 @@ describe("a leader whose application falls silent while another pod polls GET /"
     expect(world.events.filter(({ event }) => event.kind === "leaderSilent")).toHaveLength(1);
   });
 
+  it("does not claim in its status that no other pod is waiting", async () => {
+    const { world, application, hasMovedAfter } = await start();
+    application.leader(null, ELECTOR);
+    expect(await hasMovedAfter(60_000)).toBe(false);
+
+    const { trouble } = new NodeOverview(world.node(world.leader()), application).cluster();
+    expect(trouble).toMatch(/has not requested the lock for \d+ s\. Is it running\?$/u);
+  });
+
   it("yields if the user has set the application timeout", async () => {
     const { application, hasMovedAfter } = await start({ TENURE_APPLICATION_TIMEOUT: "20s" });
     application.leader(null, ELECTOR);

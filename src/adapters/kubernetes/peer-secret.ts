@@ -2,7 +2,8 @@
  * Creates and rotates the Secret that holds the peer certificate of a group.
  *
  * Invariant: every pod trusts the CA of every certificate in use, even though pods can see a change minutes apart. A
- * rotation therefore has three phases: trust the new CA, switch to the new certificate, and remove the old CA.
+ * rotation therefore has three phases: trust the new CA, switch to the new certificate, and remove the old CA. An
+ * expired certificate is in no use, and is replaced at once.
  */
 import { X509Certificate } from "node:crypto";
 import type { V1Secret } from "@kubernetes/client-node";
@@ -74,11 +75,13 @@ export async function rotatePeerSecret(
   const existing = await read(options);
   if (existing === null) return create(options);
   const { ca, certificate, key } = await makePeerCertificate(options.service);
+
   if (new X509Certificate(existing.data["tls.crt"]).validToDate.getTime() < Date.now()) {
     // The peers cannot connect with an expired certificate, so a phased rotation would not help.
     await write(options, existing, { "ca.crt": ca, "tls.crt": certificate, "tls.key": key });
     return options.log("done: the expired certificate has been replaced");
   }
+
   options.log("1 of 3: adding the new CA to the trust bundle");
   let secret = await write(options, existing, { "ca.crt": ca + existing.data["ca.crt"] });
   await waitForPropagation();

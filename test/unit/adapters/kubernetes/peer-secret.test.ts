@@ -123,6 +123,22 @@ describe("peer Secret", () => {
     expect(trusts(mounted(), old)).toBe(false);
   });
 
+  it.each([
+    ["the rotation job", rotatePeerSecret],
+    ["an upgrade", ensurePeerSecret],
+  ])("gets a valid certificate from %s without a wait if its own has expired", async (_, renew) => {
+    await ensurePeerSecret(options, noWait);
+    const expired = mounted();
+    const now = Date.now() + 731 * DAY_MS;
+    vi.spyOn(Date, "now").mockReturnValue(now);
+    const wait = vi.fn(noWait);
+    await renew(options, wait);
+    vi.restoreAllMocks();
+    expect(wait).not.toHaveBeenCalled();
+    expect(mounted().certificate.validToDate.getTime()).toBeGreaterThan(now);
+    expect([trusts(mounted(), mounted()), trusts(mounted(), expired)]).toEqual([true, false]);
+  });
+
   /** Rotates the Secret, and checks that pods in any two adjacent phases trust each other. */
   const rotate = async (interruptedAt: number | null = null): Promise<void> => {
     const seen = [mounted()];
