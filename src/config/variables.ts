@@ -217,8 +217,8 @@ export const VARIABLES = {
       ({ priorityKey, priorityMap }) => priorityMap?.get(priorityKey ?? "") ?? 0,
     ),
     description:
-      "Pods with a higher priority are preferred as voters and as the next leader. The application can change the " +
-      "priority with PUT /priority. A current leader is displaced only if TENURE_PRIORITY_TAKEOVER_DELAY is set.",
+      "Pods with a higher priority are preferred as voters and as the next leader. A current leader is displaced " +
+      "only if TENURE_PRIORITY_TAKEOVER_DELAY is set.",
   }),
   priorityTakeoverDelayMs: setting<number | null>({
     name: "TENURE_PRIORITY_TAKEOVER_DELAY",
@@ -328,9 +328,8 @@ export const VARIABLES = {
     type: duration(0, limits.MAX_DRAIN_TIMEOUT_MS),
     default: text("10s"),
     description:
-      "How long the application has to finish its work and confirm. Without confirmation, the lock moves after " +
-      "both this timeout and the application's last deadline. Unless this variable is set, a holder that keeps " +
-      "extending its deadline, as the libraries and tenure-run do, gets up to 30s in any drain but that of SIGTERM.",
+      "How long the application has to finish its work in a handover. If this variable is not set, a holder that " +
+      "keeps extending its deadline gets up to 30s, except after the sidecar's SIGTERM.",
   }),
   httpHost: setting({
     name: "TENURE_HTTP_HOST",
