@@ -27,18 +27,24 @@ export function captionOfState(holders: number): Caption {
 
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(ms < 950 ? 2 : 1)} s`;
 
+/** @param previous The highest token that an application has received, or 0 if there is none. */
+function describeToken(token: number, previous: number): string {
+  return previous === 0 ? `token ${token}` : `token ${token}, which is higher than the last holder's ${previous}`;
+}
+
 /** @param before The last recorded state of the pod. */
 export function captionOfEvent(
   name: string,
   event: NodeEvent,
   before: PodState | null,
   isGroupLeaseExpired: boolean,
+  previousToken: number,
 ): Caption | null {
   // The events that a pod emits as it resumes describe things that happened while it was frozen.
   if (before?.phase === "paused") return null;
   switch (event.kind) {
     case "holding":
-      return { text: `${name} acquires the lock, with a higher token than any previous holder.`, rule: "L6" };
+      return { text: `${name} acquires the lock with ${describeToken(event.token, previousToken)}.`, rule: "L6" };
     case "waiting":
       if (event.waitMs < 1) return null;
       return {

@@ -94,6 +94,11 @@ export class FaultControls {
 
   #perform(kind: ActionKind): void {
     const player = this.#player;
+    // From here on, the run is the user's own.
+    const scenario = byId("scenarios").querySelector('[aria-current="true"]');
+    scenario?.setAttribute("aria-current", "false");
+    if (scenario !== null && this.#simulation.hasActionAfter(player.atMs)) byId("script-ended").hidden = false;
+
     // An action in the past discards everything after it, and the simulation continues from there.
     if (player.atMs < this.#simulation.nowMs) this.#simulation.rewindTo(player.atMs);
     this.#simulation.perform(kind, this.#selected);

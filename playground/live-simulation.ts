@@ -101,6 +101,10 @@ export class LiveSimulation implements PlaybackSource {
       this.runUntil(Math.min(Math.max(this.#world.scheduler.nextMs, this.nowMs + MIN_STEP_MS), limitMs));
   }
 
+  hasActionAfter(atMs: number): boolean {
+    return this.#actions.some((action) => action.atMs > atMs);
+  }
+
   /** Rewinds to `atMs` and discards all later actions. */
   rewindTo(atMs: number): void {
     const actions = this.#actions.filter((action) => action.atMs <= atMs);

@@ -63,6 +63,7 @@ class Page {
       setAttributes(link, {
         "aria-current": String(link.getAttribute("href") === (scenario === null ? "#" : `#${name}`)),
       });
+    byId("script-ended").hidden = true;
     this.#player.isPlaying = true;
     if (this.#simulation === null) return;
     this.#simulation.rewindTo(0);
@@ -150,6 +151,10 @@ class Page {
       const atMs = this.#lanes.momentAt(offsetX);
       if (atMs !== null) player.goTo(atMs);
       this.draw();
+    });
+    // Space presses a button that has the focus, which only a user of the keyboard expects.
+    document.addEventListener("click", ({ detail }) => {
+      if (detail > 0) document.querySelector<HTMLElement>(":is(button, a, summary):focus")?.blur();
     });
     document.addEventListener("keydown", (event) => this.#onKey(event));
     addEventListener("resize", () => this.draw());

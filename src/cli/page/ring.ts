@@ -56,6 +56,7 @@ export class Ring {
     }
     this.layer.append(...this.#links.map(({ line }) => line));
     host.classList.add("ring");
+    host.classList.toggle("sparse", count <= 3);
     host.style.setProperty("--dial", String(dialDiameter(count)));
     // With three pods, the bottom of the circle is empty.
     host.style.marginBottom = count === 3 ? "-10%" : "0";

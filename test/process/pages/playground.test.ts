@@ -14,7 +14,7 @@ import { SCENARIOS } from "../../../playground/scenarios.ts";
 import { PROFILES } from "../../simulation/configuration/profiles.ts";
 import { outsideMicrotasks } from "../../simulation/engine/microtasks.ts";
 import { simulate } from "../../simulation/engine/simulate.ts";
-import { BROWSER, openBrowser, openPage, takePicture } from "../support/browser.ts";
+import { BROWSER, openBrowser, openPage, SMALLEST_DIAL_LABEL, takePicture } from "../support/browser.ts";
 
 /** Reduces the frame rate, because a browser without a GPU renders slowly. */
 const REDUCED_MOTION = { reducedMotion: "reduce" } as const;
@@ -50,6 +50,8 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
     const [after = ""] = await acting(page);
     expect(after).not.toBe(before);
     await page.click("#play");
+    const [token = 0, previous = 0] = ((await page.locator("#caption").textContent()) ?? "").match(/(?<= )\d+/gu) ?? [];
+    expect([Number(token) > Number(previous), Number(previous) > 0]).toEqual([true, true]);
     await takePicture(page, "playground");
   });
 
@@ -126,6 +128,29 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
     await page.locator(".dial", { hasText: "app-0" }).getByText("follower").waitFor();
   });
 
+  it("pauses on Space after a click, but presses a button that the keyboard has focused", async () => {
+    const page = await openFast();
+    await inject(page, 0, "Kill");
+    await page.keyboard.press("Space");
+    expect(await page.locator("#play").textContent()).toBe("Play");
+    expect(await page.locator(".dial").first().textContent()).toContain("sidecar down");
+
+    await page.getByRole("button", { name: "Start" }).press("Space");
+    expect(await page.locator(".dial").first().textContent()).not.toContain("sidecar down");
+  });
+
+  it("says that a fault of the user has ended a scenario, until it is restarted", async () => {
+    const page = await openPage(browser, `${url}#api-away`, REDUCED_MOTION);
+    await waitFor(page, "The API server is unavailable");
+    await inject(page, 0, "Wipe disk");
+    expect(await page.locator("#script-ended").isVisible()).toBe(true);
+    expect(await page.locator('#scenarios [aria-current="true"]').count()).toBe(0);
+
+    await page.getByRole("link", { name: "API server outage" }).click();
+    expect(await page.locator("#script-ended").isVisible()).toBe(false);
+    expect(await page.locator('#scenarios [aria-current="true"]').textContent()).toBe("API server outage");
+  });
+
   it("starts afresh at each click on No faults", async () => {
     const page = await openFast();
     for (let click = 0; click < 2; click += 1) {
@@ -178,6 +203,7 @@ describe.skipIf(BROWSER === null)("playground (needs chromium)", () => {
       ...REDUCED_MOTION,
     });
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
+    expect(await page.evaluate(SMALLEST_DIAL_LABEL)).toBeGreaterThanOrEqual(12);
     expect(await page.evaluate("getComputedStyle(document.body).backgroundColor")).toBe("rgb(18, 20, 23)");
   });
 

@@ -15,6 +15,10 @@ export const BROWSER =
     .flatMap((directory) => PROGRAMS.map((program) => join(directory, program)))
     .find((path) => existsSync(path)) ?? null;
 
+/** An expression for the smallest font size in the ring of pods, in pixels. */
+export const SMALLEST_DIAL_LABEL = `Math.min(...[...document.querySelectorAll(".dial *")]
+  .map((label) => Number.parseFloat(getComputedStyle(label).fontSize)))`;
+
 export function openBrowser(): Promise<Browser> {
   // Chromium's sandbox needs user namespaces, which containers lack. The tests load only this project's pages.
   // Without --disable-gpu, Chromium emulates a GPU in software, which costs more CPU time than drawing directly.
