@@ -68,6 +68,7 @@ export const ERRORS = {
   too_many_locks: { status: 503, meaning: "The group or this pod has reached its limit on named locks." },
   too_many_jobs: { status: 503, meaning: "The group has reached its limit on job records, and none has expired. Use fewer job names or shorter keep times." },
   group_full: { status: 409, meaning: "This pod waits outside a group that has reached TENURE_MAX_MEMBERS, so it cannot use named locks or jobs. Use them in a workload without that setting." },
+  schedule_invalid: { status: 400, meaning: "The cron expression or time zone of a schedule is invalid, or the pod belongs to a Kubernetes Job. The message names the cause." },
   job_not_found: { status: 404, meaning: "The group has no record of a job with this name." },
   job_unrecorded: { status: 503, meaning: "The job was not started because it may already have run. Its occurrence is older than those that the record lists." },
   not_holder: { status: 409, meaning: "The caller does not hold the lock, an operator command found no holder, or the token in the request is not the current one." },

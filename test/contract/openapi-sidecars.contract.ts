@@ -19,6 +19,7 @@ const VIEWS = [
   "/cluster",
   "/cluster/locks",
   "/history",
+  "/schedule?name=report&cron=@daily",
   "/jobs",
   "/eligibility",
   "/priority",

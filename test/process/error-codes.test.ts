@@ -110,6 +110,12 @@ describe("a sidecar exits with", () => {
 });
 
 describe("the API responds with", () => {
+  it("schedule_invalid for an expression with seconds", async () => {
+    const sidecar = await (await startGroup({ size: 1 })).holder();
+    const response = await sidecar.request("GET", "/schedule?name=report&cron=0+30+2+*+*+*");
+    expect([response.status, JSON.parse(response.text)]).toMatchObject([400, { error: { code: "schedule_invalid" } }]);
+  });
+
   it("job_not_found for a job without a record", async () => {
     const sidecar = await (await startGroup({ size: 1 })).holder();
     const response = await sidecar.request("POST", "/jobs/forget", { body: { name: "report" } });

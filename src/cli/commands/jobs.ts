@@ -10,7 +10,9 @@ import { EXIT, print, usageError } from "../output.ts";
 
 export async function showJobs(env: Environment, prefix: string, asJson: boolean): Promise<number> {
   const all = await listJobs(env);
-  const response = { ...all, jobs: all.jobs.filter(({ name }) => name.startsWith(prefix)) };
+  const isSelected = ({ name }: { readonly name: string }): boolean => name.startsWith(prefix);
+  const schedules = all.schedules && { schedules: all.schedules.filter(isSelected) };
+  const response = { ...all, jobs: all.jobs.filter(isSelected), ...schedules };
   if (prefix === "forget" && response.jobs.length === 0) return usageError("jobs forget requires the name of a job");
   return print(asJson ? formatJson(response) : renderJobs(response, prefix));
 }
@@ -30,7 +32,7 @@ export async function forgetJob(
   const all = await listJobs(env);
   const jobs = all.jobs.filter((job) => job.name === name);
   if (jobs.length === 0) throw new TenureError("job_not_found", `no job is named ${JSON.stringify(name)}`);
-  console.error(`${renderJobs({ ...all, jobs })}\n\n${forgetWarning(name)}`);
+  console.error(`${renderJobs({ ...all, jobs, schedules: [] })}\n\n${forgetWarning(name)}`);
   return EXIT.usage;
 }
 

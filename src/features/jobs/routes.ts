@@ -1,21 +1,24 @@
 /** `GET /jobs` and `GET /schedule`. A job itself runs through a session of the named locks. */
 import { readParameters } from "../../adapters/api/parameters.ts";
 import { sendJson, sendListing } from "../../adapters/api/reply.ts";
-import { invalidParameter } from "../../adapters/api/request.ts";
+import { invalidParameter, singleValue } from "../../adapters/api/request.ts";
 import { route, type Routes } from "../../adapters/api/routes.ts";
 import { MAX_JOB_ATTEMPTS, SCHEDULE_MAX_DELAY_MS } from "../../base/limits.ts";
-import { isLockName } from "../../base/lock-name.ts";
-import type { JobListResponse } from "./api.ts";
-import { calendarOf } from "./calendar.ts";
-import type { Plan, Question } from "./plan.ts";
+import type { JobListResponse, ScheduleResponse } from "./api.ts";
+import { errorOfName } from "./call/request.ts";
+import type { Cursor, Plan, Schedule } from "./schedule/plan.ts";
 
-const SCHEDULE_PARAMETERS = ["name", "cron", "timeZone", "attempts", "maxDelayMs", "cursor"];
+const SCHEDULE_PARAMETERS = {
+  query: ["name", "cron", "timeZone", "attempts", "maxDelayMs", "cursor"],
+  types: { attempts: "integer", maxDelayMs: "integer" },
+} as const;
 /** A shorter delay would not outlast a failover. */
 const MIN_DELAY_MS = 10_000;
+const CURSOR = /^(\d{1,14})-(\d{1,14})$/u;
 
 interface Jobs {
   list(name: string | null): JobListResponse;
-  plan(name: string, question: Question): Plan;
+  plan(name: string, schedule: Schedule, cursor: Cursor | null): Plan;
 }
 
 export function jobRoutes(jobs: Jobs): Routes {
@@ -29,24 +32,38 @@ export function jobRoutes(jobs: Jobs): Routes {
       });
 
       route(router, "/schedule", "GET").get(async (req, res) => {
-        const { query } = await readParameters(req, { query: SCHEDULE_PARAMETERS });
-        const name = query.get("name") ?? "";
-        if (!isLockName(name)) throw invalidParameter("name", name, "the name of a lock");
-        const { cursor, ...plan } = jobs.plan(name, questionOf(query));
-        sendJson(res, 200, { ...plan, cursor: `${cursor.since}-${cursor.seen}` });
+        const { query } = await readParameters(req, SCHEDULE_PARAMETERS);
+        const name = singleValue(query, "name") ?? "";
+        const error = errorOfName(name);
+        if (error !== null) throw error;
+
+        const { cursor, run, waitMs } = jobs.plan(name, await parseSchedule(query), parseCursor(query));
+        const response: ScheduleResponse = { cursor: `${cursor.since}-${cursor.seen}`, ...(run && { run }), waitMs };
+        sendJson(res, 200, response);
       });
     },
   };
 }
 
-function questionOf(query: URLSearchParams): Question {
-  const attempts = Number(query.get("attempts") ?? 1);
-  if (!Number.isInteger(attempts) || attempts < 1 || attempts > MAX_JOB_ATTEMPTS)
-    throw invalidParameter("attempts", String(attempts), `1 to ${MAX_JOB_ATTEMPTS}`);
-  const maxDelayMs = Number(query.get("maxDelayMs") ?? SCHEDULE_MAX_DELAY_MS);
-  if (!(maxDelayMs >= MIN_DELAY_MS)) throw invalidParameter("maxDelayMs", String(maxDelayMs), "at least 10000");
-  const [, since, seen] = /^(\d{1,13})-(\d{1,13})$/u.exec(query.get("cursor") ?? "") ?? [];
-  const cursor = since === undefined ? null : { since: Number(since), seen: Number(seen) };
-  const calendar = calendarOf(query.get("cron") ?? "", query.get("timeZone") ?? "UTC");
-  return { calendar, attempts, maxDelayMs, cursor };
+async function parseSchedule(query: URLSearchParams): Promise<Schedule> {
+  const attempts = singleValue(query, "attempts") ?? "1";
+  if (!/^\d+$/u.test(attempts) || Number(attempts) < 1 || Number(attempts) > MAX_JOB_ATTEMPTS)
+    throw invalidParameter("attempts", attempts, `an integer from 1 to ${MAX_JOB_ATTEMPTS}`);
+
+  const maxDelayMs = singleValue(query, "maxDelayMs") ?? String(SCHEDULE_MAX_DELAY_MS);
+  if (!(Number(maxDelayMs) >= MIN_DELAY_MS))
+    throw invalidParameter("maxDelayMs", maxDelayMs, `a maximum delay of at least ${MIN_DELAY_MS} ms`);
+
+  // A sidecar without schedules does not load croner.
+  const { calendarOf } = await import("./schedule/calendar.ts");
+  const calendar = calendarOf(singleValue(query, "cron") ?? "", singleValue(query, "timeZone") ?? "UTC");
+  return { calendar, attempts: Number(attempts), maxDelayMs: Number(maxDelayMs) };
+}
+
+function parseCursor(query: URLSearchParams): Cursor | null {
+  const text = singleValue(query, "cursor") ?? "";
+  if (text === "") return null;
+  const [, since, seen] = CURSOR.exec(text) ?? [];
+  if (since === undefined) throw invalidParameter("cursor", text, "the cursor of the previous response");
+  return { since: Number(since), seen: Number(seen) };
 }

@@ -6,11 +6,10 @@ import { MAX_JOB_RECORDS } from "../../base/limits.ts";
 import type { JobClaim } from "../../core/job-records/operation.ts";
 import { isRunning, type JobRecord } from "../../core/job-records/table.ts";
 import { longestIntervalMs, periodOfLastRun } from "./interval.ts";
+import type { Calendar } from "./schedule/plan.ts";
 
 /** The processes of one pod call a job for the same period within this time. */
 const SAME_PERIOD_MS = 20_000;
-
-type Call = Pick<JobClaim, "name" | "calledAt" | "dueAt">;
 
 /** What this pod's calls have shown about one run. */
 interface Observation {
@@ -24,7 +23,7 @@ export class StuckJobs {
   readonly #observations = new Map<string, Observation>();
 
   /** @param isDuplicate whether the record would deny the call even if the run had ended */
-  onCall(ownPod: string, jobClaim: Call, record: JobRecord | undefined, isDuplicate: boolean): void {
+  onCall(ownPod: string, jobClaim: JobClaim, record: JobRecord | undefined, isDuplicate: boolean): void {
     if (record === undefined || !isRunning(record.state)) return;
     const { name, calledAt, dueAt } = jobClaim;
     const { run, pod, startedAt } = record;
@@ -37,9 +36,13 @@ export class StuckJobs {
     if (this.#observations.size > MAX_JOB_RECORDS) this.#observations.delete(oldest);
   }
 
-  count(records: readonly JobRecord[], wallMs: number): number {
-    const isStuck = (record: JobRecord): boolean =>
-      this.#observationOf(record)?.hasMissed === true || outlastsInterval(record, wallMs);
+  /** @param calendars by name, for the jobs whose schedule this pod knows */
+  count(records: readonly JobRecord[], calendars: ReadonlyMap<string, Calendar>, wallMs: number): number {
+    const isStuck = (record: JobRecord): boolean => {
+      const calendar = calendars.get(record.name);
+      if (calendar !== undefined) return calendar.next(Math.max(record.startedAt, record.dueAt ?? 0)) < wallMs;
+      return this.#observationOf(record)?.hasMissed === true || outlastsInterval(record, wallMs);
+    };
     return records.filter((record) => isRunning(record.state) && isStuck(record)).length;
   }
 

@@ -22,6 +22,8 @@ export interface JobCallOptions extends Omit<JobRun, "run"> {
   /** Called for the first request, and for each repetition over a new connection. */
   readonly onRequest?: () => void;
   readonly onStart?: (groupId: string | null) => void;
+  /** Called if the call ends without a start. */
+  readonly onSkip?: () => void;
 }
 
 export interface JobCall {
@@ -150,8 +152,10 @@ export class JobClient {
   }
 
   #end(id: number, result: string, holder: string | null = null): void {
-    const call = this.#requests.get(id)?.call;
+    const request = this.#requests.get(id);
     this.#requests.delete(id);
-    if (call?.result === null) Object.assign(call, { result, holder });
+    if (request?.call.result !== null) return;
+    Object.assign(request.call, { result, holder });
+    request.options.onSkip?.();
   }
 }

@@ -17,6 +17,15 @@ describe("the jobs command", () => {
     ]);
   });
 
+  it("shows the next run of each schedule, also of a job that has never run", () => {
+    const now = Date.UTC(2026, 0, 1);
+    const schedules = [{ name: "report", cron: "30 2 * * *", timeZone: "Europe/Berlin", nextAt: now + 90 * 60_000 }];
+    expect(renderJobs({ group: "app", self: "app-0", now, jobs: [], schedules }).split("\n")).toEqual([
+      "JOB     SCHEDULE    TIME ZONE      NEXT RUN",
+      "report  30 2 * * *  Europe/Berlin  2026-01-01T01:30:00Z (in 1 h 30 min)",
+    ]);
+  });
+
   it("filters by prefix, also with --json", async () => {
     const { api } = await startApiFixture();
     const { out } = await runAt(api.port, "jobs", "night", "--json");

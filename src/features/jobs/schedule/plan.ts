@@ -1,0 +1,163 @@
+/**
+ * Derives from a job's schedule and its record what a caller does next (J16). A plan is only advice, because the claim
+ * decides who runs. The record has only a hash of the schedule, so a job that no pod asks for owes nothing.
+ */
+import { MAX_JOB_CLOCK_LEAD_MS, MAX_JOB_KEEP_MS } from "../../../base/limits.ts";
+import { awaitsAttempt } from "../../../core/job-records/attempts.ts";
+import { hasStarted, isRunning, type JobRecord } from "../../../core/job-records/table.ts";
+
+/** The wait after a run, and while the pod cannot start one that is due. */
+export const SHORT_WAIT_MS = 1_000;
+/** Bounds the effect of a step of the wall clock. */
+export const MAX_WAIT_MS = 60_000;
+/** Each failure adds one step to the pause, which must stay below the time for which the group awaits an attempt. */
+const PAUSE_STEP_MS = 25_000;
+const MAX_PAUSE_MS = 80_000;
+
+export interface Calendar {
+  /** A hash of the expression and the zone, by which a record shows whether the schedule has changed. */
+  readonly id: number;
+  readonly cron: string;
+  readonly timeZone: string;
+  /** Returns the first occurrence after the given time. */
+  readonly next: (afterMs: number) => number;
+}
+
+/** The caller returns this with its next request, so that a record that is lost meanwhile repeats no run. */
+export interface Cursor {
+  /** The time of the caller's first request, or of its last one in a pod that may not work. */
+  readonly since: number;
+  /** The latest occurrence that the caller has seen in the record or has given up, or 0. */
+  readonly seen: number;
+}
+
+export interface Schedule {
+  readonly calendar: Calendar;
+  readonly attempts: number;
+  /** How long after its due time an occurrence may have its first attempt. */
+  readonly maxDelayMs: number;
+}
+
+export interface PlanFacts {
+  readonly record: JobRecord | undefined;
+  readonly cursor: Cursor | null;
+  /** The pod's wall clock. */
+  readonly now: number;
+  readonly mayWork: boolean;
+  /** Without a Raft leader, the record may be missing or out of date. */
+  readonly hasLeader: boolean;
+  /** How often the caller asks while another attempt may become necessary at any moment. */
+  readonly pollMs: number;
+}
+
+export interface Plan {
+  readonly cursor: Cursor;
+  /** The run to request now. */
+  readonly run?: { readonly dueAt: number; readonly attemptsLeft: number };
+  /** The first and the last of the occurrences that will not run, because they are too late or have been overtaken. */
+  readonly missed?: readonly [firstAt: number, lastAt: number];
+  /** The time until the next request, counted from the end of `run`. */
+  readonly waitMs: number;
+}
+
+export function planOf(schedule: Schedule, facts: PlanFacts): Plan {
+  const { record, now, pollMs } = facts;
+  const cursor = cursorOf(facts);
+  if (!facts.hasLeader) return { cursor, waitMs: SHORT_WAIT_MS };
+
+  const firstAt = schedule.calendar.next(settledUntil(schedule.calendar, cursor, facts));
+  // Linux may delay a timer by a thousandth of its length, so the last wait is a short one.
+  const untilDueMs = firstAt - now;
+  const idleMs = Math.min(untilDueMs > 2 * SHORT_WAIT_MS ? untilDueMs - SHORT_WAIT_MS : untilDueMs, MAX_WAIT_MS);
+  if (record !== undefined && isRunning(record.state)) {
+    if (firstAt <= now || (record.attemptsLeft ?? 0) > 0) return { cursor, waitMs: pollMs };
+    // A claim is withdrawn soon after it was made, if at all.
+    return { cursor, waitMs: Math.min(idleMs, Math.max(SHORT_WAIT_MS, now - record.startedAt)) };
+  }
+
+  if (firstAt <= now) return planDue(firstAt, schedule, cursor, facts);
+  return planAttempt(schedule, cursor, facts) ?? { cursor, waitMs: idleMs };
+}
+
+/** Of the occurrences that are due, only the latest one runs, as in a CronJob. */
+function planDue(firstAt: number, schedule: Schedule, cursor: Cursor, { record, now, mayWork }: PlanFacts): Plan {
+  const { calendar, attempts, maxDelayMs } = schedule;
+  const dueAt = latestOccurrence(calendar, firstAt, now);
+  const isTooLate = now - dueAt > maxDelayMs;
+
+  // The occurrences that fell due during a run merge into the next one. TenureJobStuck reports a run that hangs.
+  const endedAt = record !== undefined && hasRun(record, now) ? record.startedAt + (record.durationMs ?? 0) : 0;
+  const missedAt = endedAt < firstAt ? firstAt : calendar.next(endedAt);
+  const missedUntil = isTooLate ? dueAt : dueAt - 1;
+  const missed = missedAt <= missedUntil && {
+    missed: [missedAt, latestOccurrence(calendar, missedAt, missedUntil)] as const,
+  };
+
+  if (isTooLate) return { cursor: { ...cursor, seen: dueAt }, ...missed, waitMs: 0 };
+  const run = mayWork && { run: { dueAt, attemptsLeft: attempts - 1 } };
+  return { cursor, ...run, ...missed, waitMs: SHORT_WAIT_MS };
+}
+
+/** Returns null unless the caller may make another attempt of the latest occurrence, now or after a pause. */
+function planAttempt({ calendar, attempts }: Schedule, cursor: Cursor, facts: PlanFacts): Plan | null {
+  const { record, now, mayWork, pollMs } = facts;
+  if (record?.dueAt !== cursor.seen || !isOnSchedule(calendar, record) || !mayFollow(record, attempts)) return null;
+
+  const { startedAt, durationMs = 0, attemptsLeft = 1, state } = record;
+  const pauseMs = state === "failed" ? Math.min((attempts - attemptsLeft) * PAUSE_STEP_MS, MAX_PAUSE_MS) : 0;
+  if (!mayWork || (pauseMs > 0 && now < startedAt + durationMs + pauseMs)) return { cursor, waitMs: pollMs };
+  return { cursor, run: { dueAt: cursor.seen, attemptsLeft: attemptsLeft - 1 }, waitMs: SHORT_WAIT_MS };
+}
+
+/** A canary's schedule starts with its promotion. Times from a clock that was far ahead are dropped. */
+function cursorOf({ cursor, record, now, mayWork }: PlanFacts): Cursor {
+  const last = record?.occurrences.findLast(([dueAt]) => dueAt <= now)?.[0] ?? 0;
+  const { since = now, seen = 0 } = cursor ?? {};
+  return {
+    since: mayWork ? Math.min(since, now) : now,
+    seen: Math.max(seen > now + MAX_JOB_CLOCK_LEAD_MS ? 0 : seen, last),
+  };
+}
+
+/** The job owes nothing up to this time. Only an unchanged schedule owes a run from before the caller's start. */
+function settledUntil(calendar: Calendar, { since, seen }: Cursor, { record, now }: PlanFacts): number {
+  if (record === undefined) return Math.max(seen, since);
+
+  const [id, nextAt = 0] = record.schedule ?? [];
+  const isUnchanged = id === calendar.id && now < nextAt + MAX_JOB_KEEP_MS;
+  const startedUntil = Math.max(seen, isUnchanged ? Math.min(nextAt - 1, since) : since);
+  if (!hasRun(record, now) || isOnSchedule(calendar, record)) return startedUntil;
+
+  // A run by hand makes up for whatever was due before it. So does a run for another due time, as under the job's
+  // earlier scheduler, but not after the caller's start, because it could then be a rerun of an old date.
+  return Math.max(startedUntil, record.dueAt === null ? record.startedAt : Math.min(record.startedAt, since));
+}
+
+/** A start that is dated far ahead comes from a wrong clock (J6). */
+function hasRun(record: JobRecord, now: number): boolean {
+  return hasStarted(record) && record.startedAt <= now + MAX_JOB_CLOCK_LEAD_MS;
+}
+
+function isOnSchedule(calendar: Calendar, { dueAt }: JobRecord): boolean {
+  return dueAt !== null && calendar.next(dueAt - 1) === dueAt;
+}
+
+/** A caller does not continue a count that is higher than its own. A withdrawn attempt has no duration. */
+function mayFollow(record: JobRecord, attempts: number): boolean {
+  const { attemptsLeft = 0, state, durationMs } = record;
+  const isWithdrawn = state === "failed" && durationMs === undefined;
+  return awaitsAttempt(record) && attemptsLeft - Number(isWithdrawn) < attempts;
+}
+
+/** Returns the last occurrence from `firstAt` to `untilMs`. It bisects, because there can be thousands. */
+function latestOccurrence(calendar: Calendar, firstAt: number, untilMs: number): number {
+  let found = firstAt;
+  let limit = untilMs;
+  while (calendar.next(found) <= untilMs) {
+    const middle = Math.floor((found + limit) / 2);
+    const next = calendar.next(middle);
+    if (next <= untilMs) found = next;
+    else limit = middle;
+  }
+  return found;
+}

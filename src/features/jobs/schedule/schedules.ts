@@ -1,0 +1,127 @@
+/** The schedules that this pod's application has asked for. It collects the facts for plan.ts, and reports misses. */
+import { setNewest } from "../../../base/bounded-map.ts";
+import { MAX_JOB_RECORDS, MAX_JOB_TIME_MS } from "../../../base/limits.ts";
+import type { MonotonicMs } from "../../../base/types.ts";
+import { isRunning, type JobRecord } from "../../../core/job-records/table.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { NodeEvent } from "../../../ports/observer.ts";
+import { unixMs } from "../../../ports/wall-clock.ts";
+import type { ScheduleListing } from "../api.ts";
+import { MissedRuns } from "../missed-runs.ts";
+import type { JobOperations } from "../operations.ts";
+import { type Calendar, type Cursor, MAX_WAIT_MS, type Plan, planOf, type Schedule, SHORT_WAIT_MS } from "./plan.ts";
+
+/** The application has ended a schedule for which it has not asked in this time. */
+const IDLE_MS = 2 * MAX_WAIT_MS;
+/** A pod that has just joined or resumed knows the leader before it has the records, so it judges a miss later. */
+const MISS_DELAY_MS = 10_000;
+const MIN_POLL_MS = 250;
+/** Limits the requests of all schedules that are waiting for runs in progress to 200 per second. */
+const POLL_MS_PER_SCHEDULE = 5;
+
+export interface SchedulesOptions {
+  readonly podName: string;
+  readonly clock: Clock;
+  readonly jobs: JobOperations;
+  readonly mayWork: () => boolean;
+  readonly observe: (event: NodeEvent) => void;
+}
+
+interface Asked {
+  readonly name: string;
+  readonly calendar: Calendar;
+  readonly cursor: Cursor;
+  readonly askedAt: MonotonicMs;
+  /** The first request, or the last one without a Raft leader. */
+  readonly unsettledAt: MonotonicMs;
+  /** The misses up to this time have been reported. */
+  readonly missedUntil: number;
+}
+
+export class Schedules {
+  readonly #options: SchedulesOptions;
+  readonly #missed: MissedRuns;
+  /** By calendar and job name. */
+  readonly #asked = new Map<string, Asked>();
+
+  constructor(options: SchedulesOptions) {
+    this.#options = options;
+    this.#missed = new MissedRuns(options);
+  }
+
+  /** @param cursor null in a caller's first request. A process that has restarted continues where it was. */
+  plan(name: string, schedule: Schedule, cursor: Cursor | null): Plan {
+    const { clock, jobs, mayWork } = this.#options;
+    const { calendar } = schedule;
+    const key = `${calendar.id} ${name}`;
+    const previous = this.#current(key);
+    const hasLeader = (jobs.driver?.leadership().leader ?? null) !== null;
+
+    const plan = planOf(schedule, {
+      record: jobs.driver?.committed(name),
+      cursor: cursor ?? previous?.cursor ?? null,
+      now: unixMs(clock),
+      mayWork: mayWork(),
+      hasLeader,
+      pollMs: Math.min(Math.max(MIN_POLL_MS, POLL_MS_PER_SCHEDULE * this.#asked.size), MAX_WAIT_MS),
+    });
+
+    if (plan.run !== undefined) {
+      const { dueAt } = plan.run;
+      const mark = [calendar.id, Math.min(calendar.next(dueAt), MAX_JOB_TIME_MS)] as const;
+      setNewest(jobs.planned, name, { dueAt, mark }, MAX_JOB_RECORDS);
+    }
+    const missedUntil = this.#reportMisses(name, calendar, plan, previous?.missedUntil ?? 0);
+
+    const askedAt = clock.monotonic();
+    const unsettledAt = hasLeader ? (previous?.unsettledAt ?? askedAt) : askedAt;
+    const asked = { name, calendar, cursor: plan.cursor, askedAt, unsettledAt, missedUntil };
+    setNewest(this.#asked, key, asked, MAX_JOB_RECORDS);
+    // The records may be about to arrive, so the waits grow from one second.
+    return { ...plan, waitMs: Math.ceil(Math.min(plan.waitMs, Math.max(SHORT_WAIT_MS, askedAt - unsettledAt))) };
+  }
+
+  list(): readonly ScheduleListing[] {
+    const now = unixMs(this.#options.clock);
+    return this.#all().map(({ name, calendar: { cron, timeZone, next } }) => ({
+      name,
+      cron,
+      timeZone,
+      nextAt: next(now),
+    }));
+  }
+
+  /** Returns the calendars by job name. */
+  calendars(): ReadonlyMap<string, Calendar> {
+    return new Map(this.#all().map(({ name, calendar }) => [name, calendar]));
+  }
+
+  /** Returns the time up to which the misses have now been reported. */
+  #reportMisses(name: string, calendar: Calendar, { missed }: Plan, reportedUntil: number): number {
+    if (missed === undefined || missed[1] <= reportedUntil) return reportedUntil;
+    const [firstAt, lastDueAt] = missed;
+    const dueAt = firstAt > reportedUntil ? firstAt : calendar.next(reportedUntil);
+
+    // A pod that has started one of these occurrences had later records, and judges the others itself.
+    const hasStarted = ({ occurrences, floor }: JobRecord): boolean =>
+      (floor ?? 0) >= dueAt || occurrences.some(([startedAt]) => startedAt >= dueAt && startedAt <= lastDueAt);
+    this.#missed.expect({ name, dueAt, ...(lastDueAt > dueAt && { lastDueAt }) }, hasStarted, MISS_DELAY_MS);
+    return lastDueAt;
+  }
+
+  #all(): readonly Asked[] {
+    return [...this.#asked.keys()].flatMap((key) => this.#current(key) ?? []);
+  }
+
+  /** Forgets a schedule that has ended. A caller sends no request during its own run. */
+  #current(key: string): Asked | null {
+    const { clock, jobs, podName } = this.#options;
+    const asked = this.#asked.get(key);
+    if (asked === undefined || clock.monotonic() - asked.askedAt < IDLE_MS) return asked ?? null;
+
+    const record = jobs.driver?.committed(asked.name);
+    if (record?.pod === podName && isRunning(record.state)) return asked;
+    this.#asked.delete(key);
+    return null;
+  }
+}
