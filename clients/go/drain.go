@@ -9,7 +9,20 @@ const (
 	// An extension is requested this many times per lease, like a renewal of the default lock.
 	extensionsPerLease   = 8
 	minExtensionInterval = 50 * time.Millisecond
+	reportRetryDelay     = 100 * time.Millisecond
 )
+
+// reportFailure requests a handover, so that failed work keeps its lock only until the sidecar's drain timeout. ctx
+// ends with the work.
+func (h *Hold) reportFailure(ctx context.Context) {
+	for !h.source.ReportFailure(ctx, h.grant) && time.Now().Before(h.Deadline()) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(reportRetryDelay):
+		}
+	}
+}
 
 // extendDrain keeps the deadline valid while the work stops. The sidecar refuses unless the loss was planned, and never
 // extends beyond its drain timeout.

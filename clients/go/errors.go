@@ -14,7 +14,7 @@ type Error interface {
 }
 
 // ErrLost matches the result of [Hold.Err], the cause of a hold's cancelled context, the error of a step that did not
-// start, and the error of a [Hold.Release] after the deadline.
+// start, and the error of a [Hold.Release] after the deadline or after a check has reported the loss.
 const ErrLost = lossError("this process has lost the lock")
 
 // ErrSuperseded means that [Fence.Transaction] did not call its function, because the hold has ended or a later holder

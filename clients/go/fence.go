@@ -153,7 +153,7 @@ func (f *Fence) dialectOf(ctx context.Context, db *sql.DB) (*dialect, error) {
 // hasEnded reports whether the hold is released or past its last deadline. A loss alone does not count, because the
 // holder may save its final state in a planned handover.
 func (h *Hold) hasEnded() bool {
-	if h.Err() == nil {
+	if h.check() == nil {
 		return false
 	}
 	h.mu.Lock()
@@ -162,8 +162,8 @@ func (h *Hold) hasEnded() bool {
 }
 
 func (c *fencedCall) superseded() error {
-	return errorOf(ErrSuperseded, "this process no longer holds %s, so the transaction did not run",
-		describeLock(c.hold.Name()))
+	return c.hold.report(errorOf(ErrSuperseded, "this process no longer holds %s, so the transaction did not run",
+		describeLock(c.hold.Name())))
 }
 
 // attempt claims the resource if necessary, and calls work if the stored token is that of the hold.

@@ -51,6 +51,18 @@ func (h *Hold) noteUnusable() (waited, left time.Duration) {
 	return waited, h.lease - waited
 }
 
+// explainUnusable tells grants that are too short from responses that are too late.
+func (h *Hold) explainUnusable() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.longest > 2*h.stopTime() {
+		return "Check whether this pod is short of CPU"
+	}
+	return fmt.Sprintf("The group has granted at most %.1f s, but the work needs over twice its stop time of %.1f s. "+
+		"This is normal while a longer lease is rolled out; otherwise, check whether the pods are short of CPU, "+
+		"or reduce the stop time", h.longest.Seconds(), h.stopTime().Seconds())
+}
+
 // The remaining methods require h.mu.
 
 func (h *Hold) extend(event backend.Event) {

@@ -52,10 +52,12 @@ func (h *Hold) tryStart(parent context.Context, ticket backend.Ticket, options h
 	if options.maxHold > 0 {
 		h.maxHoldAt = time.Now().Add(options.maxHold)
 		h.maxHoldTimer = time.AfterFunc(options.maxHold, func() {
-			if options.extendsDrain {
+			h.mu.Lock()
+			if h.stopExtending != nil {
 				h.stopExtending()
 			}
-			h.lose(errMaxHold)
+			h.signalLoss(errMaxHold)
+			h.mu.Unlock()
 			ticket.Abandon(h.grant)
 		})
 	}
@@ -106,7 +108,8 @@ func (h *Hold) finish() time.Time {
 	return endedAt
 }
 
-// fail signals a loss because the work has failed. It returns false if the work was already stopping.
+// fail signals a loss because the work has failed, and reports that to the sidecar.
+// It returns false if the work was already stopping.
 func (h *Hold) fail(err error) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,6 +118,12 @@ func (h *Hold) fail(err error) bool {
 	}
 	h.failure = err
 	h.signalLoss(errFailed)
+
+	// A mutex or a job must not lose the time to stop through a handover that it has requested itself.
+	if h.extending == nil {
+		h.extending, h.stopExtending = context.WithCancel(context.Background())
+	}
+	go h.reportFailure(h.extending)
 	return true
 }
 

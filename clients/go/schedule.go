@@ -58,9 +58,7 @@ func (l *Lock) Schedule(ctx context.Context, schedule Schedule, work ScheduledWo
 		}
 		s.query.Cursor = plan.Cursor
 		if plan.Run != nil {
-			if err := s.run(ctx, plan.Run); err != nil {
-				return err
-			}
+			s.run(ctx, plan.Run)
 		}
 		select {
 		case <-ctx.Done():
@@ -99,24 +97,20 @@ type scheduledJob struct {
 	lastWarning string
 }
 
-// run requests one attempt, and makes it if it is granted. It returns an error only if no attempt can ever start.
-func (s *scheduledJob) run(ctx context.Context, planned *backend.PlannedRun) error {
+// run requests one attempt, and makes it if it is granted.
+func (s *scheduledJob) run(ctx context.Context, planned *backend.PlannedRun) {
 	hasRun, err := s.request(ctx, planned)
 	if planned.OnEnd != nil {
 		planned.OnEnd(hasRun, err)
 	}
 	if hasRun || err == nil || ctx.Err() != nil {
-		return nil
-	}
-	if !errors.Is(err, ErrUnknown) {
-		return err
+		return
 	}
 
 	if warning := fmt.Sprintf("%v. Retrying %s", err, s.describe(planned)); warning != s.lastWarning {
 		s.lastWarning = warning
 		slog.Warn(warning)
 	}
-	return nil
 }
 
 func (s *scheduledJob) request(ctx context.Context, planned *backend.PlannedRun) (hasRun bool, err error) {
@@ -134,7 +128,7 @@ func (s *scheduledJob) request(ctx context.Context, planned *backend.PlannedRun)
 		err = s.work(ctx, hold, planned.DueAt)
 
 		switch _, isReported := err.(backend.Outcome); {
-		case err == nil, isReported:
+		case err == nil, isReported, hold.failureReason() != nil: // requestJob handles these.
 		case hold.lossReason() != nil:
 			logLateError(hold, err)
 		default:

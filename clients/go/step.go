@@ -54,7 +54,7 @@ func (h *Hold) beginStep(ctx context.Context, needed time.Duration) (context.Con
 			return nil, ErrLost
 		}
 		h.checkLoss()
-		if err := cmp.Or(context.Cause(h.ctx), cancellation, h.checkLease(needed)); err != nil {
+		if err := cmp.Or(h.report(context.Cause(h.ctx)), cancellation, h.checkLease(needed)); err != nil {
 			h.mu.Unlock()
 			return nil, err
 		}

@@ -23,8 +23,8 @@ type Locker struct {
 	// Keep is for how long, from its start, a job keeps its lock at least: see [tenure.Lock]. By default 20 s, so a job
 	// that runs more often needs less.
 	Keep time.Duration
-	// Period is the interval of the jobs. Each job then runs once per period, even if the pods start it at different
-	// times. A scheduler from [Locker.NewScheduler] uses it only for scheduled runs whose due time is unknown.
+	// Period is the shortest gap between two runs of a job. Each job then runs at most once per period, even if the pods
+	// start it at different times. A scheduler from [Locker.NewScheduler] uses it only for scheduled runs whose due time is unknown.
 	Period time.Duration
 	// MaxHold limits how long the lock of a running job is renewed. The default is no limit.
 	MaxHold time.Duration
@@ -53,6 +53,7 @@ func (l Locker) lock(
 		lock.Period, lock.Keep = 0, cmp.Or(l.Keep, min(backend.DefaultKeep, l.Period/2))
 	}
 	ctx = context.WithValue(ctx, backend.RoundedDue{}, current.isRounded)
+	ctx = context.WithValue(ctx, backend.HiddenResult{}, true)
 	held, done, ended := make(chan struct{}), make(chan backend.Outcome, 1), make(chan error, 1)
 	go func() {
 		_, err := lock.TryRun(ctx, func(context.Context, *tenure.Hold) error {

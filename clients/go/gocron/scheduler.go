@@ -47,8 +47,9 @@ func warnIfSchedulerIsBypassed(job string) {
 // gocron.WithDistributedLocker, which does not reveal when a run was due.
 //
 // A job with a calendar schedule runs once for each due time. A schedule that every pod counts from its own start, such
-// as a DurationJob or every second day, runs once per interval. A DurationRandomJob uses Period or Keep. The runs of
-// RunNow, and of WithStartImmediately on a calendar schedule, are no occurrences and use only Keep.
+// as a DurationJob or every second day, runs at most once per interval: a rollout restarts the count, and can drop a
+// run. If every run matters, use [tenure.Lock.Schedule]. A DurationRandomJob uses Period or Keep. The runs of RunNow,
+// and of WithStartImmediately on a calendar schedule, are no occurrences and use only Keep.
 //
 // The scheduler reports the outcome of each run, unless the options include both WithMonitor and WithMonitorStatus.
 func (l Locker) NewScheduler(options ...gocron.SchedulerOption) (gocron.Scheduler, error) {

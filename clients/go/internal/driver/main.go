@@ -38,6 +38,10 @@ type order struct {
 	Name         string
 	Address      string
 	IsSelf       bool
+	Cron         string
+	TimeZone     string
+	Attempts     int
+	MaxDelayMs   int64
 }
 
 // orders has a channel for the function of each lock, by its name.
@@ -49,7 +53,7 @@ func ordersOf(lock string) chan order {
 }
 
 func main() {
-	// Only "runs" and "tries" handle SIGTERM.
+	// Only "runs", "tries" and "keeps a schedule" handle SIGTERM.
 	untilSignal := sync.OnceValues(func() (context.Context, context.CancelFunc) {
 		return signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	})
@@ -61,6 +65,11 @@ func main() {
 			var next order
 			if err := json.Unmarshal(lines.Bytes(), &next); err != nil {
 				panic(err)
+			}
+			if next.Program == "keeps a schedule" {
+				ctx, _ := untilSignal()
+				others.keepSchedule(ctx, next)
+				continue
 			}
 			if others.execute(next) {
 				continue
@@ -144,7 +153,7 @@ func work(ctx context.Context, hold *tenure.Hold) error {
 		case "returns":
 			return nil
 		case "fails":
-			return errors.New("refused by the store")
+			return errBody
 		case "reports a failure":
 			go hold.Fail(errConsumer)
 		case "measures":

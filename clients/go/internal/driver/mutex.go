@@ -14,7 +14,7 @@ import (
 	"example.com/tenure/clients/go/tenuretest"
 )
 
-var errBody = errors.New("the body failed")
+var errBody = errors.New("rejected by the store")
 
 var errConsumer = errors.New("the consumer has died")
 
@@ -26,6 +26,12 @@ type mutexCall struct {
 	cancel context.CancelFunc
 	// result receives the result with which the body ends.
 	result chan error
+	// checks receives a value for each check that the body makes.
+	checks chan struct{}
+}
+
+func newCall(cancel context.CancelFunc) mutexCall {
+	return mutexCall{cancel, make(chan error, 1), make(chan struct{})}
 }
 
 // background executes the commands for mutexes and elections, which do not end the driver.
@@ -48,7 +54,7 @@ func (b *background) execute(command order) bool {
 	switch program := command.Program; {
 	case program == "locks":
 		ctx, cancel := context.WithCancel(context.Background())
-		call = mutexCall{cancel, make(chan error, 1)}
+		call = newCall(cancel)
 		b.calls[label] = call
 		go func() {
 			err := call.run(ctx, lock, label, command.TimeoutMs)
@@ -59,13 +65,17 @@ func (b *background) execute(command order) bool {
 		}()
 	case program == "schedules":
 		ctx, cancel := context.WithCancel(context.Background())
-		call = mutexCall{cancel, make(chan error, 1)}
+		call = newCall(cancel)
 		b.calls[label] = call
 		lock.Keep, lock.Period = milliseconds(command.KeepMs), milliseconds(command.PeriodMs)
 		if lock.RetryFailed = command.RetryFailed; command.DueAt != 0 {
 			lock.Due = time.UnixMilli(command.DueAt)
 		}
 		go func() { emit(map[string]any{"seen": call.schedule(ctx, lock, label), "call": label}) }()
+	case program == "checks the lock":
+		call.checks <- struct{}{}
+	case program == "runs the schedule":
+		go b.runSchedule(command)
 	case program == "denies":
 		b.fake.Deny(command.Lock)
 	case program == "grants":
@@ -153,12 +163,14 @@ func (c mutexCall) run(ctx context.Context, lock tenure.Lock, label string, time
 	if err != nil {
 		return err
 	}
-	return cmp.Or(c.body(hold, label), hold.Release())
+	return cmp.Or(c.body(hold, label, time.Time{}), hold.Release())
 }
 
 // schedule runs the body as a job, and returns the final event.
 func (c mutexCall) schedule(ctx context.Context, lock tenure.Lock, label string) string {
-	hasRun, err := lock.TryRun(ctx, func(_ context.Context, hold *tenure.Hold) error { return c.body(hold, label) })
+	hasRun, err := lock.TryRun(ctx, func(_ context.Context, hold *tenure.Hold) error {
+		return c.body(hold, label, time.Time{})
+	})
 	switch {
 	case err != nil:
 		fmt.Fprintln(os.Stderr, err)
@@ -170,13 +182,28 @@ func (c mutexCall) schedule(ctx context.Context, lock tenure.Lock, label string)
 	}
 }
 
-func (c mutexCall) body(hold *tenure.Hold, label string) error {
-	emit(map[string]any{"seen": "held", "call": label, "lock": hold.Name(), "token": hold.Token()})
-	stop := context.AfterFunc(hold.Context(), func() {
-		emit(map[string]any{"seen": "lost", "call": label, "lock": hold.Name()})
-	})
-	defer stop()
-	return <-c.result
+func (c mutexCall) body(hold *tenure.Hold, label string, due time.Time) error {
+	held := map[string]any{"seen": "held", "call": label, "lock": hold.Name(), "token": hold.Token()}
+	if !due.IsZero() {
+		held["dueAt"] = due.UnixMilli()
+	}
+	emit(held)
+
+	for lost := hold.Context().Done(); ; {
+		select {
+		case <-lost:
+			lost = nil
+			emit(map[string]any{"seen": "lost", "call": label, "lock": hold.Name()})
+		case <-c.checks:
+			seen := "holding"
+			if hold.Err() != nil {
+				seen = "not holding"
+			}
+			emit(map[string]any{"seen": seen, "call": label})
+		case err := <-c.result:
+			return err
+		}
+	}
 }
 
 func outcomeOf(err error) string {

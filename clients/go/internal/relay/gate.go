@@ -36,8 +36,6 @@ const (
 	flagMoreEnded
 	// flagRecent marks a held connection that arrived less than noticeTime ago.
 	flagRecent
-	// flagExtended is set in every request. Without it, a relay of 0.16.0 omits statusWorkload and statusOvertaking.
-	flagExtended
 )
 
 func (a attempt) has(flag attempt) bool { return a&flag != 0 }

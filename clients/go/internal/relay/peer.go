@@ -101,7 +101,7 @@ func (r *Relay) request(peer *peer, port uint16, a attempt) (*net.TCPConn, error
 	if err != nil {
 		return nil, fmt.Errorf("the relay's peer port is unreachable (a NetworkPolicy must allow it): %w", err)
 	}
-	workload, err := handshake(peer.ctx, conn, encodeRequest(port, a|flagExtended))
+	workload, err := handshake(peer.ctx, conn, encodeRequest(port, a))
 	if own := r.config.Workload; r.config.IsIsolated && workload != "" && own != "" && workload != own {
 		peer.isSameWorkload.Store(false)
 		err = fmt.Errorf("%w: %q instead of %q", errOtherWorkload, workload, own)

@@ -62,6 +62,7 @@ func TestComparesTheWorkloadsAgainAfterAnAddressIsReassigned(t *testing.T) {
 func TestTheFormatOfAResponse(t *testing.T) {
 	leader, standby, _ := startPair(t, "wiki", "")
 	conn := connect(t, standby.address, at(leader.address, peerPort))
+	// A relay ignores flags that it does not know, such as 0x20, which the last release sets.
 	_, _ = conn.Write([]byte("tenure-relay/1\n\x55\x78\x21data"))
 	_ = conn.CloseWrite()
 	expectAll(t, conn, "\x84wiki+data")
@@ -73,9 +74,6 @@ func TestTheFormatOfARequest(t *testing.T) {
 	startServer(t, at(other, peerPort), func(conn *net.TCPConn) {
 		request := make([]byte, 18)
 		_, _ = io.ReadFull(conn, request)
-		if request[17]&0x20 == 0 {
-			t.Error("the request lacks flagExtended")
-		}
 		if !strings.HasPrefix(string(request), "tenure-relay/1\n\x55\x78") {
 			greet("p")(conn)
 			return
