@@ -2,6 +2,7 @@ package tenure
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,5 +33,27 @@ func TestConfiguredStopTimeMustFitIntoTheAnnouncedLease(t *testing.T) {
 	}
 	if _, err := holdWithShortRenewals(2*time.Minute).tryStart(context.Background(), nil, holdOptions{}); err == nil {
 		t.Fatal("tryStart returned no error for a stop time of half the announced lease")
+	}
+}
+
+func TestShortGrantsAreNamedAsTheCauseOfAWait(t *testing.T) {
+	if got := holdWithShortRenewals(time.Minute).explainUnusable(); !strings.Contains(got, "granted at most 1.0 s") {
+		t.Errorf("got %q", got)
+	}
+	if got := holdWithShortRenewals(time.Millisecond).explainUnusable(); strings.Contains(got, "granted") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestTheFenceDoesNotFailAMutexThatItAdmits(t *testing.T) {
+	hold := new(Hold)
+	hold.apply(backend.Event{Kind: backend.Granted, SentAt: time.Now(), Remaining: time.Hour, Lease: time.Hour})
+	if hasStarted, err := hold.tryStart(context.Background(), nil, holdOptions{}); !hasStarted {
+		t.Fatal(err)
+	}
+	defer hold.finish()
+	hold.apply(backend.Event{Kind: backend.Lost, Reason: "draining"})
+	if hold.hasEnded() || hold.hasReportedLoss.Load() {
+		t.Fatal("the fence has rejected the hold, or counted as a check")
 	}
 }

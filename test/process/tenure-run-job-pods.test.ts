@@ -1,15 +1,15 @@
-/** Runs tenure-run --try in the pod of a Kubernetes Job, where status 0 must mean that the occurrence has succeeded. */
+/** Runs tenure-run in the pod of a Kubernetes Job, where status 0 must mean that the work has succeeded. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { LocalGroup } from "../support/local-group.ts";
 import type { Singleton } from "../support/singletons.ts";
-import { HANG_TIMEOUT_MS } from "../support/timeout.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
 import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
 
 const DUE = Math.floor(Date.now() / 1_000);
 
-describe.skipIf(NEEDS !== "")(`tenure-run --try in the pod of a Job${NEEDS}`, { timeout: HANG_TIMEOUT_MS }, () => {
+describe.skipIf(NEEDS !== "")(`tenure-run in the pod of a Job${NEEDS}`, { timeout: HANG_TIMEOUT_MS }, () => {
   let group: LocalGroup;
   beforeAll(async () => {
     // LocalGroup waits for a holder of the default lock.
@@ -65,5 +65,32 @@ describe.skipIf(NEEDS !== "")(`tenure-run --try in the pod of a Job${NEEDS}`, { 
     duplicate.kill("SIGTERM");
     expect(await duplicate.exited).toBe(143);
     expect(await call("busy", "true", [`--due=${DUE + 60}`]).exited).toBe(123);
+  });
+
+  describe("without --try", () => {
+    const start = (...options: readonly string[]): Singleton => {
+      const script = `trap "exit 0" TERM; echo up; while :; do sleep 0.1; done`;
+      return startTenureRun(urlOf(group.member("app-0")), [...options, "--", "sh", "-c", script]);
+    };
+
+    it.each([{ options: [] }, { options: ["--then=exit"] }])("fails after a loss, with $options", async ({ options }) => {
+      const name = `export-${options.length}`;
+      const run = start("--lock", name, ...options);
+      await waitForOutput(run, "up\n");
+      expect((await group.member("app-0").request("POST", "/cluster/revoke", { name })).status).toBe(200);
+      expect(await run.exited).toBe(124);
+      expect(run.output.match(/^up$/gmu)).toHaveLength(1);
+    });
+
+    it("also fails after losing the default lock, and names the alternative", async () => {
+      const run = start("--max-hold=2s");
+      expect(await run.exited).not.toBe(0);
+      expect(run.output).toContain("this pod belongs to a Kubernetes Job. To allow that, pass --then wait");
+    });
+
+    it("starts the program again with an explicit --then wait", async () => {
+      const run = start("--lock=repeatable", "--max-hold=1s", "--then=wait");
+      await waitFor(() => expect(run.output.match(/^up$/gmu)?.length).toBeGreaterThan(1));
+    });
   });
 });

@@ -76,6 +76,23 @@ func TestMisusedOptionsAreRejected(t *testing.T) {
 		"--lock a --keep 1m":        "--keep requires --try",
 		"--period 0":                "--period require --try",
 		"--lock a --try --period 0": "--period must be positive",
+
+		"--lock --try --":                           "--lock is followed by --try",
+		"--lock --period 1h --try --":               "--lock is followed by --period",
+		"--lock a --schedule --":                    "--schedule is followed by --",
+		"--lock a --schedule=":                      "--schedule is empty",
+		"--schedule 30 2 app bin etc --lock a --":   `--schedule has received only "30"`,
+		"--schedule @daily":                         "--schedule requires --lock",
+		"--lock a --schedule @daily --time-zone=":   "--time-zone is empty",
+		"--lock a --schedule @daily --time-zone --": "--time-zone is followed by --",
+		"--lock a --schedule @daily --max-delay 0":  "--max-delay must be positive",
+		"--lock a --schedule @daily --try":          "remove --try",
+		"--lock a --schedule @daily --period 1d":    "remove --period",
+		"--lock a --schedule @daily --then exit":    "remove --then",
+		"--lock a --schedule @daily --retry-failed": "use --attempts",
+		"--lock a --schedule @daily --relay 80":     "cannot be combined with --schedule",
+		"--lock a --try --time-zone Europe/Berlin":  "require --schedule",
+		"--lock a --attempts 3":                     "--attempts requires --try or --schedule",
 	} {
 		_, err := parseOptions(append(strings.Fields(line), "true"), testNow)
 		if err == nil || !strings.Contains(err.Error(), want) {

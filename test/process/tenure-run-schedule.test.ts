@@ -1,0 +1,194 @@
+/** Runs tenure-run --schedule. A fake sidecar supplies the plans, so only the last test waits for a real due time. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { FakeSidecar, type ReleaseRecord } from "../clients/fake-sidecar.ts";
+import { LocalGroup } from "../support/local-group.ts";
+import type { Singleton } from "../support/singletons.ts";
+import { createTemporaryDirectory } from "../support/temporary-directory.ts";
+import { HANG_TIMEOUT_MS, waitFor } from "../support/timeout.ts";
+import { assertSafety } from "../support/violation.ts";
+import { NEEDS, startTenureRun, urlOf, waitForOutput } from "./support/tenure-run.ts";
+
+const DUE = 1_767_225_600;
+const SCHEDULE = ["--lock", "report", "--schedule", "30 2 * * *"];
+/** The program runs until the test writes its exit status to a file. It exits with 0 on a stop signal. */
+const AWAIT_STATUS = `trap "echo signalled; exit 0" TERM INT; echo up
+  until [ -s "$FILE" ]; do sleep 0.05; done; exit $(cat "$FILE")`;
+
+interface Fixture {
+  readonly sidecar: FakeSidecar;
+  readonly releases: readonly ReleaseRecord[];
+  /** A path that the program has in FILE. */
+  readonly file: string;
+  readonly start: (script: string, options?: readonly string[], within?: readonly string[]) => Singleton;
+  readonly plan: (due: number, attemptsLeft?: number) => void;
+  readonly expectOutcomes: (...outcomes: readonly string[]) => Promise<void>;
+}
+
+async function setUp(): Promise<Fixture> {
+  const releases: ReleaseRecord[] = [];
+  const sidecar = await FakeSidecar.start((release) => releases.push(release));
+  const directory = await createTemporaryDirectory();
+  onTestFinished(async () => {
+    await Promise.all([sidecar.close(), directory.remove()]);
+    expect(sidecar.violations).toEqual([]);
+  });
+  sidecar.play("grants all", 7);
+  sidecar.lock = "report";
+
+  const file = join(directory.path, "file");
+  return {
+    sidecar,
+    releases,
+    file,
+    start: (script, options = [], within = []) =>
+      startTenureRun(sidecar.url, [...SCHEDULE, ...options, "--", "sh", "-c", script], { FILE: file }, within),
+    plan: (due, attemptsLeft = 0) => void (sidecar.schedule().plan = { run: { dueAt: due * 1_000, attemptsLeft } }),
+    expectOutcomes: (...outcomes) => waitFor(() => expect(releases.map(({ outcome }) => outcome)).toEqual(outcomes)),
+  };
+}
+
+describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_TIMEOUT_MS }, () => {
+  it("passes each run its due time and attempt, and exits with 0 between runs", async () => {
+    const { sidecar, start, plan, expectOutcomes } = await setUp();
+    const options = ["--attempts", "2", "--time-zone", "Europe/Berlin", "--max-delay", "10m"];
+    const run = start(`echo "run $TENURE_DUE $TENURE_ATTEMPT"; [ $TENURE_ATTEMPT = 2 ]`, options);
+    plan(DUE, 1);
+    await expectOutcomes("failed");
+    plan(DUE, 0);
+    await expectOutcomes("failed", "succeeded");
+    plan(DUE + 60, 1);
+    await expectOutcomes("failed", "succeeded", "failed");
+
+    run.kill("SIGTERM");
+    expect(await run.exited).toBe(0);
+    expect(run.output.match(/^run .*/gmu)).toEqual([`run ${DUE} 1`, `run ${DUE} 2`, `run ${DUE + 60} 1`]);
+    expect(run.output).toContain('attempt 1 of 2 of job "report" has ended with status 1 (failed)');
+    const query = Object.fromEntries(sidecar.schedule().continuation ?? []);
+    expect(query).toMatchObject({ cron: "30 2 * * *", timeZone: "Europe/Berlin", attempts: "2", maxDelayMs: "600000" });
+  });
+
+  it.each([
+    { status: 0, outcome: "succeeded" },
+    { status: 3, outcome: "failed" },
+  ])("lets a run finish after SIGTERM, and exits with its status $status", async ({ status, outcome }) => {
+    const { file, start, plan, expectOutcomes } = await setUp();
+    const run = start(AWAIT_STATUS);
+    plan(DUE);
+    await waitForOutput(run, "up\n");
+    run.kill("SIGTERM");
+    await waitForOutput(run, "has finished its run");
+
+    plan(DUE + 60);
+    writeFileSync(file, String(status));
+    expect(await run.exited).toBe(status);
+    await expectOutcomes(outcome);
+    expect(run.output).not.toContain("signalled");
+  });
+
+  it("withdraws a request that SIGTERM overtakes, so that another pod runs the occurrence", async () => {
+    const { sidecar, releases, start, plan } = await setUp();
+    sidecar.play("withholds grants");
+    const run = start("echo started");
+    plan(DUE);
+    await waitFor(() => expect(sidecar.hasWithheldGrant).toBe(true));
+
+    run.kill("SIGTERM");
+    expect(await run.exited).toBe(0);
+    await waitFor(() => expect(releases).toMatchObject([{ keepMs: 0, outcome: null }]));
+    expect(run.output).not.toContain("started");
+  });
+
+  it("interrupts a run on SIGINT, and does not report a success", async () => {
+    const { start, plan, expectOutcomes } = await setUp();
+    const run = start(AWAIT_STATUS);
+    plan(DUE);
+    await waitForOutput(run, "up\n");
+    run.kill("SIGINT");
+    expect(await run.exited).toBe(124);
+    await expectOutcomes("interrupted");
+  });
+
+  it("continues after a run has lost its lock", async () => {
+    const { sidecar, file, start, plan, expectOutcomes } = await setUp();
+    const run = start(AWAIT_STATUS);
+    plan(DUE);
+    await waitForOutput(run, "up\n");
+    sidecar.play("drains");
+    await expectOutcomes("interrupted");
+
+    writeFileSync(file, "0");
+    plan(DUE + 60);
+    await expectOutcomes("interrupted", "succeeded");
+    expect(run.output).not.toContain("exiting");
+  });
+
+  it("continues after a run has failed its liveness probe", async () => {
+    const { start, plan, expectOutcomes } = await setUp();
+    const probe = { exec: { command: ["false"] }, periodSeconds: 1, failureThreshold: 1 };
+    start(`[ $TENURE_DUE != ${DUE} ] || exec sleep 600`, ["--liveness-probe", JSON.stringify(probe)]);
+    plan(DUE);
+    await expectOutcomes("failed");
+    plan(DUE + 60);
+    await expectOutcomes("failed", "succeeded");
+  });
+
+  it("gives each run the whole file that is its standard input", async () => {
+    const { file, start, plan, expectOutcomes } = await setUp();
+    writeFileSync(file, "input\n");
+    start("grep -q input", [], ["sh", "-c", 'exec "$@" <"$FILE"', "sh"]);
+    plan(DUE);
+    await expectOutcomes("succeeded");
+    plan(DUE + 60);
+    await expectOutcomes("succeeded", "succeeded");
+  });
+
+  it("fails instead of giving the next run an exhausted pipe", async () => {
+    const { start, plan, expectOutcomes } = await setUp();
+    const run = start("cat", [], ["sh", "-c", 'echo input | "$@"', "sh"]);
+    plan(DUE);
+    expect(await run.exited).toBe(125);
+    await expectOutcomes("succeeded");
+    expect(run.output).toContain("Move the pipe into the job's script");
+  });
+
+  it("fails at once without its program, also with --attempts", async () => {
+    const { sidecar } = await setUp();
+    expect(await startTenureRun(sidecar.url, [...SCHEDULE, "--attempts=3", "--", "/missing"]).exited).toBe(127);
+  });
+
+  it("names the version that an older sidecar lacks", async () => {
+    const { sidecar, start } = await setUp();
+    sidecar.play("is older");
+    const run = start("true");
+    expect(await run.exited).toBe(125);
+    expect(run.output).toContain("schedule needs a sidecar of tenure 0.18.0 or later");
+  });
+
+  it("runs each of two jobs once at its due time, with two processes for each", { timeout: 180_000 }, async () => {
+    const group = await LocalGroup.start({ size: 1 });
+    onTestFinished(() => group.stop());
+    const start = (name: string, cron = "* * * * *"): Singleton => {
+      const program = ["sh", "-c", `echo "run ${name} $TENURE_DUE $(date +%s)"`];
+      return startTenureRun(urlOf(group.member("app-0")), ["--lock", name, "--schedule", cron, "--", ...program]);
+    };
+    const processes = ["a", "a", "b", "b"].map((name) => start(name));
+    const output = (): string => processes.map((each) => each.output).join("");
+
+    const invalid = start("c", "0 30 2 * * *");
+    expect(await invalid.exited).toBe(125);
+    expect(invalid.output).toContain("five fields");
+
+    const haveRun = (): boolean => ["a", "b"].every((name) => output().includes(`"${name}" has ended with status 0`));
+    await expect.poll(haveRun, { timeout: 150_000 }).toBe(true);
+    for (const each of processes) each.kill("SIGTERM");
+    expect(await Promise.all(processes.map(({ exited }) => exited))).toEqual([0, 0, 0, 0]);
+
+    const runs = [...output().matchAll(/^run (?<occurrence>\w (?<due>\d+)) (?<start>\d+)$/gmu)].map(
+      ({ groups }) => groups ?? {},
+    );
+    assertSafety(() => expect(new Set(runs.map(({ occurrence }) => occurrence)).size).toBe(runs.length));
+    expect(runs.filter(({ due, start: at }) => Number(due) % 60 !== 0 || Number(at) < Number(due))).toEqual([]);
+  });
+});
