@@ -44,6 +44,7 @@ var (
   compact func(context.Context, int64) error
   charge func(context.Context, string, int64) error
   write func(context.Context, int64) error
+  report func(context.Context, time.Time) error
   writeReport tenure.Work
   fakeGateway func(func()) any
   chargeOrder func(any, string) error

@@ -73,14 +73,17 @@ describe.skipIf(NEEDS !== "")(`tenure-run in the pod of a Job${NEEDS}`, { timeou
       return startTenureRun(urlOf(group.member("app-0")), [...options, "--", "sh", "-c", script]);
     };
 
-    it.each([{ options: [] }, { options: ["--then=exit"] }])("fails after a loss, with $options", async ({ options }) => {
-      const name = `export-${options.length}`;
-      const run = start("--lock", name, ...options);
-      await waitForOutput(run, "up\n");
-      expect((await group.member("app-0").request("POST", "/cluster/revoke", { name })).status).toBe(200);
-      expect(await run.exited).toBe(124);
-      expect(run.output.match(/^up$/gmu)).toHaveLength(1);
-    });
+    it.each([{ options: [] }, { options: ["--then=exit"] }])(
+      "fails after a loss, with $options",
+      async ({ options }) => {
+        const name = `export-${options.length}`;
+        const run = start("--lock", name, ...options);
+        await waitForOutput(run, "up\n");
+        expect((await group.member("app-0").request("POST", "/cluster/revoke", { body: { name } })).status).toBe(200);
+        expect(await run.exited).toBe(124);
+        expect(run.output.match(/^up$/gmu)).toHaveLength(1);
+      },
+    );
 
     it("also fails after losing the default lock, and names the alternative", async () => {
       const run = start("--max-hold=2s");
