@@ -21,6 +21,7 @@ from apscheduler.triggers.interval import IntervalTrigger
 from celery import Celery
 from celery.schedules import crontab
 from tenure._beat import Scheduler
+from tenure._request import Denial, Request
 from tenure.apscheduler import AsyncIOExecutor, ThreadPoolExecutor
 from tenure.testing import FakeSidecar
 
@@ -32,6 +33,17 @@ CLOCK_CHANGES = [datetime(2027, 3, 28, 1, tzinfo=UTC), datetime(2027, 10, 31, 1,
 
 def at(minutes: float) -> datetime:
     return NOON + timedelta(minutes=minutes)
+
+
+def in_job_pod() -> Any:
+    """The fake's denials then come from the pod of a Kubernetes Job, and do not report a success."""
+    on_denied = Request.on_denied
+
+    def deny(request: Request, denial: Denial) -> None:
+        request.on_job_pod()
+        on_denied(request, denial)
+
+    return patch.object(Request, "on_denied", deny)
 
 
 class CeleryTest(unittest.TestCase):
@@ -89,6 +101,10 @@ class CeleryTest(unittest.TestCase):
                     unguarded, _ = self.ticks("unguarded", schedule, *span)
                 self.assertTrue(unguarded)
                 self.assertEqual(self.ticks(f"{change} {schedule}", schedule, *span), [unguarded, []])
+
+    def test_an_entry_is_skipped_in_the_pod_of_a_kubernetes_job_as_in_any_other(self) -> None:
+        with in_job_pod(), self.assertNoLogs("tenure", "WARNING"):
+            self.assertEqual([self.sends("report", 900, at(-1), at(0)) for _ in range(2)], [True, False])
 
     def test_a_failure_to_send_is_recorded(self) -> None:
         app = Celery(broker="memory://")
@@ -204,7 +220,7 @@ class APSchedulerTest(unittest.IsolatedAsyncioTestCase):
             (CronTrigger(minute=0, timezone=BERLIN), 1, 6),
             (CronTrigger(minute=0, timezone=BERLIN, jitter=600), 1, 6),
             (CronTrigger(minute="*/30", timezone=BERLIN, jitter=60), 1, 8),
-            (CronTrigger(hour=2, minute=30, timezone=BERLIN, jitter=60), 48, 4),
+            (CronTrigger(hour=2, minute=30, timezone=BERLIN, jitter=60), 48, 2),
             (IntervalTrigger(hours=1, start_date=NOON, timezone=BERLIN), 1, 6),
             (CalendarIntervalTrigger(days=1, hour=2, minute=30, timezone=BERLIN, jitter=60), 48, 4),
         ]
@@ -215,6 +231,36 @@ class APSchedulerTest(unittest.IsolatedAsyncioTestCase):
                     trigger.start_date = start.date()
                 pods = [fire_times(trigger, start, count) for _ in range(2)]
                 self.assertEqual(await self.results(pods, trigger), [True] * count + [False] * count)
+
+    async def test_the_repeated_hour_counts_twice_only_with_a_wildcard_or_a_step(self) -> None:
+        def cron(hour: object, minute: object) -> Any:
+            return CronTrigger(hour=hour, minute=minute, timezone=BERLIN)
+
+        triggers = [
+            (cron(2, 30), False),
+            (cron("2,14", "15,30"), False),
+            (cron("0-23", 30), False),
+            (CronTrigger(hour=2, minute=30, jitter=60, timezone=BERLIN), False),
+            (OrTrigger([cron(2, 30), cron("*", 45)]), False),
+            (cron("*", 30), True),
+            (cron("*/2", 30), True),
+            (cron("0-6/2", 30), True),
+            (cron(2, "*/30"), True),
+            (cron(2, "*"), True),
+            (OrTrigger([cron(2, 30), cron("*", 30)]), True),
+        ]
+        # 02:30 comes twice on the day of the change, and once on the next day.
+        times = [(CLOCK_CHANGES[1] + timedelta(minutes=minutes)).astimezone(BERLIN) for minutes in (-30, 30, 1470)]
+        for trigger, runs_twice in triggers:
+            with self.subTest(trigger):
+                self.assertEqual(await self.results([times], trigger), [True, runs_twice, True])
+
+    async def test_a_job_skips_in_the_pod_of_a_kubernetes_job_as_in_any_other(self) -> None:
+        with in_job_pod():
+            self.assertEqual(await self.results([[at(0)], [at(0)]], "cron", minute="*"), [True, False])
+            with FakeSidecar():
+                tenure.try_run("report", id, due=NOON)
+                self.assertRaises(tenure.LockUnknownError, tenure.try_run, "report", id, due=NOON)
 
     async def test_different_jobs_with_one_name_are_reported(self) -> None:
         scheduler = AsyncIOScheduler(executors={"default": ThreadPoolExecutor()}, timezone=UTC)

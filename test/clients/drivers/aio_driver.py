@@ -55,7 +55,7 @@ async def main():
             if order["program"] == "returns":
                 return
             if order["program"] == "fails":
-                raise OSError("refused by the store")
+                raise OSError("rejected by the store")
             if order["program"] == "reports a failure":
                 hold.fail(OSError("the consumer has died"))
                 continue

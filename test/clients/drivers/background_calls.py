@@ -6,10 +6,10 @@ import os
 import sys
 from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from math import inf
-from queue import Queue
+from queue import Empty, Queue
 from threading import Event, Semaphore, Thread
 from typing import Any
 
@@ -20,7 +20,17 @@ from tenure.testing import FakeSidecar
 Command = dict[str, Any]
 
 #: The commands with which a driver starts in this mode.
-STARTING_COMMANDS = ("locks", "elects", "schedules", "denies", "grants", "revokes", "watches", "sets the priority")
+STARTING_COMMANDS = (
+    "locks",
+    "elects",
+    "schedules",
+    "keeps a schedule",
+    "denies",
+    "grants",
+    "revokes",
+    "watches",
+    "sets the priority",
+)
 
 fake = FakeSidecar()
 if os.environ.get("DRIVER_FAKE") == "1":
@@ -68,11 +78,28 @@ def seconds(command: Command, field: str) -> float | None:
     return command[field] / 1000 if field in command else None
 
 
+def due_time(command: Command) -> datetime | None:
+    return datetime.fromtimestamp(command["dueAt"] / 1000, UTC) if "dueAt" in command else None
+
+
+def schedule_options(command: Command) -> dict[str, Any]:
+    return {
+        "time_zone": command.get("timeZone", "UTC"),
+        "attempts": command.get("attempts", 1),
+        "max_delay": seconds(command, "maxDelayMs"),
+    }
+
+
+def report_held(call: str, hold: tenure.Hold | tenure.AsyncHold, due: datetime | None) -> None:
+    fields = {"dueAt": round(due.timestamp() * 1000)} if due else {}
+    emit("held", call=call, token=hold.token, lock=hold.name, **fields)
+
+
 def job_options(command: Command) -> dict[str, Any]:
     return {
         "keep": seconds(command, "keepMs"),
         "period": seconds(command, "periodMs"),
-        "due": datetime.fromtimestamp(command["dueAt"] / 1000, UTC) if "dueAt" in command else None,
+        "due": due_time(command),
         "retry_failed": command.get("retryFailed", False),
     }
 
@@ -109,6 +136,24 @@ def reporting_errors(call: str) -> Iterator[None]:
         emit(OUTCOMES[type(error)], call=call)
 
 
+#: The labels of the schedules that have not ended.
+schedules: set[str] = set()
+
+
+@contextmanager
+def reporting_schedule(call: str) -> Iterator[None]:
+    schedules.add(call)
+    try:
+        yield
+        emit("ended", call=call)
+    except ValueError as error:
+        print(error, file=sys.stderr, flush=True)
+        emit("failed", call=call)
+    schedules.remove(call)
+    if not schedules:
+        os._exit(0)
+
+
 class ThreadedCalls:
     election: tenure.Election
     watch: tenure.LeaderWatch
@@ -120,10 +165,12 @@ class ThreadedCalls:
     def execute(self, command: Command) -> None:
         call = command.get("call", "a")
         match command["program"]:
-            case "locks" | "schedules":
+            case "locks" | "schedules" | "keeps a schedule":
                 Thread(target=self.call, args=(command, call, self.endings[call]), daemon=True).start()
-            case "returns" | "fails":
+            case "returns" | "fails" | "checks the lock":
                 self.endings[call].put(command["program"])
+            case "runs the schedule":
+                Thread(target=self.run_schedule, args=(command,), daemon=True).start()
             case "stops watching":
                 self.watch.close()
                 emit("closed")
@@ -146,22 +193,35 @@ class ThreadedCalls:
             case _:
                 control_fake(command)
 
-    def call(self, command: Command, call: str, endings: Queue[str]) -> None:
-        has_ended = Event()
+    def run_schedule(self, command: Command) -> None:
+        fake.run_schedule(command["lock"], due_time(command))
+        emit("occurrence ended")
 
-        def report_loss(hold: tenure.Hold) -> None:
+    def call(self, command: Command, call: str, endings: Queue[str]) -> None:
+        def report_loss(hold: tenure.Hold, has_ended: Event) -> None:
             # Like a notification in the other libraries. The public wait is a check, which would fail the call.
             if block(hold._wait(inf)) and not has_ended.is_set():
                 emit("lost", call=call, lock=hold.name)
 
-        def body(hold: tenure.Hold) -> None:
-            emit("held", call=call, token=hold.token, lock=hold.name)
-            Thread(target=report_loss, args=(hold,), daemon=True).start()
-            ending = endings.get()
+        def next_command() -> str:
+            while True:
+                with suppress(Empty):  # Python may not run a signal handler until the main thread wakes up.
+                    return endings.get(timeout=0.2)
+
+        def body(hold: tenure.Hold, due: datetime | None = None) -> None:
+            report_held(call, hold, due)
+            has_ended = Event()
+            Thread(target=report_loss, args=(hold, has_ended), daemon=True).start()
+            while (ending := next_command()) == "checks the lock":
+                emit("not holding" if hold.lost else "holding", call=call)
             has_ended.set()
             if ending == "fails":
-                raise BodyError
+                raise BodyError("rejected by the store")
 
+        if command["program"] == "keeps a schedule":
+            with reporting_schedule(call):
+                tenure.schedule(command["lock"], command["cron"], body, **schedule_options(command))
+            return None
         with reporting_errors(call):
             if command["program"] == "schedules":
                 return emit("ran" if make_job(command)(body)() else "skipped", call=call)
@@ -179,6 +239,7 @@ class ThreadedCalls:
             lambda hold: report_election(command, hold),
             on_revoked,
             lock=command.get("lock"),
+            stop_time=seconds(command, "stopMs"),
             max_hold=seconds(command, "maxHoldMs"),
         )
 
@@ -199,10 +260,12 @@ class AsyncCalls:
     def execute(self, command: Command) -> None:
         call = command.get("call", "a")
         match command["program"]:
-            case "locks" | "schedules":
+            case "locks" | "schedules" | "keeps a schedule":
                 self.tasks[call] = asyncio.create_task(self.call(command, call))
-            case "returns" | "fails":
+            case "returns" | "fails" | "checks the lock":
                 self.endings[call].put_nowait(command["program"])
+            case "runs the schedule":
+                self.occurrence = asyncio.create_task(self.run_schedule(command))
             case "cancels":
                 self.tasks[call].cancel()
             case "stops watching":
@@ -233,19 +296,28 @@ class AsyncCalls:
             await tenure.set_priority_async(priority)
             emit("returned")
 
+    async def run_schedule(self, command: Command) -> None:
+        await fake.run_schedule_async(command["lock"], due_time(command))
+        emit("occurrence ended")
+
     async def call(self, command: Command, call: str) -> None:
         async def report_loss(hold: tenure.AsyncHold) -> None:
             await suspend(hold._hold._wait(inf))
             emit("lost", call=call, lock=hold.name)
 
-        async def body(hold: tenure.AsyncHold) -> None:
-            emit("held", call=call, token=hold.token, lock=hold.name)
+        async def body(hold: tenure.AsyncHold, due: datetime | None = None) -> None:
+            report_held(call, hold, due)
             reporter = asyncio.create_task(report_loss(hold))
-            ending = await self.endings[call].get()
+            while (ending := await self.endings[call].get()) == "checks the lock":
+                emit("not holding" if await hold.wait(0) else "holding", call=call)
             reporter.cancel()
             if ending == "fails":
-                raise BodyError
+                raise BodyError("rejected by the store")
 
+        if command["program"] == "keeps a schedule":
+            with reporting_schedule(call):
+                await tenure.schedule_async(command["lock"], command["cron"], body, **schedule_options(command))
+            return None
         with reporting_errors(call):
             if command["program"] == "schedules":
                 return emit("ran" if await make_job(command)(body)() else "skipped", call=call)
@@ -263,7 +335,11 @@ class AsyncCalls:
                 await self.continues.acquire()
 
         self.election = tenure.elect(
-            on_elected, on_revoked, lock=command.get("lock"), max_hold=seconds(command, "maxHoldMs")
+            on_elected,
+            on_revoked,
+            lock=command.get("lock"),
+            stop_time=seconds(command, "stopMs"),
+            max_hold=seconds(command, "maxHoldMs"),
         )
 
     async def close(self) -> None:
@@ -273,10 +349,20 @@ class AsyncCalls:
 
 def serve_with_threads(first: Command) -> None:
     calls = ThreadedCalls()
+
+    def read_commands() -> None:
+        for line in sys.stdin:
+            calls.execute(json.loads(line))
+        os._exit(0)
+
+    if first["program"] == "keeps a schedule":  # Only a call in the main thread handles SIGTERM.
+        call = first.get("call", "a")
+        endings = calls.endings[call]
+        Thread(target=read_commands, daemon=True).start()
+        calls.call(first, call, endings)
+        Event().wait()
     calls.execute(first)
-    for line in sys.stdin:
-        calls.execute(json.loads(line))
-    os._exit(0)
+    read_commands()
 
 
 async def serve_with_asyncio(first: Command) -> None:

@@ -57,7 +57,7 @@ def obey(hold):
         if order["program"] == "returns":
             return
         if order["program"] == "fails":
-            raise OSError("refused by the store")
+            raise OSError("rejected by the store")
         if order["program"] == "reports a failure":
             hold.fail(OSError("the consumer has died"))
             continue

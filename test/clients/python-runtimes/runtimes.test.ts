@@ -176,7 +176,7 @@ describe("the client for Python", () => {
   });
 
   it.for([gunicorn("sync", "--preload"), uwsgi("--enable-threads")])(
-    "warns of an election in the master of $name",
+    "fails a worker's read of an election in the master of $name",
     async (runtime) => {
       const application = new Application({ ...runtime, env: { ELECT: "in the master" } }, group);
       expect(await application.request()).toBe(204);

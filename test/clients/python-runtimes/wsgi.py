@@ -26,7 +26,11 @@ elif "uwsgi" in sys.modules:
 
 def application(environ: object, start_response: Callable[..., object]) -> list[bytes]:
     if election:
-        workload.emit("leading" if [holds[0].lost, election.is_leader] != [True, False] else "not leading")
+        try:
+            workload.emit("leading" if election.is_leader else "no error")
+        except RuntimeError as error:
+            print(error, file=sys.stderr, flush=True)
+            workload.emit("not leading" if holds[0].lost else "leading")
     else:
         workload.serve()
     start_response("204 No Content", [])

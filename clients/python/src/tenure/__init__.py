@@ -12,9 +12,13 @@ from ._errors import FenceError, LockLostError, LockTimeoutError, LockUnknownErr
 from ._fence import Fence
 from ._hold import AsyncHold, Hold, Step
 from ._jobs import try_run
-from ._leader import Leader, LeaderWatch, set_priority, set_priority_async, watch_leader
-from ._leader_loop import run, run_async, stop
+from ._leader import LeaderWatch, set_priority, set_priority_async, watch_leader
+from ._leader_info import Leader
+from ._leader_loop import run, run_async
 from ._mutex import Lock, lock
+from ._schedule import schedule, schedule_async
+from ._scheduler import Scheduler
+from ._stopping import stop
 
 __version__ = "0.18.0"
 __all__ = [
@@ -29,6 +33,7 @@ __all__ = [
     "LockLostError",
     "LockTimeoutError",
     "LockUnknownError",
+    "Scheduler",
     "Step",
     "SupersededError",
     "TenureError",
@@ -36,6 +41,8 @@ __all__ = [
     "lock",
     "run",
     "run_async",
+    "schedule",
+    "schedule_async",
     "set_priority",
     "set_priority_async",
     "stop",

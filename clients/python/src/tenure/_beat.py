@@ -7,8 +7,9 @@ from celery.beat import Scheduler as CeleryScheduler
 from celery.schedules import schedule, schedstate
 
 from ._beat_occurrence import occurrence_of
-from ._jobs import scheduled_as, try_run
+from ._jobs import try_run
 from ._names import fit_name
+from ._occurrence import scheduled_as
 from ._reactor import logger
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from celery.schedules import crontab
 from celery.utils.time import remaining
 
-from ._jobs import Occurrence
+from ._occurrence import Occurrence
 
 
 def occurrence_of(entry: Any, fired_at: datetime) -> Occurrence:

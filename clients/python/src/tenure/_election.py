@@ -11,7 +11,6 @@ from typing import Any, Self
 
 from ._client import close_request, installed_fake, make_spec, open_request, start_client, submit_request
 from ._durations import Duration
-from ._fork import notice_fork
 from ._hold import AsyncHold, Hold
 from ._names import describe_lock
 from ._reactor import logger, mutex
@@ -92,21 +91,20 @@ class Election:
         self._needs_loop = iscoroutinefunction(on_elected) or iscoroutinefunction(on_revoked)
         self._callback_task: asyncio.Task[Any] | None = None
         self._hold: Hold | None = None
-        #: The process in which `is_leader` can be read without a warning.
         self._pid = os.getpid()
         self._thread_id: int | None = None
         spawn("tenure-election", self._run)
 
     @property
     def is_leader(self) -> bool:
-        """Whether this process is the leader. Every read compares the clock with the deadline, and never waits."""
+        """Whether this process is the leader. Every read compares the clock with the deadline, and never waits.
+
+        Raises RuntimeError in a forked child, where it could never become true.
+        """
         if os.getpid() != self._pid:
-            notice_fork()
-            self._pid = os.getpid()
-            logger.warning(
-                "the election for %s was started before this process was forked, so this process never leads. %s",
-                describe_lock(self._request.spec.name),
-                _FORK_REMEDY,
+            raise RuntimeError(
+                f"the election for {describe_lock(self._request.spec.name)} was started before this process was "
+                f"forked, so this process never leads. {_FORK_REMEDY}"
             )
         hold = self._hold
         return hold is not None and hold._is_current()
@@ -215,7 +213,8 @@ class Election:
         except BaseException as error:
             logger.exception("an election callback failed, which ends this term of leadership")
             if is_failure(error) and self._hold and not self._hold.lost:
-                self._request.failed_token = self._hold.token
+                with mutex:
+                    self._request.on_failed(self._hold)
             return False
         return True
 

@@ -13,19 +13,18 @@ from contextlib import asynccontextmanager
 from functools import partial
 from math import inf
 from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ._durations import Duration, to_seconds
 from ._errors import LockLostError
 from ._fork import FORKS_WITHOUT_HOOKS, notice_fork
+from ._late_errors import log_late_error
 from ._names import describe_lock
 from ._pauses import MAX_GRACE, Grace
 from ._reactor import Timer, logger, mutex, reactor
 from ._runtime import monotonic, spawn
+from ._spec import Spec
 from ._waiting import Notifier, Operation, Wait, block, can_block, running_task, suspend, until
-
-if TYPE_CHECKING:
-    from ._request import Request
 
 #: How often the interruption of a step is repeated while the main thread is inside this package, in seconds.
 _INTERRUPT_INTERVAL = 0.01
@@ -42,6 +41,25 @@ class StepInterrupt(BaseException):
     """Interrupts a step in the main thread. It is not an Exception, so that libraries do not catch it and retry."""
 
 
+class Owner(Protocol):
+    """What a hold needs of the request that has acquired it."""
+
+    spec: Spec
+    stop_time: float
+    changed: Notifier
+    running: dict[str | None, Hold]
+    lapsed_token: int | None
+
+    def has_time(self, hold: Hold, seconds: float) -> bool: ...
+    def renew(self) -> None: ...
+    def is_starved(self) -> bool: ...
+    def abandon(self, hold: Hold) -> None: ...
+    def on_failed(self, hold: Hold) -> None: ...
+    def on_expired(self, hold: Hold) -> None: ...
+    def warn(self, message: str) -> None: ...
+    def flush_warnings(self) -> Operation[None]: ...
+
+
 class Hold:
     """A lock that this process holds."""
 
@@ -54,7 +72,7 @@ class Hold:
     #: Shared by all holds, because they signal the same thread. The signal handler resets it to 0.
     _signal_pending_until = 0.0
 
-    def __init__(self, request: Request, name: str | None, token: int, deadline: float) -> None:
+    def __init__(self, request: Owner, name: str | None, token: int, deadline: float) -> None:
         self.token = token
         self.name = name
         self._request = request
@@ -78,7 +96,7 @@ class Hold:
         self._is_expired = False
         self._has_returned = False
         #: The error with which `fail` ended the work.
-        self._failure: BaseException | None = None
+        self._failure: Exception | None = None
         #: A check has told the work that the lock is lost.
         self._has_reported_loss = False
         self._timer = Timer(inf, None)
@@ -122,20 +140,24 @@ class Hold:
     def fail(self, error: BaseException | None = None) -> None:
         """Reports that work in the background has failed, or has stopped without an error.
 
-        It logs the error and signals a loss, and the lock is released once the work has stopped. An election then
-        rejoins after a pause, and `run` raises the error. Any thread may call it. It does not wait, and has no effect
-        on a hold that is lost.
+        It logs the error and signals a loss. The lock is released once the work has stopped, or moves on after the
+        drain timeout. An election then rejoins after a pause, and any other call fails with the error. Any thread may
+        call it, and it does not wait. On a hold that is lost, it only logs the error.
         """
-        if not isinstance(error, Exception):  # A cancellation or an exit must not pass for that of `run`.
-            error = RuntimeError("the work has stopped" if error is None else f"the work has stopped: {error!r}")
+        failure = error
+        if not isinstance(failure, Exception):  # A cancellation or an exit must not pass for that of `run`.
+            failure = RuntimeError("the work has stopped" if error is None else f"the work has stopped: {error!r}")
+
         notice_fork()
         with mutex:
-            if not self._stop_at:
-                return
-            self._failure = error
-            self._request.failed_token = self.token
-            self._signal_loss()
-        logger.error("the work under %s has failed", describe_lock(self.name), exc_info=error)
+            if is_held := bool(self._stop_at):
+                self._failure = failure
+                self._request.on_failed(self)
+
+        if is_held:
+            logger.error("the work under %s has failed", describe_lock(self.name), exc_info=failure)
+        elif error is not None and error is not self._failure:
+            log_late_error(self.name, error)
 
     def _wait(self, seconds: float | None) -> Operation[bool]:
         yield from until(self._changed, lambda: not self._stop_at, inf if seconds is None else monotonic() + seconds)
@@ -162,6 +184,7 @@ class Hold:
         return self._latest_step
 
     def _report(self, is_lost: bool) -> bool:
+        """Returns the result of a check, and records that the work knows of the loss."""
         if is_lost and not self._stop_at:  # A check that cannot wait may report a loss that never comes.
             self._has_reported_loss = True
         return is_lost
@@ -244,14 +267,12 @@ class Hold:
         if not self._is_expired and now >= (self._stop_at or self._deadline):
             self._grace_until = 0.0 if self._is_revoked else self._grace_end(now)
             if now < self._grace_until:
-                self._request.channel.renew()
+                self._request.renew()
             else:
                 self._lapse()
                 if now >= self._deadline:
                     self._expire()
-                    if self._request.spec.repeats:
-                        # The work cannot start again before it has returned, so stop competing until then.
-                        self._request.channel.abandon(self)
+                    self._request.on_expired(self)
                     if on_overrun := self._request.spec.on_overrun:
                         spawn("tenure-overrun", partial(self._report_overrun, on_overrun))
         # The application may have replaced the handler since its function started.
@@ -262,7 +283,7 @@ class Hold:
         self._schedule_check()
 
     def _grace_end(self, now: float) -> float:
-        if self._request.channel.is_starved():
+        if self._request.is_starved():
             self._grace.on_starved(now)
             return now + _STARVED_INTERVAL
         return self._grace.ends_at(self._deadline, now)
@@ -310,7 +331,7 @@ class Step:
             self.end
         )
         # The step is registered before this check, so that the lock cannot be released in between.
-        if is_lost or not hold._stop_at:
+        if hold._report(is_lost or not hold._stop_at):
             self.__exit__(None, None, None)
             raise LockLostError("the lock is lost, or the process is stopping")
         return self

@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import signal
 import sys
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
@@ -12,24 +11,18 @@ from typing import TypeVar
 
 from ._client import close_request, endpoint_for, make_spec, open_request
 from ._durations import Duration
-from ._errors import LockLostError
-from ._fork import fork_handlers, notice_fork
 from ._hold import AsyncHold, Hold
-from ._names import describe_lock
-from ._reactor import logger, mutex, reactor
-from ._request import Request, Spec, open_requests
+from ._late_errors import log_late_error
+from ._reactor import logger, mutex
+from ._request import Request
 from ._results import is_failure
 from ._runtime import spawn
-from ._signals import SharedHandler, call_interruptibly
+from ._signals import call_interruptibly
+from ._spec import Spec
+from ._stopping import runs, sigterm
 from ._waiting import block, checking_signals, suspend
 
 T = TypeVar("T")
-
-_MAX_CAUSES = 16
-
-#: The active calls, by sidecar address, name, and whether the name is that of a set.
-_runs: dict[tuple[str, str | None, bool], Request] = {}
-fork_handlers.append(_runs.clear)
 
 
 def run(
@@ -68,7 +61,8 @@ def run(
     spec = _run_spec(lock, share, of, stop_time, max_hold, on_overrun, continuous)
     with _open_run(spec, url) as request:
         if share is not None:
-            _serve_share(request, work)
+            with _raising_first(request) as errors:
+                _serve_share(request, work, errors)
             return None
         try:
             while hold := block(request.next_hold()):
@@ -88,7 +82,7 @@ def run(
                         return result
                 if hold._failure is not None:
                     raise hold._failure
-                _finish(hold)
+                _finish(request, hold)
             return None
         finally:
             block(close_request(request, confirm=True))
@@ -110,7 +104,8 @@ async def run_async(
     spec = _run_spec(lock, share, of, stop_time, max_hold, on_overrun, continuous)
     with checking_signals(), _open_run(spec, url) as request:
         if share is not None:
-            await _serve_share_async(request, work)
+            with _raising_first(request) as errors:
+                await _serve_share_async(request, work, errors)
             return None
         try:
             while hold := await suspend(request.next_hold()):
@@ -130,30 +125,10 @@ async def run_async(
                         return result
                 if hold._failure is not None:
                     raise hold._failure
-                _finish(hold)
+                _finish(request, hold)
             return None
         finally:
             await suspend(close_request(request, confirm=True), shield=True)
-
-
-def stop() -> None:
-    """Stops every `run` and `try_run` of this process. It can be called from any thread or from a signal handler."""
-    notice_fork()
-    _stop([*_runs.values(), *(request for request in list(open_requests) if request.spec.job)])
-
-
-def _stop(requests: list[Request]) -> None:
-    # A signal handler may have interrupted code that holds the mutex, so it only sets flags. The background thread does
-    # the rest.
-    with mutex:
-        for request in requests:
-            request.is_stopping = True
-            for hold in list(request.running.values()):
-                hold._stop_at = 0
-            reactor.call_soon(request.stop)
-
-
-_sigterm = SharedHandler(signal.SIGTERM, lambda _number, _frame: _stop(list(_runs.values())))
 
 
 def _run_spec(
@@ -176,27 +151,27 @@ def _run_spec(
 @contextmanager
 def _open_run(spec: Spec, url: str | None) -> Iterator[Request]:
     key = (endpoint_for(url).url, spec.name, spec.of is not None)
-    with _sigterm.installed():
+    with sigterm.installed():
         with mutex:
-            if key in _runs:
+            if key in runs:
                 raise RuntimeError("run() is already active for this lock; a process can run one function per lock")
-            request = _runs[key] = open_request(spec, url)
+            request = runs[key] = open_request(spec, url)
             request.warn_if_held_by_caller()
         try:
             yield request
         finally:
             with mutex:
-                if _runs.get(key) is request:
-                    del _runs[key]
+                if runs.get(key) is request:
+                    del runs[key]
 
 
-def _serve_share(request: Request, work: Callable[[Hold], object]) -> None:
-    errors: list[BaseException] = []
-
+def _serve_share(request: Request, work: Callable[[Hold], object], errors: list[BaseException]) -> None:
     def serve(hold: Hold) -> None:
         try:
             work(hold)
-        except Exception as error:
+        except (Exception, SystemExit) as error:
+            if isinstance(error, SystemExit) and not is_failure(error):
+                return  # In a thread, a clean exit is a return.
             if not hold.wait(0):
                 _fail_share(request, errors, error)
             else:
@@ -204,23 +179,22 @@ def _serve_share(request: Request, work: Callable[[Hold], object]) -> None:
         finally:
             if hold._failure is not None:
                 _fail_share(request, errors, hold._failure)
-            _finish(hold)
+            _finish(request, hold)
 
     try:
         while hold := block(request.next_hold()):
             try:
                 spawn(f"tenure {hold.name}", partial(serve, hold))
             except RuntimeError:  # No more threads can be started.
-                _finish(hold)
+                _finish(request, hold)
                 raise
     finally:
         block(close_request(request, confirm=True))
-    if errors:
-        raise errors[0]
 
 
-async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Awaitable[object]]) -> None:
-    errors: list[BaseException] = []
+async def _serve_share_async(
+    request: Request, work: Callable[[AsyncHold], Awaitable[object]], errors: list[BaseException]
+) -> None:
     tasks: dict[asyncio.Task[None], Hold] = {}
 
     async def serve(hold: Hold) -> None:
@@ -240,37 +214,43 @@ async def _serve_share_async(request: Request, work: Callable[[AsyncHold], Await
             task = asyncio.create_task(serve(hold), name=f"tenure {hold.name}")
             tasks[task] = hold
             # A `finally` block would not run in a task that is cancelled before it starts.
-            task.add_done_callback(lambda done: _finish(tasks.pop(done)))
+            task.add_done_callback(lambda done: _finish(request, tasks.pop(done)))
     except asyncio.CancelledError:
         for task in tasks:
             task.cancel()
         raise
     finally:
         await suspend(close_request(request, confirm=True), shield=True)
-    if errors:
-        raise errors[0]
 
 
-def _report_late_error(hold: Hold, error: Exception) -> None:
-    """The error may be a failed flush, or only a driver's word for the cancellation, so the result does not change."""
-    cause: BaseException | None = error
-    for _ in range(_MAX_CAUSES):
-        if isinstance(cause, LockLostError):
-            return
-        cause = cause.__cause__ if cause is not None else None
-    message = "the work under %s ended with an error after it was told to stop"
-    logger.warning(message, describe_lock(hold.name), exc_info=error)
+def _report_late_error(hold: Hold, error: BaseException) -> None:
+    if error is not hold._failure:
+        log_late_error(hold.name, error)
 
 
-def _finish(hold: Hold) -> None:
+def _finish(request: Request, hold: Hold) -> None:
     with mutex:
-        hold._request.finish(hold)
+        request.finish(hold)
 
 
 def _fail_share(request: Request, errors: list[BaseException], error: BaseException) -> None:
     with mutex:
-        errors.append(error)
+        if error not in errors:
+            errors.append(error)
         request.stop()
+
+
+@contextmanager
+def _raising_first(request: Request) -> Iterator[list[BaseException]]:
+    """Collects the errors of a share. Only one exception can reach the caller, so the others are logged."""
+    errors: list[BaseException] = []
+    try:
+        yield errors
+        if errors:
+            raise errors.pop(0)
+    finally:
+        for error in errors:
+            logger.error("the work of a partition of %r has failed", request.spec.name, exc_info=error)
 
 
 def _exit_process() -> None:

@@ -26,13 +26,16 @@ def is_failure(error: BaseException) -> bool:
     return isinstance(error, Exception) and not isinstance(error, concurrent.futures.CancelledError)
 
 
-def outcome_of(result: object) -> Outcome:
-    """Work that may still be running counts as interrupted, because a retry could duplicate it."""
+def outcome_of(result: object, errors: list[BaseException]) -> Outcome:
+    """Work that may still be running counts as interrupted, because a retry could duplicate it.
+
+    The errors of failed work are added to `errors`.
+    """
     if isinstance(result, list | tuple | set):
         # Other awaitables are ignored here, because the rows of some ORMs are awaitable.
-        outcomes = {_outcome_of_work(item) for item in tuple(result)}  # Other threads may change the original.
+        outcomes = {_outcome_of_work(item, errors) for item in tuple(result)}  # Other threads may change the original.
         return "interrupted" if "interrupted" in outcomes else "failed" if "failed" in outcomes else "succeeded"
-    return _outcome_of_work(result) or ("interrupted" if inspect.isawaitable(result) else "succeeded")
+    return _outcome_of_work(result, errors) or ("interrupted" if inspect.isawaitable(result) else "succeeded")
 
 
 def _is_executor_map(result: object) -> bool:
@@ -41,11 +44,13 @@ def _is_executor_map(result: object) -> bool:
     return frame is not None and frame.f_globals.get("__package__") == "concurrent.futures"
 
 
-def _outcome_of_exit(status: int | None) -> Outcome:
+def _outcome_of_exit(status: int | None, errors: list[BaseException]) -> Outcome:
+    if status:
+        errors.append(ChildProcessError(f"the child process exited with status {status}"))
     return "interrupted" if status is None else "failed" if status else "succeeded"
 
 
-def _outcome_of_work(result: object) -> Outcome | None:
+def _outcome_of_work(result: object, errors: list[BaseException]) -> Outcome | None:
     """Returns None unless the result is a known kind of deferred or concurrent work."""
     if is_lazy(result):
         return "failed"
@@ -54,14 +59,17 @@ def _outcome_of_work(result: object) -> Outcome | None:
     if isinstance(result, asyncio.Future | concurrent.futures.Future):
         if not result.done() or result.cancelled():
             return "interrupted"
-        return outcome_of(result.result()) if result.exception() is None else "failed"
+        if (failure := result.exception()) is None:
+            return outcome_of(result.result(), errors)
+        errors.append(failure)
+        return "failed"
     if isinstance(result, threading.Thread):
         return "succeeded" if result.ident and not result.is_alive() else "interrupted"
     if isinstance(result, Popen):
-        return _outcome_of_exit(result.poll())
+        return _outcome_of_exit(result.poll(), errors)
     if (module := sys.modules.get("multiprocessing.process")) and isinstance(result, module.BaseProcess):
         with suppress(ValueError):  # The function has closed the process, which had therefore exited.
-            return _outcome_of_exit(result.exitcode)
+            return _outcome_of_exit(result.exitcode, errors)
     if (module := sys.modules.get("greenlet")) and isinstance(result, module.greenlet):
         # gevent has `get` and eventlet has `wait`. A plain greenlet does not keep its result.
         get = getattr(result, "get", None) or getattr(result, "wait", None)
@@ -69,7 +77,10 @@ def _outcome_of_work(result: object) -> Outcome | None:
             return "interrupted"
         try:
             value = get()
-        except BaseException as error:
-            return "failed" if isinstance(error, Exception) else "interrupted"
-        return "interrupted" if isinstance(value, module.GreenletExit) else outcome_of(value)
+        except Exception as error:
+            errors.append(error)
+            return "failed"
+        except BaseException:
+            return "interrupted"
+        return "interrupted" if isinstance(value, module.GreenletExit) else outcome_of(value, errors)
     return None

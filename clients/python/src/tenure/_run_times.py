@@ -1,13 +1,13 @@
 """Derives a due time, on which all pods agree, from the time at which APScheduler runs a job."""
 
 from copy import copy
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta, timezone
 from typing import Any
 
 from apscheduler.triggers.cron import CronTrigger
 from apscheduler.triggers.interval import IntervalTrigger
 
-from ._jobs import Occurrence
+from ._occurrence import Occurrence
 
 _DAY = 24 * 3600
 _EPOCH = date(1970, 1, 1)
@@ -31,7 +31,25 @@ def occurrence_of(trigger: Any, run_time: datetime, anchor: datetime | None) -> 
         return Occurrence()  # The time comes from this pod's clock, as for a job that is added to run immediately.
     following = trigger.get_next_fire_time(due, _shifted(due, 1e-6))
     gap = following.timestamp() - due.timestamp() if following else 0
-    return Occurrence(round(due.timestamp() * 1000), gap if gap > 0 else None)
+    return Occurrence(round(_first_instant(trigger, due).timestamp() * 1000), gap if gap > 0 else None)
+
+
+def _first_instant(trigger: Any, due: datetime) -> datetime:
+    """As in cron, a time that the clocks repeat is one occurrence, unless its minute or hour has `*` or a step."""
+    if parts := getattr(trigger, "triggers", None):
+        instants = [_first_instant(part, due) for part in parts if _latest_fire_time(part, due, 0)]
+        return max(instants, key=datetime.timestamp, default=due)
+
+    if not isinstance(trigger, CronTrigger):
+        return due
+    if any(set(str(field)) & set("*/") for field in trigger.fields if field.name in ("hour", "minute")):
+        return due
+
+    # The zones of pytz do not set `fold`, so the offsets are compared instead.
+    local = due.astimezone(trigger.timezone)
+    earlier = local.replace(tzinfo=timezone(_shifted(local, -_DAY).utcoffset() or timedelta()))
+    is_repeated = earlier.timestamp() < due.timestamp() and earlier.astimezone(trigger.timezone).time() == local.time()
+    return earlier if is_repeated else due
 
 
 def _interval_occurrence(trigger: Any, run_time: datetime, anchor: datetime | None) -> Occurrence:

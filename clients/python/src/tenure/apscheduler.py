@@ -13,7 +13,8 @@ from typing import Any
 from apscheduler import events
 from apscheduler.executors import asyncio, base, pool
 
-from ._jobs import JOB_NAME_ATTRIBUTE, Occurrence, scheduled_as, warn_once
+from ._jobs import JOB_NAME_ATTRIBUTE, warn_once
+from ._occurrence import Occurrence, scheduled_as
 from ._run_times import occurrence_of
 
 __all__ = ["AsyncIOExecutor", "ExecutorMixin", "ProcessPoolExecutor", "ThreadPoolExecutor"]
