@@ -28,6 +28,10 @@ export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
       name: "test_checks.CheckTest.test_every_check_follows_the_maximum_hold_time",
       reason: "Corrected result: a mutex whose block was cut short raises an error.",
     },
+    {
+      name: "test_schedulers.APSchedulerTest.test_two_pods_run_each_occurrence_once_when_the_clocks_change",
+      reason: "Corrected result: a daily job runs once, although the clocks repeat its time.",
+    },
   ],
   Vitest: [
     {
