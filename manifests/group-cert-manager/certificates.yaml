@@ -2,6 +2,7 @@ apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
   name: app-peers-root
+  labels: { tenure/group: app }
 spec:
   selfSigned: {}
 ---
@@ -9,6 +10,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: app-peers-issuer
+  labels: { tenure/group: app }
 spec:
   isCA: true
   commonName: tenure peers CA
@@ -23,6 +25,7 @@ apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
   name: app-peers
+  labels: { tenure/group: app }
 spec:
   ca: { secretName: app-peers-issuer }
 ---
@@ -30,6 +33,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: app-peers
+  labels: { tenure/group: app }
 spec:
   secretName: app-peers-tls
   # Flagger would give the serving pods a copy of the Secret, which misses a renewal.

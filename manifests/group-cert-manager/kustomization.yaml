@@ -49,6 +49,12 @@ replacements:
       - select: { kind: Certificate, name: app-peers }
         fieldPaths: [spec.secretName, spec.issuerRef.name]
         options: { delimiter: "-", index: 0 }
+      - select: { group: cert-manager.io, name: app-peers-root }
+        fieldPaths: [metadata.labels.tenure/group]
+      - select: { group: cert-manager.io, name: app-peers-issuer }
+        fieldPaths: [metadata.labels.tenure/group]
+      - select: { group: cert-manager.io, name: app-peers }
+        fieldPaths: [metadata.labels.tenure/group]
       # Replace names last, because the other replacements select objects by their original names.
       - select: { group: cert-manager.io, name: app-peers-root }
         fieldPaths: [metadata.name]

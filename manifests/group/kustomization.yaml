@@ -57,6 +57,9 @@ replacements:
       - select: { kind: RoleBinding, name: app-peers }
         fieldPaths: [roleRef.name]
         options: { delimiter: "-", index: 0 }
+      # The removal command selects this label.
+      - select: { name: app-peers }
+        fieldPaths: [metadata.labels.tenure/group]
       # Replace names last, because the other replacements select objects by their original names.
       - select: { name: app-peers }
         fieldPaths: [metadata.name]

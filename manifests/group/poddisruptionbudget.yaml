@@ -2,6 +2,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: app-peers
+  labels: { tenure/group: app }
 spec:
   maxUnavailable: 1
   selector:

@@ -2,6 +2,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: app-peers
+  labels: { tenure/group: app }
 spec:
   type: ClusterIP
   clusterIP: None

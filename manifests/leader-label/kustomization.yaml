@@ -29,6 +29,8 @@ replacements:
       - select: { kind: RoleBinding, name: app-leader-label }
         fieldPaths: [roleRef.name]
         options: { delimiter: "-", index: 0 }
+      - select: { name: app-leader-label }
+        fieldPaths: [metadata.labels.tenure/group]
       # Replace names last, because the other replacements select objects by their original names.
       - select: { name: app-leader-label }
         fieldPaths: [metadata.name]

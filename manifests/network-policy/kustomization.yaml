@@ -12,6 +12,7 @@ replacements:
     targets:
       - select: { kind: NetworkPolicy, name: app-peers }
         fieldPaths:
+          - metadata.labels.tenure/group
           - spec.podSelector.matchLabels.tenure/group
           - spec.ingress.0.from.0.podSelector.matchLabels.tenure/group
       # Replace names last, because the other replacements select objects by their original names.

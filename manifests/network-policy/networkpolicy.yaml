@@ -2,6 +2,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: app-peers
+  labels: { tenure/group: app }
 spec:
   podSelector:
     matchLabels:
