@@ -21,6 +21,8 @@ migration:
   asHook: true
   # Runs the migration in every new pod, one pod at a time.
   atStartup: false
+  # The sidecar image has no shell. In your own, take the lock only if a migration is pending:
+  # [sh, -c, "migrate --check || exec tenure-run --lock migration -- migrate"]
   command: [tenure-run, --lock, migration, --, node, -p, "'schema is up to date'"]
 
 # These values apply to all pods.
@@ -35,8 +37,8 @@ tenure:
   serviceAccount: { sidecarOnly: true }
   # [workloads]
   workloads:
-    web: { serviceAccount: shop-web, locksOnly: true }
-    worker: { serviceAccount: shop-worker }
-    report: { serviceAccount: shop-report }
+    web: { locksOnly: true }
+    worker: {}
+    report: {}
     migration: { hook: true }
   # [/workloads]

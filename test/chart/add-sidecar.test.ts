@@ -212,7 +212,7 @@ describe.each(["helm3", "helm"] as const)("tenure.addSidecar under %s", (tool) =
   });
 
   it("can be made optional as the manual shows", () => {
-    const optional = recipe("optional", "docs/internals/installation.md");
+    const optional = recipe("optional", "docs/install/helm-dependency.md");
     const chart = writeChart(directory, { "web.yaml": wrap(workload("web")).replace(/.*\n$/u, () => optional) });
     const renderWith = (enabled: boolean): Rendering => render({ tool, chart, values: { tenure: { enabled } } });
     expect(sidecarOf(renderWith(true).get("Deployment"))).toBeDefined();

@@ -159,8 +159,8 @@ class Shell {
   }
 }
 
-/** The definitions of the first step, without its call of the check. */
-const DEFINITIONS = recipe("check").replace(/check\s*$/u, "");
+/** The page's definitions for a singleton, without its call of the check. */
+const DEFINITIONS = recipe("check").replace(/check\s*$/u, "") + recipe("singleton");
 const INSTALL = "helm install wiki vendor/wiki --create-namespace";
 const SUCCESS = /status 0$/u;
 const RESTORED = new RegExp(`${REJECTION}.*status 1$`, "su");
@@ -306,5 +306,18 @@ describe.each(["helm3", "helm"] as const)("with %s, the documented recipe", (too
     expect(sidecarOf(await shell.deployment())).toBeUndefined();
     expect(await read(`/api/v1/namespaces/${tool}/services/wiki-lock-peers`)).toMatchObject({ code: 404 });
     expect(await shell.password()).toBe(password);
+
+    const role = `/apis/rbac.authorization.k8s.io/v1/namespaces/${tool}/roles/wiki-lock`;
+    expect(await read(role)).toMatchObject({ kind: "Role" });
+    expect(await shell.run(recipe("clean"))).toMatch(SUCCESS);
+    expect(await read(role)).toMatchObject({ code: 404 });
+  });
+
+  it("adds only the sidecar to the running release, without --singleton", async () => {
+    const { uid } = at(await shell.deployment(), "metadata") as { readonly uid: string };
+    expect(await shell.run(`${recipe("check")} upgrade`)).toMatch(SUCCESS);
+    const upgraded = await shell.deployment();
+    expect(upgraded).toMatchObject({ metadata: { uid }, spec: { replicas: 1 } });
+    expect(podSpecOf(upgraded)).toMatchObject({ initContainers: [{ name: "tenure" }] });
   });
 });

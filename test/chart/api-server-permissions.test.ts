@@ -36,7 +36,6 @@ function permissionsIn(cell: string, group: string): ReadonlySet<string> {
 }
 
 const ELECTION = permissionsIn("Election", "app-shop-tenure");
-const NOT_ONLY_SIDECAR = "--set=tenure.serviceAccount.sidecarOnly=false";
 
 let server: ApiServer;
 let directory = "";
@@ -168,8 +167,8 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     Dependency: (namespace) => dependency(namespace, {}),
     "Dependency, with a leader Service": (namespace) =>
       dependency(namespace, { leaderService: { ports: [{ port: 80 }] } }),
+    "Dependency, with several workloads": (namespace) => helm(namespace, shop()),
     "Separate templates": (namespace) => helm(namespace, separate),
-    "Separate templates, with several workloads": (namespace) => helm(namespace, shop()),
     "Separate templates, with your own account": (namespace) => [
       OWN_ACCOUNT,
       ...helm(namespace, separate, { tenure: { serviceAccount: { name: "own" } } }),
@@ -213,33 +212,17 @@ describe.skipIf(skipReason !== null)(`the permissions in SECURITY.md${skipReason
     await waitFor(() => expectDocumented(route, namespace, objects), WAIT_TIMEOUT_MS, 1_000);
   });
 
-  /** Installs a copy of the chart with the last release, which binds the default account. */
-  async function installReleased(chart: string): Promise<string> {
+  it("of the last release's pods survive an upgrade and an uninstall", async () => {
     const namespace = await createNamespace();
     const released = join(directory, namespace);
-    cpSync(chart, released, { recursive: true });
+    cpSync(created, released, { recursive: true });
     useLastRelease(released);
-    server.helm(namespace, "install", "app", released, NOT_ONLY_SIDECAR);
-    await expect.poll(() => permissionsOf("default", namespace)).toEqual(ELECTION);
-    return namespace;
-  }
-
-  it("are taken from the default account by an upgrade, and stay so after an uninstall", async () => {
-    const namespace = await installReleased(created);
+    server.helm(namespace, "install", "app", released);
     server.helm(namespace, "upgrade", "app", created);
     server.helm(namespace, "uninstall", "app");
-    await expect.poll(() => permissionsOf("default", namespace)).toEqual(new Set());
-    expect(await permissionsOf("app-shop-tenure", namespace)).toEqual(ELECTION);
-    expect(await permissionsOf("app-shop", namespace)).toEqual(ELECTION);
-  });
 
-  it.each([
-    ["unnamed: { serviceAccount: default }", "workloads.unnamed.serviceAccount=default", ELECTION],
-    ["sidecarOnly to true. An application that uses the token", "serviceAccount.sidecarOnly=true", new Set()],
-  ])("of the default account need a decision with the separate templates: %s", async (remedy, value, permissions) => {
-    const namespace = await installReleased(separate);
-    expect(() => server.helm(namespace, "upgrade", "app", separate, NOT_ONLY_SIDECAR)).toThrow(remedy);
-    server.helm(namespace, "upgrade", "app", separate, NOT_ONLY_SIDECAR, `--set=tenure.${value}`);
-    await expect.poll(() => permissionsOf("default", namespace)).toEqual(permissions);
+    await expect.poll(() => permissionsOf("app-shop", namespace)).toEqual(ELECTION);
+    expect(await permissionsOf("app-shop-tenure", namespace)).toEqual(ELECTION);
+    expect(await permissionsOf("default", namespace)).toEqual(new Set());
   });
 });

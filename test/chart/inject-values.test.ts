@@ -1,5 +1,5 @@
 /** Tests that `tenure inject` applies or reports each key of `--values`, and its remedy for repeated metrics. */
-import { spawn } from "node:child_process";
+import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -19,7 +19,8 @@ import {
   SINGLETON,
   workload,
 } from "../support/chart/inject-manifests.ts";
-import { at, needs, podSpecOf, render, ROOT } from "../support/chart/helm.ts";
+import { at, needs, podSpecOf, render, ROOT, sidecarOf } from "../support/chart/helm.ts";
+import { runInject } from "../support/inject.ts";
 import { missingPromtool } from "./support/monitoring.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "tenure-inject-values-"));
@@ -84,6 +85,19 @@ describe("--values", () => {
     const egress = { enabled: true, apiServer: { anywhere: true, ports: [8443] } };
     const values = { witness: { enabled: true }, networkPolicy: { enabled: true, egress } };
     expect(findingsOf((await withValues(values, input)).report)).toEqual([]);
+  });
+
+  it("keeps a Guaranteed pod with the pasted remedy, and still applies the earlier file", async () => {
+    const input = [workload({ container: { resources: { limits: { cpu: "1", memory: "1Gi" } } } })];
+    const { stderr } = await runInject(input, SINGLETON);
+    const [, command = "", file = ""] = /run `(.*)`, and add --values=(\S+)/u.exec(stderr) ?? [];
+    execSync(command, { cwd: directory });
+
+    const { output } = await withValues({ sidecar: { logLevel: "debug" } }, input, `--values=${join(directory, file)}`);
+    const amounts = { cpu: "1", memory: "256Mi" };
+    const sidecar = sidecarOf(output.get("Deployment"));
+    expect(at(sidecar, "resources")).toEqual({ requests: amounts, limits: amounts });
+    expect(at(sidecar, "env")).toContainEqual({ name: "TENURE_LOG_LEVEL", value: "debug" });
   });
 
   it("does not report a key with which the result agrees", async () => {

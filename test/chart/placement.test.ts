@@ -1,4 +1,4 @@
-/** Tests the placement rules of a workload with a bound on its members. defaults.test.ts has the others. */
+/** Tests the placement rules of a large workload, and of one with a claim. defaults.test.ts has the others. */
 import { describe, expect, it } from "vitest";
 import { GROUP, injected, workload } from "../support/chart/inject-manifests.ts";
 import { at, needs, podSpecOf, render } from "../support/chart/helm.ts";
@@ -31,5 +31,26 @@ describe("the placement of a large workload", () => {
   it.each(["Deployment", "StatefulSet"])("is the same in the chart and in tenure inject for a %s", async (kind) => {
     const { pod } = await injected([workload({ kind, labels: { "tenure/max-members": "16" } })], GROUP);
     expect(rulesOf(at(pod, "spec"))).toEqual(chartRules({ maxMembers: 16 }, { kind }));
+  });
+});
+
+describe("the placement of a Deployment with a volume claim", () => {
+  needs("helm");
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+  const own = { kind: "Deployment", volumes };
+
+  it.each([
+    [{}, {}, [{ podAffinityTerm: { topologyKey: "kubernetes.io/hostname" } }]],
+    [{ maxMembers: 16 }, { "tenure/max-members": "16" }, undefined],
+  ])("is the same in the chart and in tenure inject with %j", async (values, labels, terms) => {
+    const { pod } = await injected([workload({ labels, pod: { volumes } })], GROUP);
+    expect(rulesOf(at(pod, "spec"))).toEqual(chartRules(values, own));
+    expect(chartRules(values, own)).toMatchObject({ constraints: undefined, terms });
+  });
+
+  it("keeps an explicit requirement to spread evenly, but does not name the revision", () => {
+    const rules = JSON.stringify(chartRules({}, { ...own, whenUnsatisfiable: "DoNotSchedule" }));
+    expect(rules).toContain("DoNotSchedule");
+    expect(rules).not.toContain("matchLabelKeys");
   });
 });

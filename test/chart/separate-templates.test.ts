@@ -13,13 +13,7 @@ function withoutVersion({ text }: Rendering): readonly object[] {
   const { objects } = new Rendering(
     text.replaceAll(/(?<=tenure[-:]|kubernetes\.io\/version: )0\.\d+\.\d[\w.-]*/gu, "X"),
   );
-  // The last release does not label the objects that survive an uninstall.
-  return objects
-    .filter(({ kind }) => KINDS.has(kind))
-    .map((each) => ({
-      ...each,
-      metadata: { ...each.metadata, labels: { ...each.metadata.labels, "tenure/group": "" } },
-    }));
+  return objects.filter(({ kind }) => KINDS.has(kind));
 }
 
 describe.each(["helm3", "helm"] as const)("under %s, a chart with the separate templates", (tool) => {

@@ -41,7 +41,7 @@ stop as a pod deletion does.
 {{- with .Values.stopping.drainTimeout | toString -}}
 {{- . -}}
 {{- else -}}
-{{- if .Values.workload.singleton }}{{ min 3600 .Values.stopping.applicationSeconds }}s{{ else if not .Values.sidecar.native }}10s{{ end -}}
+{{- if .Values.workload.singleton }}{{ min 3600 .Values.stopping.applicationSeconds }}s{{ end -}}
 {{- end -}}
 {{- end -}}
 

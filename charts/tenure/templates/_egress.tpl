@@ -35,6 +35,21 @@ therefore also a rollback. If it selected tenure/group, it would keep isolating 
 {{ include "tenure.egressRule" (list .Values.networkPolicy.egress.apiServer "TCP") }}
 {{- end -}}
 
+{{- define "tenure.knowsApiServer" -}}
+{{- with .Values.networkPolicy.egress.apiServer }}{{ if or .to .anywhere }}true{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* The rules for the pod of `helm test`. */}}
+{{- define "tenure.testEgress" -}}
+- to:
+    - podSelector:
+        matchLabels:
+          {{- include "tenure.selectorLabels" . | nindent 10 }}
+  ports:
+    - { protocol: TCP, port: {{ .Values.sidecar.ports.ops }} }
+{{ include "tenure.dnsEgress" . }}
+{{- end -}}
+
 {{/* A rule without `to` would also let the application reach every HTTPS server. */}}
 {{- define "tenure.apiServerMessage" -}}
 networkPolicy.egress is enabled without the API server's addresses, so the application could reach its ports at every address.

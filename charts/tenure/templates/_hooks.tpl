@@ -7,6 +7,15 @@ Lease and Secret as the release: a hook's pod joins the group if one is running,
 until it completes. Only the headless Service may be missing, and then there is no group to discover.
 */}}
 
+{{/* The accounts of the entries of `workloads` that have `hook`, separated by spaces. Takes the chart context. */}}
+{{- define "tenure.hookAccounts" -}}
+{{- $accounts := list -}}
+{{- range $name, $entry := .Values.workloads -}}
+{{- if ($entry | default dict).hook }}{{ $accounts = append $accounts (include "tenure.workloadAccount" (list $ $name)) }}{{ end -}}
+{{- end -}}
+{{- join " " $accounts -}}
+{{- end -}}
+
 {{/*
 A hook can survive an uninstall, so it has the label that the removal command selects. Takes a list: the chart context,
 the object name, the hook's weight and its deletion policy.

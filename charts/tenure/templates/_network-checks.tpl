@@ -32,8 +32,8 @@ the label with the fewest policies. Takes a list: a dict of lists, and the polic
 {{- end -}}
 
 {{/*
-The policies that isolate a workload's pods, the witnesses and the certificate Job, as JSON. A key is the label of those
-pods, without its prefix. Takes the arguments of a check, and "Ingress" or "Egress".
+The policies that isolate a workload's pods, the witnesses, the certificate Job and the pod of `helm test`, as JSON. A key
+is the label of those pods, without its prefix. Takes the arguments of a check, and "Ingress" or "Egress".
 */}}
 {{- define "tenure.isolatedPods" -}}
 {{- $t := first . -}}
@@ -43,6 +43,9 @@ pods, without its prefix. Takes the arguments of a check, and "Ingress" or "Egre
 {{- end -}}
 {{- if and (eq $t.Values.tls.mode "chart") (eq (last .) "Egress") -}}
   {{- $_ := set $pods "certificates" (merge (include "tenure.certificateSelector" $t | fromYaml) (include "tenure.jobLabels" $t | fromYaml)) -}}
+{{- end -}}
+{{- if and $t.Values.tests.enabled (eq (last .) "Egress") -}}
+  {{- $_ := set $pods "test" (set (include "tenure.jobLabels" $t | fromYaml) "tenure/test" (include "tenure.fullname" $t)) -}}
 {{- end -}}
 
 {{- $index := (index . 2).policies -}}
@@ -64,40 +67,77 @@ pods, without its prefix. Takes the arguments of a check, and "Ingress" or "Egre
 {{- toJson $found -}}
 {{- end -}}
 
-{{/*
-Admits tenure's traffic beside each policy that isolates its pods. The new policy has that policy's selector, so it
-isolates no further pod, and it disappears together with that policy. Takes the arguments of a check.
-*/}}
+{{/* Admits tenure's traffic beside each policy that isolates its pods. Takes the arguments of a check. */}}
 {{- define "tenure.companionPolicies" -}}
 {{- $t := first . -}}
-{{- $values := $t.Values.networkPolicy -}}
-{{- $group := include "tenure.fullname" $t -}}
-{{- $peers := list -}}
-{{- range list "tenure/group" "tenure/witness" }}{{ $peers = append $peers (dict "podSelector" (dict "matchLabels" (dict . $group))) }}{{ end -}}
+{{- range $type, $hasOwn := dict "Ingress" $t.Values.networkPolicy.enabled "Egress" $t.Values.networkPolicy.egress.enabled -}}
+  {{- if and (last $).policies (not $hasOwn) -}}
+    {{- range $role, $policies := include "tenure.isolatedPods" (append $ $type) | fromJson -}}
+      {{- range $policies }}{{ include "tenure.companionPolicy" (list $t . $role $type) }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
 
-{{- range $type, $hasOwn := dict "Ingress" $values.enabled "Egress" $values.egress.enabled -}}
-{{- $isolated := dict -}}
-{{- if and (index $ 2).policies (not $hasOwn) }}{{ $isolated = include "tenure.isolatedPods" (append $ $type) | fromJson }}{{ end -}}
-{{- range $role, $policies := $isolated }}
+{{/*
+The new policy narrows the selector of the parent's, so it isolates no further pod. It disappears together with that
+policy, or survives an uninstall with it. Takes a list: the chart context, the policy, a role and a direction.
+*/}}
+{{- define "tenure.companionPolicy" -}}
+{{- $t := first . -}}
+{{- $policy := index . 1 -}}
+{{- $role := index . 2 -}}
+{{- $type := last . -}}
+{{- $group := include "tenure.fullname" $t -}}
+{{- $name := list $group $policy.metadata.name $role (lower $type) | join "." -}}
+{{- $rules := include (print "tenure.companion" $type) (list $t $role) | trim -}}
+{{- $isKept := eq (get ($policy.metadata.annotations | default dict) "helm.sh/resource-policy" | toString) "keep" -}}
+
+{{- if and $rules (include "tenure.isFirst" (list $t (print "NetworkPolicy/" $name))) -}}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "tenure.metadata" (list $t (list $group (index $ 1).metadata.name $role (lower $type) | join ".")) | nindent 2 }}
+  {{- include ($isKept | ternary "tenure.keptMetadata" "tenure.metadata") (list $t $name) | nindent 2 }}
 spec:
-  podSelector: {{ merge (dict "matchLabels" (dict (print "tenure/" $role) $group)) (((first $policies).spec).podSelector | default dict) | toJson }}
+  podSelector: {{ merge (dict "matchLabels" (dict (print "tenure/" $role) $group)) (($policy.spec).podSelector | default dict) | toJson }}
   policyTypes: [{{ $type }}]
   {{ lower $type }}:
-    - {{ eq $type "Ingress" | ternary "from" "to" }}: {{ toJson $peers }}
-      ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.peer }} }]
-    {{- if eq $type "Ingress" }}
-    - from: {{ append $values.opsFrom (dict "podSelector" (dict "matchLabels" (dict "tenure/test" $group))) | toJson }}
-      ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.ops }} }]
-    {{- else if or $values.egress.apiServer.to $values.egress.apiServer.anywhere }}
-    {{- include "tenure.apiServerEgress" $t | nindent 4 }}
-    {{- end }}
+    {{- $rules | nindent 4 }}
 {{ end -}}
 {{- end -}}
+
+{{/* The group's pods and witnesses, as the peers of a rule. Takes the chart context. */}}
+{{- define "tenure.memberPeers" -}}
+- podSelector: { matchLabels: {{ include "tenure.selectorLabels" . | fromYaml | toJson }} }
+- podSelector: { matchLabels: {{ include "tenure.witnessSelector" . | fromYaml | toJson }} }
+{{- end -}}
+
+{{/* The rules of a companion policy. Both templates take a list: the chart context and a role. */}}
+{{- define "tenure.companionIngress" -}}
+{{- $t := first . -}}
+{{- $test := dict "podSelector" (dict "matchLabels" (dict "tenure/test" (include "tenure.fullname" $t))) -}}
+- from:
+    {{- include "tenure.memberPeers" $t | nindent 4 }}
+  ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.peer }} }]
+- from: {{ append $t.Values.networkPolicy.opsFrom $test | toJson }}
+  ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.ops }} }]
+{{- end -}}
+
+{{- define "tenure.companionEgress" -}}
+{{- $t := first . -}}
+{{- if eq (last .) "test" }}
+{{ include "tenure.testEgress" $t }}
+{{- else }}
+{{- if ne (last .) "certificates" }}
+- to:
+    {{- include "tenure.memberPeers" $t | nindent 4 }}
+  ports: [{ protocol: TCP, port: {{ $t.Values.sidecar.ports.peer }} }]
+{{- end }}
+{{- if include "tenure.knowsApiServer" $t }}
+{{ include "tenure.apiServerEgress" $t }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{/*
@@ -118,10 +158,9 @@ a pod of another namespace, or on a port such as 8443 or 16443. Takes a list: th
 {{/* Policies are additive, so one rule in any of them suffices. Takes the arguments of _add-sidecar-checks.tpl. */}}
 {{- define "tenure.checkNetworkPolicies" -}}
 {{- $t := first . -}}
-{{- $api := $t.Values.networkPolicy.egress.apiServer -}}
 {{- $blocking := "" -}}
-{{- if and (last .).policies (not (or $api.to $api.anywhere (last .).hasPluginPolicy)) -}}
-  {{- range $policies := include "tenure.isolatedPods" (append . "Egress") | fromJson -}}
+{{- if and (last .).policies (not (or (include "tenure.knowsApiServer" $t) (last .).hasPluginPolicy)) -}}
+  {{- range $policies := omit (include "tenure.isolatedPods" (append . "Egress") | fromJson) "test" -}}
     {{- $reaches := false -}}
     {{- range $policies -}}
       {{- range (.spec).egress }}{{ $reaches = or $reaches (include "tenure.mayReachApiServer" (list $t .)) }}{{ end -}}

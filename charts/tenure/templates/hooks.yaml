@@ -1,8 +1,5 @@
 {{- include "tenure.validate" . -}}
-{{- $accounts := list -}}
-{{- range $name, $entry := .Values.workloads -}}
-{{- if ($entry | default dict).hook }}{{ $accounts = append $accounts (include "tenure.workloadAccount" (list $ $name)) }}{{ end -}}
-{{- end -}}
+{{- $accounts := include "tenure.hookAccounts" . | splitList " " | compact -}}
 {{- if $accounts -}}
 {{- /* These objects outlive the hooks, because a pod that Helm no longer waits for must still release the group lease. */ -}}
 {{- $name := printf "%s-hook" (include "tenure.fullname" .) -}}

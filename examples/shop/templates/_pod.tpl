@@ -6,33 +6,22 @@
 metadata:
   labels:
     app: shop-{{ $name }}
-    {{- include "tenure.podLabels" (list $root $name) | nindent 4 }}
-  annotations:
-    {{- include "tenure.podAnnotations" $root | nindent 4 }}
 spec:
-  serviceAccountName: {{ include "tenure.serviceAccountName" (list $root $name) | quote }}
+  {{- if eq $name "migration" }}
+  # The chart's own accounts do not exist yet when a pre-install hook runs, so the hook uses one of tenure's.
+  serviceAccountName: {{ include "tenure.serviceAccountName" . | quote }}
+  {{- else }}
+  serviceAccountName: shop-{{ $name }}
+  {{- end }}
   automountServiceAccountToken: false
   restartPolicy: {{ $isJob | ternary "Never" "Always" }}
-  terminationGracePeriodSeconds: {{ include "tenure.terminationGracePeriodSeconds" $root }}
+  {{- if and (not $isJob) $root.Values.migration.atStartup }}
   initContainers:
-    {{- include "tenure.sidecar" $root | nindent 4 }}
-    {{- if and (not $isJob) $root.Values.migration.atStartup }}
-    # Listed after the sidecar, so that it can acquire a lock.
     {{- include "shop.container" (list $root "migration") | nindent 4 }}
-    {{- end }}
+  {{- end }}
   containers:
     {{- include "shop.container" . | nindent 4 }}
-  volumes:
-    {{- include "tenure.volumes" $root | nindent 4 }}
-    {{- with $root.Values.volumes }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-  topologySpreadConstraints:
-    - maxSkew: 1
-      topologyKey: kubernetes.io/hostname
-      whenUnsatisfiable: ScheduleAnyway
-      labelSelector: { matchLabels: { app: shop-{{ $name }} } }
-      matchLabelKeys: [pod-template-hash]
+  volumes: {{ toJson $root.Values.volumes }}
 {{- end -}}
 
 {{/* Takes the same list. */}}

@@ -10,8 +10,10 @@ import { accountOf, neighborsOfKind, titleOf, type Workload } from "./workload.t
 
 const HOOK_REMEDIES: Readonly<Record<string, string>> = {
   "helm.sh/hook":
-    "give a pre-install Job its own hook account, and if the release is installed, upgrade once with --take-ownership",
-  "argocd.argoproj.io/hook": 'and create the account early with argocd.argoproj.io/sync-wave: "-1"',
+    "and if the release is installed, upgrade once with --take-ownership. " +
+    "If a pre-install Job uses this account, give that Job a hook account of its own",
+  "argocd.argoproj.io/hook":
+    'create the account early with argocd.argoproj.io/sync-wave: "-1", and run the Jobs that need it as Sync hooks',
 };
 
 function findAccount(workload: Workload): Manifest | undefined {

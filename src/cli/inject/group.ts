@@ -33,7 +33,9 @@ export interface Group {
   /** The fields to add to a singleton's container. */
   readonly run: Container;
   readonly ports: { readonly peer: number; readonly lock: number; readonly ops: number; readonly relay: number };
-  readonly objects: readonly Manifest[];
+  /** The egress rules for DNS and the API server, if the values state where that server is. */
+  readonly apiServerEgress: unknown;
+  readonly objects: Manifest[];
 }
 
 /** Lets the kubelet substitute the namespace, so that the manifests work in any. */
@@ -55,7 +57,9 @@ export function createGroup(rendered: readonly unknown[], { name, namespace, ima
     .replaceAll(NAMESPACE_PLACEHOLDER, namespace ?? NAMESPACE_PLACEHOLDER);
   const { objects } = new Manifests(Buffer.from(text));
 
-  const template = objects.find(({ kind }) => kind === "PodTemplate")?.as(PodTemplate).template;
+  const podTemplate = objects.find(({ kind }) => kind === "PodTemplate");
+  const egress = podTemplate?.as(AnyObject).metadata.annotations?.["tenure/api-server-egress"];
+  const template = podTemplate?.as(PodTemplate).template;
   const sidecar = template?.spec.initContainers?.find((container) => container.name === "tenure");
   const run = template?.spec.containers[0];
   assert(template !== undefined && sidecar !== undefined && run !== undefined, "the chart renders a pod template");
@@ -78,6 +82,7 @@ export function createGroup(rendered: readonly unknown[], { name, namespace, ima
     sidecar,
     run,
     ports,
+    apiServerEgress: typeof egress === "string" ? JSON.parse(egress) : undefined,
     objects: objects.filter(({ kind }) => kind !== "PodTemplate"),
   };
 }

@@ -1,8 +1,10 @@
 /** Checks that the NetworkPolicies in the input allow the traffic that tenure adds, and extends them on request. */
+import { toJson } from "./document.ts";
 import type { Group } from "./group.ts";
+import { type Manifest, Manifests } from "./manifests.ts";
 import type { Route } from "./relay.ts";
 import type { Report } from "./report.ts";
-import { NetworkPolicy, type NetworkPolicySpec, type NetworkRule } from "./schemas.ts";
+import { AnyObject, NetworkPolicy, type NetworkPolicySpec, type NetworkRule } from "./schemas.ts";
 import * as workloads from "./workload.ts";
 import type { Labels, Workload } from "./workload.ts";
 
@@ -12,6 +14,7 @@ type Direction = (typeof DIRECTIONS)[number];
 /** The usual ports of the API server, of which a policy may see either. */
 const API_SERVER_PORTS = [443, 6443];
 const DNS_PORT = 53;
+const API_SERVER_REMEDY = "To allow that traffic, set networkPolicy.egress.apiServer.to in --values.";
 
 /** A workload's pods, as they are after injection. */
 export interface Pods {
@@ -31,6 +34,7 @@ export function portNamesOf({ pod }: Workload): Map<string, number> {
 }
 
 interface Policy {
+  readonly manifest: Manifest;
   readonly title: string;
   readonly spec: NetworkPolicySpec;
 }
@@ -38,6 +42,7 @@ interface Policy {
 function policiesOf({ workload, group }: Pods): Policy[] {
   const own = group.objects.filter(({ kind }) => kind === "NetworkPolicy");
   return [...workloads.neighborsOfKind(workload, "networking.k8s.io/NetworkPolicy"), ...own].map((manifest) => ({
+    manifest,
     title: workloads.titleOf(manifest),
     spec: manifest.as(NetworkPolicy).spec,
   }));
@@ -100,41 +105,62 @@ function mayReachDnsAndApi(rules: readonly NetworkRule[]): boolean {
   return reachesApi && rules.some((rule) => matchesPort(rule, DNS_PORT, undefined, "UDP"));
 }
 
-/** Whether the values enable networkPolicy.egress, and thereby state where DNS and the API server are. */
-function hasOwnEgress({ template }: Group): boolean {
-  return template.metadata?.labels?.["tenure/egress"] !== undefined;
+/** The input's policies that restrict the pods' egress, unless one of the group's own allows DNS and the API server. */
+function uncoveredEgress(pods: Pods): Policy[] {
+  const policies = isolating(pods, "egress");
+  return policies.some(({ manifest }) => pods.group.objects.includes(manifest)) ? [] : policies;
+}
+
+/**
+ * Adds a policy for DNS and the API server beside one that restricts the pods' egress. It narrows that policy's
+ * selector, so it isolates no further pod, and it outlasts an uninstall if that policy does.
+ */
+export function allowApiServer(pods: Pods, role: "group" | "witness" | "certificates"): void {
+  const { name: group, objects, apiServerEgress: egress } = pods.group;
+  const [policy] = uncoveredEgress(pods);
+  const common = objects.find(({ kind, name }) => kind === "Role" && name === group)?.as(AnyObject).metadata;
+  if (policy === undefined || egress === undefined || common === undefined) return;
+
+  const isKept = policy.manifest.as(AnyObject).metadata.annotations?.["helm.sh/resource-policy"] === "keep";
+  const { annotations: _, ...pruned } = common;
+  const metadata = { ...(isKept ? common : pruned), name: [group, policy.manifest.name, role, "egress"].join(".") };
+  const selector = policy.spec.podSelector;
+  const podSelector = { ...selector, matchLabels: { ...selector?.matchLabels, [`tenure/${role}`]: group } };
+
+  const spec = { podSelector, policyTypes: ["Egress"], egress };
+  const text = toJson({ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec });
+  objects.push(...new Manifests(Buffer.from(text)).objects);
 }
 
 /** The Job has none of the workload's labels, so the rules for the workload usually miss it. */
-export function checkJobEgress(group: Group, member: Workload, report: Report): void {
+export function coverJobEgress(group: Group, member: Workload, report: Report): void {
   const job = workloads.workloadsIn(group.objects).find(({ manifest }) => manifest.kind === "Job");
-  if (job === undefined || hasOwnEgress(group)) return;
+  if (job === undefined) return;
 
   const pods: Pods = { workload: member, group, labels: workloads.labelsOf(job), routes: [], portNames: new Map() };
-  const policies = isolating(pods, "egress");
+  allowApiServer(pods, "certificates");
+  const policies = uncoveredEgress(pods);
   if (policies.length === 0 || mayReachDnsAndApi(rulesOf(policies, "egress"))) return;
 
   const titles = policies.map(({ title }) => title).join(", ");
   const problem = `${titles} may keep the certificate Job from the API server, and every pod waits for that Job.`;
-  report.found("job-egress", `group ${group.name}`, `${problem} Set networkPolicy.egress.enabled in --values.`);
+  report.found("job-egress", `group ${group.name}`, `${problem} ${API_SERVER_REMEDY}`);
 }
 
 /** The sidecar needs DNS and the API server. */
 function checkEgress(pods: Pods, report: Report): void {
-  if (hasOwnEgress(pods.group)) return;
-
-  const policies = isolating(pods, "egress");
+  const policies = uncoveredEgress(pods);
   const rules = rulesOf(policies, "egress");
   if (policies.length === 0 || mayReachDnsAndApi(withoutIpBlocks(rules))) return;
+
   const [finding, problem] = mayReachDnsAndApi(rules)
     ? (["ip-block", "relies on an ipBlock, which may not match the cluster's own addresses"] as const)
     : (["egress", "restricts egress"] as const);
   const titles = policies.map(({ title }) => title).join(", ");
-  report.found(
-    finding,
-    pods.workload.title,
-    `${titles} ${problem}. Check that the pods can reach DNS and the API server.`,
-  );
+  // The command adds no object for a workload of the admission policy.
+  const remedy = "tenure/inject" in pods.labels ? "" : ` ${API_SERVER_REMEDY}`;
+  const advice = `Check that the pods can reach DNS and the API server.${remedy}`;
+  report.found(finding, pods.workload.title, `${titles} ${problem}. ${advice}`);
 }
 
 /** A rule that allows clients to reach the program's port must also allow the relay's port. */

@@ -34,6 +34,7 @@ export function checkServiceClass({ pod, title }: Workload, { sidecar }: Group, 
   const problem = "The pods are Guaranteed, and the sidecar's default resources would make them Burstable.";
   const amounts = '{ cpu: "1", memory: 256Mi }';
   const values = `sidecar: { resources: { requests: ${amounts}, limits: ${amounts} } }`;
-  const remedy = `To keep the class, pass --values with \`${values}\`. A low CPU limit can cause failovers.`;
+  const steps = `run \`echo '${values}' > tenure-resources.yaml\`, and add --values=tenure-resources.yaml`;
+  const remedy = `To keep the class, ${steps} to the options. A low CPU limit can cause failovers.`;
   report.found("guaranteed", title, `${problem} ${remedy} To accept Burstable, pass --ignore=guaranteed.`);
 }

@@ -17,6 +17,11 @@ export interface Application {
   readonly pod?: object;
   readonly container?: object;
   readonly podAnnotations?: object;
+  readonly podLabels?: object;
+  /** Makes the workload a StatefulSet with these `volumeClaimTemplates`. */
+  readonly claimTemplates?: readonly object[];
+  /** Further manifests in the workload's file. */
+  readonly others?: readonly string[];
   readonly isSingleton?: boolean;
   /** The annotations of the pods' account. With null, the pods name no account. */
   readonly account?: object | null;
@@ -53,11 +58,14 @@ export interface Deployed {
 
 export const POLICY_ROUTE = "the admission policy";
 
+const kindOf = (app: Application): string => (app.claimTemplates ? "StatefulSet" : "Deployment");
+
 function deploymentOf(app: Application, name = "web", labels: object = {}): string {
   const containers = [{ name: "app", image: "app", command: ["app"], ...app.container }];
   const pod = { containers, ...(app.account === null && { serviceAccountName: undefined }), ...app.pod };
-  const podMetadata = { labels: { app: name, ...labels }, annotations: app.podAnnotations };
-  return workload(name, { spec: { replicas: 3 }, podMetadata, pod });
+  const podMetadata = { labels: { app: name, ...labels, ...app.podLabels }, annotations: app.podAnnotations };
+  const spec = { replicas: 3, volumeClaimTemplates: app.claimTemplates };
+  return workload(name, { kind: kindOf(app), spec, podMetadata, pod });
 }
 
 const accountOf = (app: Application): string => account({ ...KEPT, ...app.account });
@@ -69,14 +77,15 @@ function policyOf({ policy: spec }: Application): string {
 
 function workloadsOf(app: Application): string {
   const cache = app.cacheLabels === undefined ? [] : [deploymentOf({}, "cache", app.cacheLabels)];
-  return documents(deploymentOf(app), ...cache);
+  return documents(deploymentOf(app), ...cache, ...(app.others ?? []));
 }
 
 const manifestsOf = (app: Application): string => documents(accountOf(app), policyOf(app), workloadsOf(app));
 
 function deployed(text: string, name = "web"): Deployed {
   const rendering = new Rendering(text);
-  const deployment = rendering.all("Deployment").find(({ metadata }) => metadata.name.startsWith(name));
+  const workloads = [...rendering.all("Deployment"), ...rendering.all("StatefulSet")];
+  const deployment = workloads.find(({ metadata }) => metadata.name.startsWith(name));
   if (deployment === undefined) throw new Error(`there is no Deployment ${name}`);
   return { objects: rendering.objects, pod: { ...(podOf(deployment) as KubeObject), apiVersion: "v1", kind: "Pod" } };
 }
@@ -179,11 +188,15 @@ async function throughPolicy(app: Application, site: Site): Promise<Deployed> {
   const labels = { "tenure/inject": "app", ...(app.isSingleton && { "tenure/singleton": "yes" }) };
   const text = documents(group, accountOf(app), policyOf(app), deploymentOf(app, "web", labels));
   const { objects, pod } = deployed(text);
+  const isInjected = pod.metadata.labels?.["tenure/inject"] !== undefined;
   const admit = async (): Promise<KubeObject> => {
-    const named = { ...pod, metadata: { ...pod.metadata, name: "web" } };
+    // The workload's controller would add the claims.
+    const claims = app.claimTemplates?.map((each) => ({ name: at(each, "metadata", "name"), emptyDir: {} }));
+    const spec = { volumes: claims, ...(at(pod, "spec") as object) };
+    const named = { ...pod, metadata: { ...pod.metadata, name: "web" }, spec };
     const { status, body } = await server.create(named, namespace, { dryRun: true });
     // The policy learns of the group's current template with a delay.
-    if (status !== 201 || !body.includes(marker)) throw new Error(body);
+    if (status !== 201 || (isInjected && !body.includes(marker))) throw new Error(body);
     return JSON.parse(body) as KubeObject;
   };
   await server.request("POST", `/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: "own" } });
@@ -197,7 +210,7 @@ async function throughPolicy(app: Application, site: Site): Promise<Deployed> {
     if (status !== 201) throw new Error(body);
   });
 
-  const deployment = new Rendering(text).get("Deployment");
+  const deployment = new Rendering(text).get(kindOf(app));
   const [plain = deployment] = app.isPlain ? new Rendering(deploymentOf(app)).objects : [];
   await put(server, pathOfKind(deployment, namespace), plain);
   return { objects, pod: admitted };

@@ -2,10 +2,12 @@
  * The situations that every installation route must handle. In each, a route works, refuses with a remedy that works
  * when it is pasted, or cannot see the cause. test/cluster/running-service.test.ts runs the steps for an adoption.
  */
+import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
 import { at, environmentOf, type KubeObject, podSpecOf, sidecarOf } from "../../support/chart/helm.ts";
 import { isAllowed } from "./network-policy.ts";
 import { type Application, type Deployed, POLICY_ROUTE, type Route } from "./routes.ts";
+import { account, job } from "./wrapped-chart.ts";
 
 /** Derives the owner's change from the refusal. */
 export type Remedy = (message: string) => Application;
@@ -78,6 +80,9 @@ const passOption =
   (message) => ({ args: [found(message, pattern)] });
 const ignore: Remedy = (message) => ({ args: [`--ignore=${found(message, /^error.*\[([\w-]+)\]$/mu)}`] });
 const runDelete: Remedy = (message) => ({ deleted: found(message, /kubectl \S+ delete ([\w/-]+)/u) });
+const listAddresses: Remedy = (message) => ({
+  values: nested("networkPolicy.egress.apiServer.to", parse(found(message, /as in `(.*)`/u))),
+});
 const annotate: Remedy = (message) => ({
   podAnnotations: { "tenure/accept": found(message, /tenure\/accept=([\w-]+)/u) },
 });
@@ -90,10 +95,8 @@ const variableOf = (workload: KubeObject, name: string): string | undefined => e
 const initNamesOf = ({ pod }: Deployed): unknown[] =>
   itemsOf(pod, "spec", "initContainers").map((each) => at(each, "name"));
 const accountOf = ({ pod }: Deployed): unknown => at(pod, "spec", "serviceAccountName") ?? "default";
-const isBound = (result: Deployed, account: unknown): boolean =>
-  all(result, "RoleBinding").some((each) =>
-    itemsOf(each, "subjects").some((subject) => at(subject, "name") === account),
-  );
+const isBound = (result: Deployed, name: unknown): boolean =>
+  all(result, "RoleBinding").some((each) => itemsOf(each, "subjects").some((subject) => at(subject, "name") === name));
 const hasLeaderService = (result: Deployed): boolean =>
   all(result, "Service").some(({ metadata }) => metadata.name === "app-leader");
 const accepts = (app: Application): boolean => /accept|ignore|anywhere|100Mi/u.test(JSON.stringify(app));
@@ -111,6 +114,27 @@ function hasNoHook(result: Deployed): boolean {
   return !/(?:helm\.sh|argoproj\.io)\/hook"/u.test(JSON.stringify(all(result, "ServiceAccount")));
 }
 
+/** The pod's constraints and preferred anti-affinity terms. */
+function spreadRulesOf({ pod }: Deployed): readonly unknown[] {
+  const terms = itemsOf(pod, "spec", "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution");
+  return [...itemsOf(pod, "spec", "topologySpreadConstraints"), ...terms.map((each) => at(each, "podAffinityTerm"))];
+}
+
+/** A route that spreads no pods passes too. */
+function onlyAvoidsNodes(result: Deployed): boolean {
+  return spreadRulesOf(result).every(
+    (rule) => at(rule, "topologyKey") === "kubernetes.io/hostname" && at(rule, "maxSkew") === undefined,
+  );
+}
+
+/** Whether the Job `migrate` has its account before the installation, while the pods' account is no hook. */
+function hasEarlyJobAccount(result: Deployed): boolean {
+  const hooks = all(result, "ServiceAccount").filter(({ metadata }) => metadata.annotations?.["helm.sh/hook"]);
+  const migration = all(result, "Job").find(({ metadata }) => metadata.name === "migrate");
+  const isHook = (name: unknown): boolean => hooks.some(({ metadata }) => metadata.name === name);
+  return !isHook(accountOf(result)) && isHook(migration && at(podSpecOf(migration), "serviceAccountName"));
+}
+
 function mounting(mounts: readonly (readonly [path: string, hostPath?: object, mount?: object])[]): Application {
   const volumes = mounts.map(([path, more], index) => ({ name: `host-${index}`, hostPath: { path, ...more } }));
   const volumeMounts = mounts.map(([mountPath, , more], index) => ({ name: `host-${index}`, mountPath, ...more }));
@@ -122,6 +146,18 @@ const RELAYED: Application = { isSingleton: true, container: { ports: [HTTP] }, 
 const ONLY_HTTP = [{ ports: [{ protocol: "TCP", port: 8080 }] }];
 const OWN_PODS = { matchLabels: { app: "web" } };
 const API_SERVER = { to: [{ ipBlock: { cidr: "192.0.2.0/24" } }] };
+const PRE_INSTALL = { "helm.sh/hook": "pre-install" };
+const DATA = { volumeMounts: [{ name: "data", mountPath: "/data" }] };
+const CLAIM = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+const ZONE_A = { matchExpressions: [{ key: "topology.kubernetes.io/zone", operator: "In", values: ["a"] }] };
+const NAMESPACE_AND_DNS = {
+  podSelector: OWN_PODS,
+  policyTypes: ["Egress"],
+  egress: [{ to: [{ podSelector: {} }] }, { ports: [{ protocol: "UDP", port: 53 }] }],
+};
+const SCHEDULED = ["tenure-run", "--lock", "report", "--schedule", "30 2 * * *", "--time-zone", "Europe/Berlin"].concat(
+  ["--max-delay", "1h", "--attempts", "3", "--", "report"],
+);
 const COPY = { name: "copy", image: "tenure", command: ["cp", "/usr/local/bin/tenure-run", "/opt/tenure"] };
 const MIGRATE = {
   name: "migrate",
@@ -206,18 +242,40 @@ export const SITUATIONS: readonly Situation[] = [
     title: "three zones",
     app: {},
     // Without a constraint, the scheduler's default ones apply.
-    isRight: ({ pod }) =>
-      at(pod, "spec", "topologySpreadConstraints") === undefined ||
-      [
-        ...itemsOf(pod, "spec", "topologySpreadConstraints"),
-        ...itemsOf(pod, "spec", "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution").map(
-          (each) => at(each, "podAffinityTerm"),
-        ),
-      ].some(
+    isRight: (result) =>
+      at(result.pod, "spec", "topologySpreadConstraints") === undefined ||
+      spreadRulesOf(result).some(
         (rule) =>
           at(rule, "topologyKey") === "topology.kubernetes.io/zone" &&
           at(rule, "matchLabelKeys", 0) === "pod-template-hash",
       ),
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "a Deployment with a volume claim, whose pods Velero creates again",
+    app: { pod: { volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }] }, container: DATA },
+    isRight: (result) => onlyAvoidsNodes(result) && !JSON.stringify(result.pod).includes("matchLabelKeys"),
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "a preferred zone",
+    app: {
+      pod: {
+        affinity: {
+          nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: ZONE_A }] },
+        },
+      },
+    },
+    isRight: (result) =>
+      onlyAvoidsNodes(result) &&
+      spreadRulesOf(result).every((rule) => at(rule, "matchLabelKeys", 0) === "pod-template-hash"),
+    verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
+  },
+  {
+    title: "a program that tenure-run starts on a schedule",
+    app: { container: { command: SCHEDULED } },
+    isRight: ({ pod }) =>
+      sidecarOf(pod) !== undefined && isDeepStrictEqual(at(pod, "spec", "containers", 0, "command"), SCHEDULED),
     verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
   },
   {
@@ -271,14 +329,35 @@ export const SITUATIONS: readonly Situation[] = [
     verdicts: verdicts(WORKS, WORKS, WORKS, WORKS, WORKS),
   },
   {
+    title: "a NetworkPolicy that hides the API server",
+    app: { policy: NAMESPACE_AND_DNS },
+    isRight: (result) => allows(result, 443, "192.0.2.1") && !allows(result, 5432, "192.0.2.1"),
+    verdicts: verdicts(
+      absent("its pods have other labels"),
+      refuses("needs the API server", pasteValues(), listAddresses),
+      blind("the input may lack the policy that allows the API server, so the command only warns"),
+      NO_CHECKS,
+      NO_OTHER_OBJECTS,
+    ),
+  },
+  {
+    title: "such a NetworkPolicy, and the API server's addresses",
+    app: { policy: NAMESPACE_AND_DNS, values: { networkPolicy: { egress: { apiServer: API_SERVER } } } },
+    isRight: (result) => allows(result, 443, "192.0.2.1") && !allows(result, 443, "203.0.113.9"),
+    verdicts: verdicts(absent("its pods have other labels"), WORKS, WORKS, NO_CHECKS, NO_OTHER_OBJECTS),
+  },
+  {
+    title: "the API server's addresses, where the NetworkPolicy is turned off",
+    app: { values: { networkPolicy: { egress: { apiServer: API_SERVER } } } },
+    isRight: (result) => all(result, "NetworkPolicy").length === 0,
+    verdicts: verdicts(WORKS, WORKS, WORKS, absent("the components take no values"), WORKS),
+  },
+  {
     title: "egress rules without the API server's addresses",
     app: { values: { networkPolicy: { egress: { enabled: true } } } },
     isRight: (result, app) => allows(result, 443, "192.0.2.1") && allows(result, 443, "203.0.113.9") === accepts(app),
     verdicts: (() => {
-      const listed: Remedy = (message) => ({
-        values: nested("networkPolicy.egress.apiServer.to", parse(found(message, /as in `(.*)`/u))),
-      });
-      const refusal = refuses("without the API server's addresses", pasteValues(), listed);
+      const refusal = refuses("without the API server's addresses", pasteValues(), listAddresses);
       return verdicts(refusal, refusal, refusal, absent("the components add no egress rules"), refusal);
     })(),
   },
@@ -345,6 +424,19 @@ export const SITUATIONS: readonly Situation[] = [
     ),
   },
   {
+    title: "an account that is a Helm hook for a migration, in a new installation",
+    app: { account: PRE_INSTALL, others: [job("migrate", { metadata: { annotations: PRE_INSTALL } })] },
+    isRight: hasEarlyJobAccount,
+    verdicts: (() => {
+      const shape = { metadata: { annotations: PRE_INSTALL }, pod: { serviceAccountName: "migrate" } };
+      const refusal = refuses("give that Job a hook account of its own", (message) => ({
+        account: { [found(message, /Remove the annotation ([\w./]+)/u)]: undefined },
+        others: [account(PRE_INSTALL, "migrate"), job("migrate", shape)],
+      }));
+      return verdicts(absent("the chart creates the account"), refusal, refusal, NO_HELM, NO_OTHER_OBJECTS);
+    })(),
+  },
+  {
     title: "a Guaranteed pod",
     app: {
       container: { resources: { requests: { cpu: "1000m", memory: "1024Mi" }, limits: { cpu: 1, memory: "1Gi" } } },
@@ -356,7 +448,7 @@ export const SITUATIONS: readonly Situation[] = [
     verdicts: verdicts(
       refuses("has Guaranteed pods", pasteValues(1), pasteValues(3)),
       refuses("has Guaranteed pods", pasteValues(1), pasteValues(3)),
-      refuses("[guaranteed]", (message) => ({ values: parse(found(message, /with `(.*)`/u)) as object }), ignore),
+      refuses("[guaranteed]", (message) => ({ values: parse(found(message, /echo '(.*)' >/u)) as object }), ignore),
       NO_CHECKS,
       NO_GROUP_VALUES,
     ),
@@ -404,6 +496,32 @@ export const SITUATIONS: readonly Situation[] = [
       refuses("/data (hostPath)", ignore),
       NO_SINGLETON,
       refuses("can write to a hostPath at /data", annotate),
+    ),
+  },
+  {
+    title: "a singleton with a volume for each pod",
+    app: { isSingleton: true, container: DATA, claimTemplates: [{ metadata: { name: "data" }, spec: CLAIM }] },
+    isRight: (_, app) => accepts(app),
+    verdicts: verdicts(
+      NO_VALUE,
+      NO_SINGLETON,
+      refuses("[per-pod-storage]", ignore),
+      NO_SINGLETON,
+      refuses("Each pod has its own volume", annotate),
+    ),
+  },
+  {
+    title: "a singleton without its lock",
+    app: { isSingleton: true, podLabels: { "tenure/inject": undefined } },
+    isRight: ({ pod }) => sidecarOf(pod) !== undefined && JSON.stringify(pod).includes("/opt/tenure/tenure-run"),
+    verdicts: verdicts(
+      WORKS,
+      NO_SINGLETON,
+      WORKS,
+      NO_SINGLETON,
+      refuses("The program would run in every pod", (message) => ({
+        podLabels: { [found(message, /both labels (\S+)/u)]: "app" },
+      })),
     ),
   },
   {
@@ -455,6 +573,19 @@ export const SITUATIONS: readonly Situation[] = [
       NO_IMPLICIT_SERVICE,
       NO_SINGLETON,
       NO_IMPLICIT_SERVICE,
+    ),
+  },
+  {
+    title: "an update that turns a singleton on in three pods",
+    before: {},
+    app: { isSingleton: true },
+    isRight: (_, app) => accepts(app) || app.deleted !== undefined,
+    verdicts: verdicts(
+      refuses("turns the singleton on", annotate, runDelete),
+      NO_SINGLETON,
+      refuses("field is immutable", () => ({ deleted: "deployment/web" })),
+      NO_SINGLETON,
+      refuses("turns the singleton on", annotate),
     ),
   },
   {

@@ -27,6 +27,17 @@ export function workload(name: string, { kind = "Deployment", metadata, spec, po
   });
 }
 
+/** A Job, or with that `kind` a CronJob. Its pod template has no metadata by default. */
+export function job(name: string, { kind = "Job", metadata, podMetadata, pod }: Shape = {}): string {
+  const containers = [{ name: "task", image: "task" }];
+  const template = {
+    metadata: podMetadata,
+    spec: { serviceAccountName: "own", restartPolicy: "Never", containers, ...pod },
+  };
+  const spec = kind === "Job" ? { template } : { schedule: "0 3 * * *", jobTemplate: { spec: { template } } };
+  return stringify({ apiVersion: "batch/v1", kind, metadata: { name, ...metadata }, spec });
+}
+
 export function account(annotations: object | null, name = "own"): string {
   return stringify({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name, annotations } });
 }

@@ -10,11 +10,7 @@ export function withLocalCharts(text: string): string {
     .replaceAll(/(?<= -f )https:\S+\/raw\/v[^/]+\//gu, "");
 }
 
-const INJECTION = [
-  "docs/install/sidecar-injection.md",
-  "docs/install/admission-policy.md",
-  "docs/internals/installation.md",
-];
+const INJECTION = ["docs/install/sidecar-injection.md", "docs/install/admission-policy.md", "docs/reference/inject.md"];
 
 /** Returns the code block after the comment `<!-- run: NAME -->`, by default from the pages on injection. */
 export function recipe(name: string, page?: string): string {

@@ -28,13 +28,7 @@ spec:
       tenure/test: {{ include "tenure.fullname" . | quote }}
   policyTypes: [Egress]
   egress:
-    - to:
-        - podSelector:
-            matchLabels:
-              {{- include "tenure.selectorLabels" . | nindent 14 }}
-      ports:
-        - { protocol: TCP, port: {{ .Values.sidecar.ports.ops }} }
-    {{- include "tenure.dnsEgress" . | nindent 4 }}
+    {{- include "tenure.testEgress" . | nindent 4 }}
 {{- end }}
 ---
 apiVersion: v1

@@ -1,0 +1,104 @@
+/** Tests the NetworkPolicies that `tenure.addSidecar` and `tenure inject` add beside those of the application. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, it } from "vitest";
+import { stringify } from "yaml";
+import { pathOf } from "../../scripts/tools.ts";
+import { at, type KubeObject, needs, podOf, render, Rendering } from "../support/chart/helm.ts";
+import { runInject } from "../support/inject.ts";
+import { wrap } from "./support/created-chart.ts";
+import { denyAll, type Endpoint, isAllowed } from "./support/network-policy.ts";
+import { account, documents, job, KEPT, workload, writeChart } from "./support/wrapped-chart.ts";
+
+const VALUES = {
+  witness: { enabled: true },
+  networkPolicy: { egress: { apiServer: { to: [{ ipBlock: { cidr: "192.0.2.0/24" } }] } } },
+};
+const REPORT = job("report", { kind: "CronJob", metadata: { labels: { "tenure/sidecar": "true" } } });
+const STRANGER: Endpoint = { pod: { namespace: "default", labels: { app: "other" } } };
+
+const denial = (annotations: object = {}): string =>
+  stringify({ ...denyAll("default"), metadata: { name: "deny-all", namespace: "default", annotations } });
+const endpointOf = (object: KubeObject): Endpoint => ({
+  pod: { namespace: "default", labels: at(podOf(object), "metadata", "labels") as Record<string, string> },
+});
+
+/** The names of the destinations that a pod can reach. */
+function reachedBy(from: Endpoint, rendering: Rendering, policies = rendering.all("NetworkPolicy")): string[] {
+  const web = endpointOf(rendering.get("Deployment", "web"));
+  const destinations: Readonly<Record<string, readonly [Endpoint, protocol: string, port: number]>> = {
+    peer: [web, "TCP", 7400],
+    witness: [endpointOf(rendering.get("Deployment", "app-tenure-witness")), "TCP", 7400],
+    metrics: [web, "TCP", 9464],
+    application: [web, "TCP", 8080],
+    dns: [{ pod: { namespace: "kube-system", labels: {} } }, "UDP", 53],
+    api: [{ address: "192.0.2.1" }, "TCP", 443],
+    internet: [{ address: "203.0.113.9" }, "TCP", 443],
+  };
+  return Object.entries(destinations)
+    .filter(([, [to, protocol, port]]) => isAllowed(policies, { from, to, protocol, port }))
+    .map(([name]) => name);
+}
+
+const directory = mkdtempSync(join(tmpdir(), "tenure-policies-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function throughTemplate(policy: string): Rendering {
+  const chart = writeChart(directory, { "web.yaml": wrap(documents(workload("web"), REPORT, policy)) });
+  return render({ chart, values: { tenure: VALUES } });
+}
+
+async function throughInject(policy: string): Promise<Rendering> {
+  const file = join(directory, "values.yaml");
+  writeFileSync(file, stringify(VALUES));
+  const group = ["--group=app-tenure", "--image=tenure:1", "--namespace=default", `--values=${file}`];
+  const args = [...group, "--network-policy", "--workload=web", "--workload=report"];
+  const input = documents(account(KEPT), workload("web"), REPORT, policy);
+  const { status, stdout, stderr } = await runInject(input, args, { HELM_BIN: pathOf("helm"), HOME: directory });
+  expect({ status, stderr }).toEqual({ status: 0, stderr: expect.not.stringContaining("egress]") as unknown });
+  return new Rendering(stdout);
+}
+
+describe.each([
+  ["tenure.addSidecar", throughTemplate],
+  ["tenure inject", throughInject],
+])("beside a policy that denies all traffic, %s", (_, deploy) => {
+  needs("helm");
+
+  it("allows each of tenure's pods only what it needs", async () => {
+    const rendering = await deploy(denial());
+    const members = [...rendering.all("Deployment"), rendering.get("CronJob", "report")];
+    for (const member of members) {
+      expect(reachedBy(endpointOf(member), rendering), member.metadata.name).toEqual(["peer", "witness", "dns", "api"]);
+    }
+    for (const certificates of [rendering.get("Job"), rendering.get("CronJob", "app-tenure-certs")]) {
+      expect(reachedBy(endpointOf(certificates), rendering)).toEqual(expect.arrayContaining(["dns", "api"]));
+    }
+    expect(reachedBy(STRANGER, rendering)).toEqual([]);
+
+    const names = rendering.all("NetworkPolicy").map(({ metadata }) => metadata.name);
+    expect(new Set(names).size).toBe(names.length);
+  });
+
+  it("lets the terminating pods reach the API server, if that policy survives an uninstall", async () => {
+    const keptOf = (rendering: Rendering): readonly KubeObject[] =>
+      rendering.all("NetworkPolicy").filter(({ metadata }) => metadata.annotations?.["helm.sh/resource-policy"]);
+    const rendering = await deploy(denial(KEPT));
+    expect(reachedBy(endpointOf(rendering.get("Deployment", "web")), rendering, keptOf(rendering))).toContain("api");
+    expect(keptOf(await deploy(denial()))).toEqual([]);
+  });
+
+  it("adds no policy if that one is turned off", async () => {
+    expect((await deploy("")).all("NetworkPolicy")).toEqual([]);
+  });
+});
+
+describe("the pod of helm test", () => {
+  needs("helm");
+
+  it("reaches the sidecars beside a policy that denies all traffic", () => {
+    const rendering = throughTemplate(denial());
+    expect(reachedBy(endpointOf(rendering.get("Pod")), rendering)).toEqual(["metrics", "dns"]);
+  });
+});
