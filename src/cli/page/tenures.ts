@@ -27,15 +27,22 @@ function describeDuration(outcome: string | null, heldMs: number, isWhole: boole
   return isWhole ? `${outcome} after ${duration}` : `${outcome}, known for ${duration}`;
 }
 
-/** @param elapsedMs the time since the response was received */
-export function tenureRows({ tenures }: HistoryResponse, isHeld: boolean, elapsedMs: number): readonly HTMLElement[] {
+/**
+ * @param holder the current holder, whose tenure the history may still lack
+ * @param elapsedMs the time since the response was received
+ */
+export function tenureRows(
+  { tenures }: HistoryResponse,
+  holder: string | null,
+  elapsedMs: number,
+): readonly HTMLElement[] {
   const shown = tenures.slice(0, MAX_ROWS);
   const oldest = shown.findLast(({ firstSeenMs }) => firstSeenMs !== null);
   const timelineMs = Math.max(1, (oldest?.firstSeenMs ?? 0) + elapsedMs);
 
   return shown.map((tenure, index) => {
     const { name, token, end, firstSeenMs, lastSeenMs } = tenure;
-    const isCurrent = isHeld && end === "current";
+    const isCurrent = name === holder && end === "current";
     const outcome = outcomeOf(tenure) ?? endOf(tenure, shown[index - 1]);
     const endMs = isCurrent ? 0 : (lastSeenMs ?? 0) + elapsedMs;
     const heldMs = (firstSeenMs ?? 0) + elapsedMs - endMs;
