@@ -5,6 +5,7 @@ import { type LivenessResult, checkLiveness, checkRecovery } from "../invariants
 import { injectResidualFaults } from "../faults/residual-faults.ts";
 import { checkFailedLeaders } from "../episodes/failed-leaders.ts";
 import { FaultInjector } from "../faults/faults.ts";
+import { FollowedSchedule, hasSchedule } from "../workloads/followed-schedule.ts";
 import { JobSchedule } from "../workloads/job-schedule.ts";
 import { checkKubeletStop } from "../episodes/kubelet-stop.ts";
 import { LockClients } from "../workloads/lock-clients.ts";
@@ -25,6 +26,7 @@ export function play(world: World): LivenessResult {
   const { env, swarm } = world;
   const clients = new LockClients(env);
   const jobs = swarm.maxJobs > 0 ? new JobSchedule(world) : null;
+  const schedule = hasSchedule(swarm) ? new FollowedSchedule(world) : null;
   const faults = new FaultInjector(env);
   world.faults = faults;
   env.pollForRenewal = pollForRenewal;
@@ -35,6 +37,7 @@ export function play(world: World): LivenessResult {
       applyMemberBound(env);
       world.begin();
       jobs?.start();
+      schedule?.start();
       scheduleOperatorCommands(env);
       scheduleProgramReports(env);
       schedulePriorityChanges(env);
@@ -42,7 +45,10 @@ export function play(world: World): LivenessResult {
       // Sessions that start from now on are well behaved.
       clients.finishSessions();
       const liveness = runLivenessPhase(world, faults, clients, jobs);
-      checkLockLiveness(world, clients, liveness.stableSinceMs, () => jobs?.checkLiveness());
+      checkLockLiveness(world, clients, liveness.stableSinceMs, () => {
+        schedule?.checkLiveness();
+        jobs?.checkLiveness();
+      });
       return liveness;
     });
   } catch (error) {

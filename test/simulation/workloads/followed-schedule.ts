@@ -115,6 +115,7 @@ export class FollowedSchedule {
     this.#counts.set(key, attemptsLeft);
     this.#starts.push(dueAt);
     this.#account([dueAt, dueAt]);
+    this.#world.counters[attemptsLeft === ATTEMPTS - 1 ? "scheduleStarted" : "scheduleRetried"] += 1;
   }
 
   #onAnswer(machine: Machine, { plan, sidecar, record, now, isFirst }: Answer): void {
@@ -125,6 +126,7 @@ export class FollowedSchedule {
 
     if (plan.missed !== undefined) {
       this.#account(plan.missed);
+      this.#world.counters.scheduleMissed += 1;
     }
     if (plan.run === undefined) return;
 
