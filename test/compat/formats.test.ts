@@ -9,6 +9,7 @@ import { present } from "../../src/base/assert.ts";
 import { type JobRecord, JobTable } from "../../src/core/job-records/table.ts";
 import { tokenBaseAfter } from "../../src/core/lease/token.ts";
 import { listJobs } from "../../src/features/jobs/listing.ts";
+import { calendarOf } from "../../src/features/jobs/schedule/calendar.ts";
 import { openVerdictFile } from "../../src/features/rollouts/verdict-file.ts";
 import { fromStored, releaseOver } from "../../src/node/group-lease/release.ts";
 import { type GroupRecord, NOTICE_GROUP_ID } from "../../src/ports/group-lease.ts";
@@ -79,6 +80,12 @@ function expectObservedJobs(records: readonly JobRecord[], fixture: string): voi
   );
 }
 
+/** The last job has run under a minutely schedule, whose hash must never change. */
+function expectMark(records: readonly JobRecord[]): void {
+  const { schedule, dueAt } = present(records.at(-1), "there must be a record");
+  expect(schedule).toEqual([calendarOf("* * * * *", "UTC").id, (dueAt ?? 0) + 60_000]);
+}
+
 it("the last release has its fixtures", () => {
   expect(fixturesWith(DATA)).toContain(`${RELEASED_VERSION}-disk`);
   expect(fixturesWith(LEASE_DIRECTORY)).toContain(`${RELEASED_VERSION}-released-file`);
@@ -119,6 +126,10 @@ describe("a data directory", () => {
     expect(records.map(({ attemptsLeft }) => attemptsLeft)).toEqual([undefined, 0]);
   });
 
+  it("0.18.0-schedule-disk has the mark of a schedule", async () => {
+    expectMark(recordsOf(await loadDisk("0.18.0-schedule-disk")));
+  });
+
   it("0.8.0-disk-verdicts has the verdict", async () => {
     const verdicts = await openVerdictFile(join(await copyOf("0.8.0-disk-verdicts"), DATA)).load();
     const { token } = observedIn("0.8.0-disk-verdicts");
@@ -134,6 +145,10 @@ describe.each(["file", "object"])("a group lease as %s", (form) => {
     expect(tokenBaseAfter([record], 0)).toBeGreaterThan(observedIn(fixture).token);
     expect(record.isReleased).toBe(/released|guarded/u.test(fixture));
     expectObservedJobs(record.jobs ?? [], fixture);
+  });
+
+  it("0.18.0-schedule-released has the mark of a schedule", async () => {
+    expectMark((await readLease(`0.18.0-schedule-released-${form}`)).jobs ?? []);
   });
 
   const threeTickets = [expect.any(String), expect.any(String), expect.any(String)];

@@ -19,6 +19,7 @@ async function record(
     await recording.group.form();
     await recording.runJob("report", "succeeded");
     await recording.runJob("import", "failed", { attemptsLeft: 0 });
+    await recording.runScheduledJob("cleanup");
     await finish(recording);
   } finally {
     await recording.stop();

@@ -6,6 +6,7 @@ import type { JobListResponse, JobRun } from "../../../src/features/jobs/api.ts"
 import { openJobSession } from "../../support/job-session.ts";
 import { type KubernetesServer, startKubernetesServer } from "../../support/kubernetes-server.ts";
 import { type GroupSettings, LocalGroup } from "../../support/local-group.ts";
+import { planRun } from "../../support/schedule-plan.ts";
 import { serviceAccountEnv } from "../../support/service-account.ts";
 import {
   DATA,
@@ -51,7 +52,7 @@ export class Recording {
   /** Runs one occurrence of a job in the leader, and waits until every member lists its end. */
   async runJob(name: string, outcome: "succeeded" | "failed", fields: Partial<JobRun> = {}): Promise<void> {
     const run = await openJobSession(await this.group.holder());
-    const dueAt = Math.floor(Date.now() / 60_000) * 60_000;
+    const { dueAt = Math.floor(Date.now() / 60_000) * 60_000 } = fields;
     assert((await run(name, { dueAt, ...fields }, outcome)) === "started", "the job must start");
 
     let listedOutcome: string | null = null;
@@ -64,6 +65,10 @@ export class Recording {
     }
     const job: ObservedJob = { name, dueAt, ...(listedOutcome !== null && { outcome: listedOutcome }) };
     this.#observed = { ...this.#observed, jobs: [...this.#observed.jobs, job] };
+  }
+
+  async runScheduledJob(name: string): Promise<void> {
+    await this.runJob(name, "succeeded", await planRun(await this.group.holder(), name));
   }
 
   /** Kills the members, and copies their stores into `folder`. The data directory is that of app-0. */
