@@ -1,0 +1,173 @@
+/**
+ * Measures schedules beside pg-boss on PostgreSQL: the delay of a run, its restart after a kill, the cost of waiting,
+ * and a thousand jobs that are due together. Run it with `npm run build && node bench/schedules/main.ts`.
+ */
+import { execFileSync } from "node:child_process";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { present } from "../../src/base/assert.ts";
+import { Postgres } from "../../test/process/support/postgres.ts";
+import type { LocalGroup } from "../../test/support/local-group.ts";
+import type { Sidecar } from "../../test/support/sidecar.ts";
+import { Singleton } from "../../test/support/singletons.ts";
+import { createTemporaryDirectory } from "../../test/support/temporary-directory.ts";
+import { cpuMs } from "../footprint.ts";
+import { withGroup } from "../group.ts";
+import { renderTable, type Row, rowOf, scalarRow } from "../statistics.ts";
+import type { Start, Workload } from "./worker.ts";
+
+const MINUTE_MS = 60_000;
+const MINUTELY = "* * * * *";
+const TIMED_JOBS = 10;
+const KILLS = 6;
+/** The waits of a new schedule grow to their full length within this time. */
+const WARM_UP_MS = 2 * MINUTE_MS;
+
+const { values: flags } = parseArgs({ options: { minutes: { type: "string", default: "10" } } });
+const minutes = Number(flags.minutes);
+
+class Replica extends Singleton {
+  readonly sidecar: Sidecar | null;
+
+  constructor(workload: Workload, sidecar: Sidecar | null) {
+    const command = [process.execPath, join(import.meta.dirname, "worker.ts"), JSON.stringify(workload)];
+    super(command, sidecar === null ? "" : `http://127.0.0.1:${sidecar.ports.api}`);
+    this.sidecar = sidecar;
+  }
+
+  get starts(): readonly Start[] {
+    return (this.output.match(/^\{"job".*\}$/gmu) ?? []).map((line) => JSON.parse(line) as Start);
+  }
+}
+
+async function until<T>(what: string, find: () => T | undefined): Promise<T> {
+  for (const endMs = performance.now() + 3 * MINUTE_MS; performance.now() < endMs; await delay(100)) {
+    const found = find();
+    if (found !== undefined) return found;
+  }
+  throw new Error(`timed out waiting for ${what}`);
+}
+
+async function startReplica(workload: Workload, sidecar: Sidecar | null): Promise<Replica> {
+  const replica = new Replica(workload, sidecar);
+  await until(`a replica of ${workload.name}`, () => (replica.output.includes("ready") ? true : undefined));
+  return replica;
+}
+
+/** They start one after another, because the first one creates pg-boss's tables. */
+async function startReplicas(workload: Workload, group: LocalGroup | null): Promise<Replica[]> {
+  const replicas: Replica[] = [];
+  for (const sidecar of group?.members ?? [null, null, null]) replicas.push(await startReplica(workload, sidecar));
+  return replicas;
+}
+
+function stop(replicas: readonly Replica[]): void {
+  for (const replica of replicas) replica.kill("SIGKILL");
+}
+
+const nextMinute = (marginMs: number): number => Math.ceil((Date.now() + marginMs) / MINUTE_MS) * MINUTE_MS;
+const cronAt = (timeMs: number): string =>
+  `${new Date(timeMs).getUTCMinutes()} ${new Date(timeMs).getUTCHours()} * * *`;
+
+async function measureDelays(label: string, workload: Workload, group: LocalGroup | null): Promise<Row> {
+  const replicas = await startReplicas(workload, group);
+  const firstAt = nextMinute(0);
+  await delay(firstAt + minutes * MINUTE_MS - 1_000 - Date.now());
+  stop(replicas);
+
+  const starts = replicas.flatMap((replica) => replica.starts).filter(({ atMs }) => atMs >= firstAt);
+  const delays = starts.map(({ atMs }) => atMs % MINUTE_MS);
+  return rowOf(`${label}: due time to start`, delays, "ms", group === null ? "" : "p99 100 ms");
+}
+
+/** On tenure, every second kill also takes the sidecar. pg-boss has no sidecar, so both cases are the same. */
+async function measureRestarts(label: string, workload: Workload, group: LocalGroup | null): Promise<Row[]> {
+  let replicas = await startReplicas(workload, group);
+  const findRunner = (): Promise<Replica> => until("a run", () => replicas.find(({ starts }) => starts.length > 0));
+  const seconds = { process: [] as number[], pod: [] as number[] };
+
+  for (let kill = 0; kill < (group === null ? 1 : 2) * KILLS; kill += 1) {
+    const runner = await findRunner();
+    await delay(3_000 + 4_000 * Math.random());
+    // The replacement's start must not compete with the runs whose delay is being measured.
+    while ((Date.now() + 18_000) % MINUTE_MS < 20_000) await delay(700);
+
+    const victim = kill % 2 === 1 ? runner.sidecar : null;
+    const killedAt = Date.now();
+    runner.kill("SIGKILL");
+    await victim?.crash();
+    replicas = replicas.filter((replica) => replica !== runner);
+    const { atMs } = present((await findRunner()).starts[0], "the runner has started the job");
+    seconds[victim === null ? "process" : "pod"].push((atMs - killedAt) / 1_000);
+
+    const sidecar = victim === null || group === null ? runner.sidecar : await group.startMember(victim.name);
+    replicas.push(await startReplica(workload, sidecar));
+  }
+
+  stop(replicas);
+  const killed = rowOf(`${label}: process killed`, seconds.process, "s", group === null ? "" : "7 s");
+  return group === null ? [killed] : [killed, rowOf(`${label}: pod killed`, seconds.pod, "s", "13 s")];
+}
+
+/** Returns the mean CPU usage of a pod's sidecar and application, in millicores. */
+async function measureIdle(jobs: number, group: LocalGroup): Promise<number> {
+  const replicas = await startReplicas({ name: "waiting", jobs, cron: "0 0 29 2 *" }, group);
+  const pids = replicas.flatMap(({ pid = 0, sidecar }) => [pid, sidecar?.child.pid ?? 0]);
+  const totalMs = (): number => pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
+
+  await delay(WARM_UP_MS);
+  const beforeMs = totalMs();
+  await delay(2 * MINUTE_MS);
+  const usedMs = totalMs() - beforeMs;
+  stop(replicas);
+  return (1_000 * usedMs) / (2 * MINUTE_MS) / replicas.length;
+}
+
+async function measureBurst(group: LocalGroup): Promise<Row[]> {
+  const jobs = 1_000;
+  const dueAt = nextMinute(15_000);
+  const { token } = await (await group.holder()).leader();
+  const replicas = await startReplicas({ name: "burst", jobs, cron: cronAt(dueAt) }, group);
+  await delay(dueAt + 15_000 - Date.now());
+  stop(replicas);
+
+  const starts = replicas.flatMap((replica) => replica.starts);
+  const isKept = (await (await group.holder()).leader()).token === token;
+  const result = `${new Set(starts.map(({ job }) => job)).size} jobs, lease ${isKept ? "kept" : "lost"}`;
+  const delays = starts.map(({ atMs }) => atMs - dueAt);
+  return [rowOf("tenure: 1,000 due together", delays, "ms", ""), scalarRow("", result, "lease kept")];
+}
+
+async function measureSideBySide(directory: string, postgres: Postgres): Promise<Row[]> {
+  const bossOf = async (database: string, isFast: boolean): Promise<Pick<Workload, "boss">> => {
+    await postgres.query(`CREATE DATABASE ${database}`);
+    return { boss: { directory, url: postgres.url.replace(/\/\w*$/u, `/${database}`), isFast } };
+  };
+  const timed = { name: "timed", jobs: TIMED_JOBS, cron: MINUTELY };
+  const endless = { name: "endless", jobs: 1, cron: cronAt(nextMinute(30_000)), isEndless: true };
+  const idle = Promise.all([0, 100].map((jobs) => withGroup((group) => measureIdle(jobs, group))));
+
+  const rows = await Promise.all([
+    withGroup((group) => measureDelays("tenure", timed, group)),
+    measureDelays("pg-boss, fast", { ...timed, ...(await bossOf("fast", true)) }, null),
+    measureDelays("pg-boss, default", { ...timed, ...(await bossOf("usual", false)) }, null),
+    withGroup((group) => measureRestarts("tenure", endless, group)),
+    measureRestarts("pg-boss, fast", { ...endless, ...(await bossOf("endless", true)) }, null),
+  ]);
+  const [without = 0, waiting = 0] = await idle;
+  const cost = `${without.toFixed(1)} to ${waiting.toFixed(1)} millicores`;
+  return [...rows.flat(), scalarRow("tenure: a pod with 0 and 100 schedules", cost, "5 more")];
+}
+
+const directory = await createTemporaryDirectory();
+cpSync(join(import.meta.dirname, "package.json"), join(directory.path, "package.json"));
+execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund"], { cwd: directory.path });
+const postgres = await Postgres.start("fsync=on", "max_connections=200");
+try {
+  const rows = await measureSideBySide(directory.path, postgres);
+  console.log(renderTable([...rows, ...(await withGroup(measureBurst))]));
+} finally {
+  await Promise.all([postgres.stop(), directory.remove()]);
+}
