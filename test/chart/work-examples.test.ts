@@ -15,15 +15,18 @@ const podOfExample = (name: string): unknown => podSpecOf(renderExample(name).ge
 describe("the values in examples/work", () => {
   needs("helm", "kubeconform", "schemas");
 
-  it.each(["consumer", "schedule", "standby"])("render a valid Deployment whose files are in the image: %s", (name) => {
-    const rendering = renderExample(name);
-    expect(conform(KUBERNETES_VERSIONS.at(-1) ?? "", rendering.text)).toMatchObject({ status: 0 });
-    const command = String(at(podSpecOf(rendering.get("Deployment")), "containers", 0, "command"));
-    const used = `${command} ${name === "schedule" ? read("crontab") : ""}`.match(/(?<=\/app\/)[\w.-]+/gu) ?? [];
-    const copied = /^COPY --chmod=755 (.*) \/app\/$/mu.exec(read("Dockerfile"))?.[1]?.split(" ") ?? [];
-    expect(used).toHaveLength(2);
-    expect(copied.filter((file) => existsSync(join(WORK, file)))).toEqual(expect.arrayContaining(used));
-  });
+  it.each(["consumer", "cron", "schedule", "standby"])(
+    "render a valid Deployment whose files are in the image: %s",
+    (name) => {
+      const rendering = renderExample(name);
+      expect(conform(KUBERNETES_VERSIONS.at(-1) ?? "", rendering.text)).toMatchObject({ status: 0 });
+      const command = String(at(podSpecOf(rendering.get("Deployment")), "containers", 0, "command"));
+      const used = `${command} ${name === "cron" ? read("crontab") : ""}`.match(/(?<=\/app\/)[\w.-]+/gu) ?? [];
+      const copied = /^COPY --chmod=755 (.*) \/app\/$/mu.exec(read("Dockerfile"))?.[1]?.split(" ") ?? [];
+      expect(used).toHaveLength(name === "schedule" ? 1 : 2);
+      expect(copied.filter((file) => existsSync(join(WORK, file)))).toEqual(expect.arrayContaining(used));
+    },
+  );
 
   it("run the consumer under tenure-run, with a place for its message", () => {
     const container = at(podOfExample("consumer"), "containers", 0);
@@ -31,9 +34,12 @@ describe("the values in examples/work", () => {
     expect(at(container, "volumeMounts")).toContainEqual({ name: "tmp", mountPath: "/tmp" });
   });
 
-  it("let the longest run of the schedule finish in a deployment", () => {
-    const limitSeconds = 60 * Number(/--max-hold (\d+)m/u.exec(read("crontab"))?.[1]);
-    expect(at(podOfExample("schedule"), "terminationGracePeriodSeconds")).toBeGreaterThan(limitSeconds);
+  it.each([
+    ["schedule", "schedule.yaml"],
+    ["cron", "crontab"],
+  ])("let the longest run finish in a deployment: %s", (name, file) => {
+    const limitSeconds = 60 * Number(/--max-hold[ =](\d+)m/u.exec(read(file))?.[1]);
+    expect(at(podOfExample(name), "terminationGracePeriodSeconds")).toBeGreaterThan(limitSeconds);
   });
 
   it("come with the version of supercronic that the tests run", () => {

@@ -1,4 +1,4 @@
-/** Tests the CronJob of docs/guides/scheduled-jobs.md. Only its image and its program are replaced. */
+/** Tests the CronJob of docs/guides/existing-schedulers.md. Only its image and its program are replaced. */
 import { setTimeout as delay } from "node:timers/promises";
 import { beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
@@ -52,7 +52,7 @@ describe.skipIf(reason !== null)(`the manual's CronJob${reason === null ? "" : `
     await namespace.kubectl("create", "serviceaccount", "shop-worker");
     await namespace.helm("install", "lock", CHART, `--set=${values}`);
 
-    const manifest = recipe("cron-job", "docs/guides/scheduled-jobs.md")
+    const manifest = recipe("cron-job", "docs/guides/existing-schedulers.md")
       .replace("registry.example.com/shop:1", IMAGE)
       .replace("/app/report.sh", `node, -e, ${JSON.stringify(REPORT)}`)
       .replace("  schedule:", "  suspend: true\n  schedule:");

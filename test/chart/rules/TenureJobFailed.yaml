@@ -59,6 +59,29 @@ tests:
               description: >-
                 A run of a scheduled job in shop/app ended as missed within the last hour. The command
                 "tenure jobs" shows the last run of each job.
+  - name: fires for an hour if a new pod reports a miss before its first scrape
+    interval: 30s
+    input_series:
+      - series: 'tenure_job_missed_runs_total{namespace="shop",group="app",pod="app-0"}'
+        values: _x20 1x200
+      - series: 'process_start_time_seconds{namespace="shop",group="app",pod="app-0"}'
+        values: _x20 580x200
+      - series: 'tenure_is_leader{namespace="shop",group="app",pod="app-0"}'
+        values: _x20 1x200
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: TenureJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, group: app, outcome: missed }
+            exp_annotations:
+              runbook: docs/runbooks/TenureJobFailed.md
+              summary: A scheduled job of app did not succeed.
+              description: >-
+                A run of a scheduled job in shop/app ended as missed within the last hour. The command
+                "tenure jobs" shows the last run of each job.
+      - eval_time: 75m
+        alertname: TenureJobFailed
+        exp_alerts: []
   - name: fires if the Raft leader exits before its counter is scraped
     interval: 30s
     input_series:

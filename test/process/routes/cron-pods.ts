@@ -33,7 +33,7 @@ interface Hooked {
 }
 
 export function preStopCommand(): readonly string[] {
-  const { workload } = parse(readFileSync(join(EXAMPLES, "work", "schedule.yaml"), "utf8")) as Hooked;
+  const { workload } = parse(readFileSync(join(EXAMPLES, "work", "cron.yaml"), "utf8")) as Hooked;
   return workload.lifecycle.preStop.exec.command;
 }
 
@@ -63,7 +63,7 @@ export class CronPods {
   }
 
   static async start(context: TestContext, settings: GroupSettings, schedule: Schedule): Promise<CronPods> {
-    const group = await LocalGroup.start({ leaseDuration: valuesOf("schedule").lease.duration, ...settings });
+    const group = await LocalGroup.start({ leaseDuration: valuesOf("cron").lease.duration, ...settings });
     context.onTestFinished(() => group.stop());
     const pods = new CronPods(group, context);
     // A made-up local minute can begin at any second. Every call must fall into one real minute, as under cron.

@@ -22,9 +22,9 @@ export function valuesOf(example: string): Values {
   return parse(readFileSync(join(EXAMPLES, "work", `${example}.yaml`), "utf8")) as Values;
 }
 
-/** The container command of schedule.yaml, with another crontab. */
+/** The container command of cron.yaml, with another crontab. */
 export function cronCommand(crontab: string): readonly string[] {
-  return [...valuesOf("schedule").workload.command.slice(0, -1), crontab];
+  return [...valuesOf("cron").workload.command.slice(0, -1), crontab];
 }
 
 /** Returns the text of an example in which each key is replaced. Throws if the example lacks a key. */
