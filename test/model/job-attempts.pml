@@ -1,7 +1,8 @@
 /*
  * The attempts of one occurrence (rule J15 of docs/internals/jobs.md), with the log and the calls of job-retries.pml.
  * Each call claims any place in the count, at any time. An interruption can be inferred wrongly, the leader can give up
- * at any time, and with PLAIN_CALLS a call may also claim the occurrence without a count.
+ * at any time, and with PLAIN_CALLS a call may also claim the occurrence without a count. The advice of a schedule
+ * (J16) only selects among these claims.
  *
  * Safety: the occurrence starts at most LIMIT times, and no claim is accepted after a success has been committed.
  * named-locks.pml shows that two attempts cannot overlap.
