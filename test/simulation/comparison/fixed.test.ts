@@ -8,7 +8,6 @@ import { EVENTS } from "../fleet/events.ts";
 import { outsideMicrotasks } from "../engine/microtasks.ts";
 import { cellsOfPage, timeIn } from "../episodes/recovery-table.ts";
 import { CURRENT, LAST_RELEASE, type Release } from "../upgrade/releases.ts";
-import { allowanceOf } from "./accepted.ts";
 import { type Play, Plays } from "./plays.ts";
 import { GRACE_MS, type Step } from "./steps.ts";
 import { MATURE_MS, play, type Schedule } from "./versions.ts";
@@ -95,9 +94,8 @@ function limitOf(measure: string, baseline: number): number {
 /** Fails if the source is worse. Resolves to the measures of the release's first play. */
 async function compare<M extends string>(
   measure: (release: Release, seed: number) => Promise<Play<M>>,
-  allowance: (name: M) => number = () => 0,
 ): Promise<Play<M>> {
-  const plays = new Plays<M>((name, baseline) => limitOf(name, baseline) + allowance(name));
+  const plays = new Plays<M>(limitOf);
   const first = await measure(LAST_RELEASE, 1);
   plays.add(first, await measure(CURRENT, 1));
   for (let seed = 2; plays.needsAnother; seed += 1)
@@ -123,10 +121,7 @@ async function meanLeaderlessMs(schedule: Schedule, release: Release): Promise<n
 
 function compareEvent(event: Event, ageMs = 0): Promise<Cost> {
   const schedule = scheduleOf(event, ageMs);
-  return compare<keyof Cost>(
-    (release, seed) => costOf(schedule, release, seed),
-    (measure) => allowanceOf(measure, schedule),
-  );
+  return compare<keyof Cost>((release, seed) => costOf(schedule, release, seed));
 }
 
 describe("the source recovers no worse than the last release", () => {
@@ -155,7 +150,7 @@ describe("the source recovers no worse than the last release", () => {
   it("The mean failover time after the leader dies", async () => {
     const schedule = scheduleOf({ ...LEADER_DIES, shape: { hasLocks: false } });
     const baselineMs = await meanLeaderlessMs(schedule, LAST_RELEASE);
-    const limitMs = baselineMs + MEAN.toleranceMs + allowanceOf("leaderlessMs", schedule);
+    const limitMs = baselineMs + MEAN.toleranceMs;
     expect(baselineMs).toBeGreaterThan(SHAPE.leaseMs / 2);
     expect(await meanLeaderlessMs(schedule, CURRENT)).toBeLessThanOrEqual(limitMs);
   });
