@@ -105,8 +105,6 @@ export const RELEASE: StoredRelease = {
   tokenBase: snapshotAt(0, 0).tokenBase,
   ticket: "a ticket",
   inheritance: { longestLeaseMs: 2_500 },
-  leaseDurationMs: 2_000,
-  overhangMs: 0.5,
 };
 
 /** A member that is removed, rejoins as a new incarnation, releases its group, bootstraps another and exits. */

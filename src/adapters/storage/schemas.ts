@@ -26,8 +26,6 @@ const release = v.object({
   tokenBase,
   ticket: v.nullable(v.string()),
   inheritance: v.object({ longestLeaseMs: v.exactOptional(duration), jobs }),
-  leaseDurationMs: v.exactOptional(duration),
-  overhangMs: v.exactOptional(duration),
 });
 
 /** The first record. */

@@ -119,7 +119,7 @@ export class LockMember {
 
   /** Whether no lock is held or kept here and the leader has acknowledged that. After `stop`, the sidecar may exit. */
   get isIdle(): boolean {
-    // Without locks there is nothing to acknowledge, and a leader without named-lock support would never respond.
+    // Without locks there is no release to acknowledge, so a stopping pod need not wait for the leader's response.
     return this.#held.size === 0 && (this.#locks.size === 0 || this.#session === null || this.#session.isIdle);
   }
 
