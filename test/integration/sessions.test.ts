@@ -1,7 +1,7 @@
 /** The session protocol on whole nodes in simulated time. */
 import * as v from "valibot";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
+import { MAX_SESSION_MESSAGES_PER_TURN, WAITER_TIMEOUT_MS } from "../../src/base/limits.ts";
 import { LockQueue } from "../../src/features/locks/session/lock-queue.ts";
 import { jobRecord } from "../../src/adapters/schemas/state.ts";
 import { NodeApplication } from "../../src/node/services/application.ts";
@@ -368,6 +368,21 @@ describe("a call that precedes its due time", () => {
     expect(a.all("granted")).toEqual([]);
     await world.run(2 * PROMPT_MS);
     expect(a.all("granted")).toHaveLength(1);
+  });
+
+  it("shares one budget for each turn with the calls of all sessions", async () => {
+    const { a, pods, first, call, world } = await caller();
+    const sessions = [a, new SessionClient(pods, first, "c")];
+    const calls = 2 * MAX_SESSION_MESSAGES_PER_TURN;
+    for (const [nth, session] of sessions.entries())
+      for (let id = 1; id <= calls; id += 1) session.send({ ...call(3_000), id, name: `job-${nth}-${id}` });
+
+    const add = vi.spyOn(LockQueue.prototype, "add");
+    onTestFinished(() => add.mockRestore());
+    await world.until("every job starts", () => sessions.every((session) => session.all("granted").length === calls));
+    // Each turn has a simulated time of its own.
+    const turns = [...Map.groupBy(add.mock.calls, ([, now]) => now.monotonicMs).values()];
+    expect(Math.max(...turns.map(({ length }) => length))).toBe(MAX_SESSION_MESSAGES_PER_TURN);
   });
 
   it("claims nothing if it is released first", async () => {

@@ -33,6 +33,7 @@ import { type Interest, type LockInterest, type ShareInterest, type Topic, topic
 import { lockTimingOf } from "./protocol/timing.ts";
 import type { Session, SessionEvent, Sessions } from "./session/api.ts";
 import type { SessionHost } from "./session/context.ts";
+import { AdmissionBudget } from "./session/early-calls.ts";
 import { LockSession } from "./session/session.ts";
 
 const MICROSECONDS_PER_SECOND = 1_000_000;
@@ -75,7 +76,8 @@ export class NodeLocks implements NamedLocks, Sessions {
     this.local.onChange((topics) => this.#recordChanges(topics));
 
     const leaseMs = Math.floor(lockTimingOf(timing).usableTtlMs);
-    this.#sessionHost = { locks: this.local, clock, leaseMs, isJobPod: typeof jobName === "string" };
+    const isJobPod = typeof jobName === "string";
+    this.#sessionHost = { locks: this.local, clock, leaseMs, isJobPod, admissions: new AdmissionBudget(clock) };
   }
 
   openSession(client: string, send: (event: SessionEvent) => void): Session {

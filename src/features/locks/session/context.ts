@@ -8,6 +8,7 @@ import type { LocalHold } from "../protocol/effect.ts";
 import { mayKeep } from "../protocol/interest.ts";
 import { RenewalGroup } from "../protocol/member/renewal-group.ts";
 import type { EchoedDeadline, LossReason, Obstacle, SessionEvent } from "./api.ts";
+import type { AdmissionBudget } from "./early-calls.ts";
 
 /** What all sessions of a pod share. */
 export interface SessionHost {
@@ -16,6 +17,7 @@ export interface SessionHost {
   /** The most time that a grant can have left. */
   readonly leaseMs: number;
   readonly isJobPod: boolean;
+  readonly admissions: AdmissionBudget;
 }
 
 /** A lock that the client has been granted and has not released. */

@@ -11,6 +11,26 @@ import type { AcquireMessage } from "./api.ts";
 /** The libraries' limit on rounding up. A due time that is further ahead is an explicit one. */
 const MAX_EARLY_MS = 5_000;
 
+/** Limits the calls that all sessions of a pod admit in one turn of the event loop, because many are due together. */
+export class AdmissionBudget {
+  readonly #clock: Clock;
+  #left = MAX_SESSION_MESSAGES_PER_TURN;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns how many of the calls may be admitted now. */
+  take(calls: number): number {
+    if (calls > 0 && this.#left === MAX_SESSION_MESSAGES_PER_TURN)
+      this.#clock.wakeAt(this.#clock.monotonic(), () => (this.#left = MAX_SESSION_MESSAGES_PER_TURN));
+
+    const taken = Math.min(calls, this.#left);
+    this.#left -= taken;
+    return taken;
+  }
+}
+
 export class EarlyCalls {
   /** By request ID. */
   readonly #calls = new Map<number, { readonly message: AcquireMessage; readonly dueAt: MonotonicMs }>();
@@ -50,10 +70,10 @@ export class EarlyCalls {
     this.#calls.clear();
   }
 
-  /** Removes and returns the calls whose due time has come, but no more than one turn's budget. */
-  takeDue(now: Now): readonly AcquireMessage[] {
+  /** Removes and returns the calls whose due time has come, as far as the budget allows. */
+  takeDue(now: Now, budget: AdmissionBudget): readonly AcquireMessage[] {
     const calls = [...this.#calls.values()].filter(({ dueAt }) => dueAt <= now.monotonicMs);
-    const due = calls.slice(0, MAX_SESSION_MESSAGES_PER_TURN);
+    const due = calls.slice(0, budget.take(calls.length));
     for (const { message } of due) this.#calls.delete(message.id);
     return due.map(({ message }) => message);
   }

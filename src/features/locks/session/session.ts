@@ -136,9 +136,9 @@ export class LockSession implements Session {
 
   #admitDueCalls(): void {
     if (this.#isPaused) return;
-    const { locks, clock } = this.#host;
+    const { locks, clock, admissions } = this.#host;
     const now = clock.now();
-    const due = this.#early.takeDue(now);
+    const due = this.#early.takeDue(now, admissions);
     locks.countSessionRequests(-due.length);
     locks.requests.batchEach(due, (message) => this.#acquire(message, now));
   }
