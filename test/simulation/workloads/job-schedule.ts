@@ -8,7 +8,7 @@
 import { TenureError } from "../../../src/base/errors.ts";
 import { JOB_ATTEMPT_TIMEOUT_MS } from "../../../src/base/limits.ts";
 import { historyOf } from "../../../src/core/job-records/history.ts";
-import { isRunning, type JobRecord } from "../../../src/core/job-records/table.ts";
+import { isRunning, type JobRecord, type RunState } from "../../../src/core/job-records/table.ts";
 import { forgetJob } from "../../../src/features/jobs/forget.ts";
 import { EPOCH_2025_MS } from "../../../src/ports/wall-clock.ts";
 import { REPORTED_OUTCOMES } from "../../../src/features/jobs/api.ts";
@@ -236,9 +236,12 @@ export class JobSchedule {
     return withdrawnDueTimes(records).some((dueAt) => dueAt >= this.#timeOf(occurrence));
   }
 
-  #hasRecordedSuccess(groupId: string, job: JobName, dueAt: number): boolean {
-    const versions = this.#world.env.checks.log.committedJobRecords(groupId, job);
-    return versions.findLast((record) => record.dueAt === dueAt && !isRunning(record.state))?.state === "succeeded";
+  /** How the group last recorded the end of the occurrence, or of any run of the job "keep". */
+  #recordedEnd(groupId: string | null, job: JobName, dueAt: number): RunState | undefined {
+    const versions = this.#world.env.checks.log.committedJobRecords(groupId ?? "", job);
+    const stateOf = (record: JobRecord): RunState | undefined =>
+      job === "keep" ? record.state : historyOf(record).runs.find((each) => each.dueAt === dueAt)?.state;
+    return versions.map(stateOf).findLast((state) => state !== undefined && !isRunning(state));
   }
 
   #call(client: JobClient, job: JobName, tick: number, attempt: Attempt): JobCall {
@@ -253,9 +256,15 @@ export class JobSchedule {
     const run = job === "keep" ? job : `${job} ${occurrence}`;
     // A simulated pod can change its role while a call waits. The sidecar that receives the repeated request then
     // decides whether the call may retry an interrupted run (J10).
+    let isJobRetry = false;
     const onRequest = (): void => {
-      if (retryFailed && client.machine.role === "job") this.#resumable.add(run);
+      isJobRetry ||= retryFailed && client.machine.role === "job";
+      if (isJobRetry) this.#resumable.add(run);
     };
+    // An interruption may have been inferred wrongly, so only a recorded success rules out a Job's retry. If the Job
+    // withdraws that retry, the run counts as failed, and any other retry may start it (J10).
+    const mayResume = (end: RunState | undefined): boolean =>
+      isJobRetry ? end !== "succeeded" : retryFailed && end === "failed" && this.#resumable.has(run);
 
     const forgets = this.#forgets;
     const onStart = (groupId: string | null): void => {
@@ -268,9 +277,7 @@ export class JobSchedule {
       const isRetry = job === "keep" ? retryFailed && lastOutcome === "failed" : earlier?.outcome === "failed";
       // Only a request that was made after the call can erase its run, however often that request is decided (J14).
       const mayBeForgotten = job === "due" && earlier?.forgets !== this.#forgets;
-      // An interruption may have been inferred wrongly, so only a recorded success rules out a Job's retry (J10).
-      const hasSucceeded = earlier?.outcome === "succeeded" && this.#hasRecordedSuccess(groupId ?? "", job, dueAt);
-      const isResumed = this.#resumable.has(run) && !hasSucceeded;
+      const isResumed = earlier !== undefined && mayResume(this.#recordedEnd(groupId, job, dueAt));
       const isRepeated = earlier !== undefined && !isRetry && !isResumed && !mayBeForgotten;
       // The longer period has one run of its own, even if the shorter one has had a run with that due time (J12).
       const isFirstLongRun = periods > 1 && earlier?.hasLongRun !== true;
