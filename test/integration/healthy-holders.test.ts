@@ -1,10 +1,10 @@
 /** A healthy pod keeps its locks, shares and jobs when any one other pod crashes, whenever that pod returns. */
 import { describe, expect, it } from "vitest";
 import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
-import { leastMarginMs, type Trial } from "../simulation/episodes/healthy-holders.ts";
+import { type KnownLimit, playTrial, type Trial } from "../simulation/episodes/healthy-holders.ts";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
 
-type Crash = Omit<Trial, "seed" | "returnMs">;
+type Crash = Pick<Trial, "pods" | "leaseMs" | "apiMs" | "victim" | "failure">;
 
 const FINE_STEP_MS = 50;
 const TIMEOUT_MS = 900_000;
@@ -12,14 +12,29 @@ const CRASHES = (["leader", "follower"] as const).flatMap((victim) =>
   (["crashes", "loses its disk"] as const).map((failure) => ({ victim, failure })),
 );
 
-/** Each trial has another seed, so that the crash falls on another part of the heartbeat interval. */
-async function stoppingTrials(crash: Crash, returns: readonly (number | null)[]): Promise<readonly Trial[]> {
+/**
+ * Returns the trials that stop work, apart from those that meet the excepted limit. Each has another seed, so that the
+ * crash falls on another part of the heartbeat interval.
+ */
+async function stoppingAmong(trials: readonly Omit<Trial, "seed">[], excepted?: KnownLimit): Promise<readonly Trial[]> {
   const stopping = [];
-  for (const [nth, returnMs] of returns.entries()) {
-    const trial = { ...crash, seed: nth + 1, returnMs };
-    if (!((await outsideMicrotasks(() => leastMarginMs(trial))) >= 0)) stopping.push(trial);
+  for (const [nth, each] of trials.entries()) {
+    const trial = { ...each, seed: nth + 1 };
+    const { leastMarginMs, knownLimit } = await outsideMicrotasks(() => playTrial(trial));
+    if (leastMarginMs < 0 && knownLimit !== excepted) stopping.push(trial);
   }
   return stopping;
+}
+
+function stoppingTrials(
+  crash: Crash,
+  returns: readonly (number | null)[],
+  excepted?: KnownLimit,
+): Promise<readonly Trial[]> {
+  return stoppingAmong(
+    returns.map((returnMs) => ({ ...crash, history: "nothing", delayMs: 0, returnMs })),
+    excepted,
+  );
 }
 
 /** The times of return, until the failover is over. Only a pair's leader with its disk can disturb a bootstrap. */
@@ -55,10 +70,31 @@ describe.each([2_000, 5_000])("the survivor of a pair keeps its locks with a lea
       expect(await stoppingTrials(crash, returnsOf(crash))).toEqual([]);
     });
 
-    // The steps miss the rare wake during a bootstrap write, which does cost the locks (docs/internals/failures.md).
     it("if the leader pauses and wakes", async () => {
       const pause = { pods: 2, leaseMs, apiMs, victim: "leader", failure: "pauses" } as const;
-      expect(await stoppingTrials(pause, returnsOf(pause))).toEqual([]);
+      expect(
+        await stoppingTrials(pause, returnsOf(pause), "a pair's leader returns while its group is replaced"),
+      ).toEqual([]);
     });
   });
 });
+
+describe.each([2, 3])(
+  "the other pods of %i keep their locks if the leader crashes",
+  { timeout: TIMEOUT_MS },
+  (pods) => {
+    const crash = { pods, leaseMs: 2_000, apiMs: 20, victim: "leader", failure: "crashes", returnMs: null } as const;
+    /** From just after the first commit until the predecessor's promises have expired. */
+    const LATER_MS = [15, 50, 200, 390, 410, 1_000, 2_000, 4_000, 8_000];
+
+    it.each(["a handover", "a stretched handover"] as const)("at any step of %s, or after it", async (history) => {
+      const delays = [0, 0.3, 0.6, 1, 2, 3, 4, 5, 6, 8, ...LATER_MS];
+      expect(await stoppingAmong(delays.map((delayMs) => ({ ...crash, history, delayMs })))).toEqual([]);
+    });
+
+    it("after it has raised its lease for a new pod", async () => {
+      const trials = LATER_MS.map((delayMs) => ({ ...crash, history: "a longer lease", delayMs }) as const);
+      expect(await stoppingAmong(trials)).toEqual([]);
+    });
+  },
+);

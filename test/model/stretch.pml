@@ -9,14 +9,14 @@
  * - Spans are stored as remaining ticks. The holder has the slowest clock and the voters the fastest, which the drift
  *   margin makes equal. The configured duration is 1, and the duration may shrink by one tick per tick.
  * - A reply arrives at once. A later one would be worth no more, because a lease counts from the start of its round.
- * - The leader may stretch at any time, whatever it has observed.
+ * - The leader may stretch at any time, whatever it has observed. That includes the lease of a member (L12).
  * - A longer promise reaches the disk in a step of its own. A round counts with its stretch only if the member's disk
  *   covers it, and otherwise with the configured duration. This includes replies that wait for the disk.
  * - A node acknowledges a configuration only after all of its earlier writes.
  *
  * With EARLY_HANDOVER, node 0 also stands for a successor that has taken over before the deadline (L11). It knows how
  * long the deadline lasts, and decides once, as it takes over, from when its rounds will cover the rest. They may request
- * any duration at once. drain.pml has its wait for the lock.
+ * any duration at once, such as the one that it has inherited (L13). drain.pml has its wait for the lock.
  *
  * A set of nodes is a number in which node i is bit i. MUTANT_* breaks one rule and must be refuted. REACH_* denies
  * something that must be possible. See cases.ts.

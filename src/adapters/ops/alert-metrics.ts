@@ -38,7 +38,7 @@ export function createAlertMetrics(factory: MetricFactory, options: AlertMetrics
   );
   const currentLease = gauge(
     "lease_current_duration_seconds",
-    "Lease duration that the Raft leader last requested. It exceeds the configured one while stalls stretch the lease.",
+    "Lease duration that the Raft leader last requested. It exceeds the configured one while the lease is stretched.",
   );
   gauge("clock_drift_bound_ratio", "Configured maximum clock rate error (TENURE_CLOCK_DRIFT).").set(clockDrift);
 

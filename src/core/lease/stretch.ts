@@ -2,7 +2,8 @@
  * How far the lease is stretched (L9): the factor by which a leader multiplies its configured lease duration.
  *
  * The factor rises as soon as this node observes a stall, and falls again when there has been none for a while, which
- * is longer if the stalls recur. Any factor is safe, because each round states the duration that it requests.
+ * is longer if the stalls recur. It also covers the longer lease of a member (L12) or of a predecessor (L13). Any
+ * factor is safe, because each round states the duration that it requests.
  *
  * Invariant: the factor falls so slowly that a round never requests less than what remains of an earlier one, for the
  * lease or for named locks. A voter that has missed rounds, or joined since, therefore backs all earlier deadlines too.
@@ -30,7 +31,7 @@ export const MAX_STALL_MEMORY_MS = 900_000;
 /** How long a former leader reports its stall. In a pair, it first has to join its successor's new group. */
 const REPORT_LEASES = 5;
 
-/** How long the lease covers that of a member after its last reply. */
+/** How long the lease covers that of a member after its last reply, in configured lease durations. */
 const MEMBER_LEASES = 2;
 
 /** The stalls that a pod has observed. They outlive its group, because every failover of a pair starts a new one. */
@@ -106,14 +107,24 @@ export class LeaseStretch {
     this.#raise(this.#factorFor(durationMs / LEASE_PER_STALL), this.#holdMs, now);
   }
 
-  /** Like `cover`, for the lease that a member reports in every reply. It shrinks soon after the member has left. */
+  /**
+   * Covers the lease that a member reports in every reply, because its clients would find shorter grants too short to
+   * start any work (L12). The stretch ends soon after the replies, so that a finished Job does not slow a failover.
+   */
   coverMember(durationMs: number, now: MonotonicMs): void {
-    this.#raise(this.#factorFor(durationMs / LEASE_PER_STALL), MEMBER_LEASES * this.#leaseDurationMs, now);
+    const factor = Math.min(this.#maxFactor, Math.ceil(durationMs / this.#leaseDurationMs));
+    this.#raise(factor, MEMBER_LEASES * this.#leaseDurationMs, now);
   }
 
-  /** Starts from a predecessor's lease, and shrinks at once. A failover has to outwait the promises to that leader. */
+  /**
+   * Starts from what remains of the promise to a predecessor, and shrinks at once. An election has to outwait that
+   * promise, so shorter grants would not outlast this node's crash (L13).
+   */
   inherit(promisedMs: number, now: MonotonicMs): void {
-    this.#raise(this.#factorFor(promisedMs / LEASE_PER_STALL), 0, now);
+    const leases = Math.min(this.#maxFactor, promisedMs / this.#leaseDurationMs);
+    // The whole factor counts as partly shrunk. Rounded up, it would never end while handovers keep following.
+    const factor = Math.ceil(leases);
+    this.#raise(factor, (leases - factor) * namedLockTtlMs(this.#leaseDurationMs), now);
   }
 
   /** From now on, the lease is not stretched beyond `durationMs`. */

@@ -67,12 +67,13 @@ export function takeOver(state: CoreState, from: Member, message: Handover, now:
 
   commitTo(state, lastIndex, out);
   const previous = state.lock.latest;
+  // Rounded down, so that a floating-point error does not stretch a lease that equals the predecessor's.
+  state.stretch.inherit(Math.floor(state.promise.remainingMs(now.monotonicMs)), now.monotonicMs);
 
   // New voters and new tickets back the old deadline only if this node's rounds request enough to outlast it (L11).
   // The stretch may shrink before then, so only what remains of it at the deadline counts.
   const inheritedDeadline = monotonicMs(now.monotonicMs + waitMs);
   state.stretch.cover(waitMs, now.monotonicMs);
-  state.stretch.inherit(Math.floor(state.promise.remainingMs(now.monotonicMs)), now.monotonicMs);
   const uncoveredMs = Math.max(0, waitMs - state.timing.leaseDurationMs * state.stretch.factorAt(inheritedDeadline));
 
   // The old leader's lease duration may be longer than this node's.

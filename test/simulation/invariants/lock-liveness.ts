@@ -8,6 +8,7 @@ import type { LockClients } from "../workloads/lock-clients.ts";
 import { checkShares, resizeShares, runEpisode } from "../episodes/lock-episodes.ts";
 import { checkLimit } from "../episodes/lock-limit.ts";
 import { isHealthy, recoveryMs, responseMs } from "./lock-service.ts";
+import { checkUsableGrants } from "./usable-grants.ts";
 import { WaiterMonitor } from "./waiter-monitor.ts";
 import type { World } from "../engine/world.ts";
 
@@ -47,4 +48,5 @@ export function checkLockLiveness(
     checkIdleFootprint(world);
   } else clients.stop();
   if (swarm.maxLocks > 0) checkLimit(world);
+  else checkUsableGrants(world);
 }

@@ -54,6 +54,34 @@ describe("LeaseStretch", () => {
     expect(stretch.factorAt(monotonicMs(1_000 * shrinksAt + 1))).toBeLessThan(4);
   });
 
+  it.each([
+    [1_000, 1],
+    [D, 1],
+    [D + 1, 2],
+    [5_000, 3],
+    [60_000, 4],
+  ])("covers a member's lease of %i ms with the factor %i (L12)", (leaseMs, factor) => {
+    const stretch = new LeaseStretch(TIMING);
+    stretch.coverMember(leaseMs, monotonicMs(0));
+    expect(stretch.factorAt(monotonicMs(0))).toBe(factor);
+  });
+
+  it("begins to shrink two leases after a member's last reply (L12)", () => {
+    const stretch = new LeaseStretch(TIMING);
+    for (const atMs of [0, 1_000]) stretch.coverMember(5_000, monotonicMs(atMs));
+    expect([5_000, 10_000, 15_000].map((atMs) => stretch.factorAt(monotonicMs(atMs)))).toEqual([3, 2, 1]);
+  });
+
+  it.each([
+    [D, [1, 1, 1]],
+    [5_000, [2.5, 1.5, 1]],
+    [15_000, [4, 3, 2]],
+  ])("starts from a promise of %i ms to its predecessor, and shrinks at once (L13)", (promisedMs, factors) => {
+    const stretch = new LeaseStretch(TIMING);
+    stretch.inherit(promisedMs, monotonicMs(0));
+    expect([0, 5_000, 10_000].map((atMs) => stretch.factorAt(monotonicMs(atMs)))).toEqual(factors);
+  });
+
   it("stretches for the stall of a previous leader only if it recurs", () => {
     const [first, second, third] = [new LeaseStretch(TIMING), new LeaseStretch(TIMING), new LeaseStretch(TIMING)];
     const replace = (leader: LeaseStretch, successor: LeaseStretch, atMs: number): number => {

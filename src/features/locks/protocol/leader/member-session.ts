@@ -44,6 +44,8 @@ export class MemberSession<Lock extends { readonly name: string }> {
   lastSeenAt = -Infinity;
   /** By this time every update sent to the member has expired, and its locks can be granted again (N4). */
   leaseExpiresAt: MonotonicMs;
+  /** When the latest update stops being usable, on this leader's holder clock. */
+  grantedUntil = -Infinity;
   /** The send time of the member's latest report, on the member's clock. It is echoed to acknowledge that report. */
   lastReportAt: HolderMs | null = null;
   /** The next update renews all of the member's holds (N12). */

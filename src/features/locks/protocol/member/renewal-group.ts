@@ -7,7 +7,7 @@
  * - A hold that leaves the group takes that deadline with it, because its client may act until then.
  */
 import { assert } from "../../../../base/assert.ts";
-import { type FencingToken, holderMs, type MonotonicMs, type Now } from "../../../../base/types.ts";
+import { type FencingToken, type HolderMs, holderMs, type MonotonicMs, type Now } from "../../../../base/types.ts";
 import { deadlineOf, IssuedDeadline } from "../../../../core/lease/issued-deadline.ts";
 import type { RenewalExpiries } from "./leader-session.ts";
 
@@ -21,6 +21,7 @@ export interface RenewedGrant {
 export interface RenewedHold {
   readonly confirmedBy: { readonly renewals: RenewalExpiries };
   readonly confirmedAfter: number;
+  readonly until: HolderMs;
   readonly issued: IssuedDeadline;
   /** Null unless the hold is in a group. */
   renewal: Membership | null;
@@ -31,10 +32,12 @@ export interface Membership {
   readonly grant: RenewedGrant;
 }
 
-/** The holds that one session with a leader has confirmed. None expires before the one that it confirmed last. */
+/** The holds that one session with a leader has confirmed. Each has the renewals of the one that it confirmed last. */
 interface Cohort {
   size: number;
   lastConfirmedAfter: number;
+  /** The earliest expiry that a hold had when it was confirmed. A new leader's first grants can end before that. */
+  until: number;
 }
 
 export class RenewalGroup<Grant extends RenewedGrant> {
@@ -51,9 +54,10 @@ export class RenewalGroup<Grant extends RenewedGrant> {
   add(grant: Grant, hold: RenewedHold): void {
     assert(hold.renewal === null && !this.#holds.has(grant), "a hold must be in at most one group");
     const { renewals } = hold.confirmedBy;
-    const cohort = this.#cohorts.get(renewals) ?? { size: 0, lastConfirmedAfter: 0 };
+    const cohort = this.#cohorts.get(renewals) ?? { size: 0, lastConfirmedAfter: 0, until: Infinity };
     cohort.size += 1;
     cohort.lastConfirmedAfter = Math.max(cohort.lastConfirmedAfter, hold.confirmedAfter);
+    cohort.until = Math.min(cohort.until, hold.until);
     this.#cohorts.set(renewals, cohort);
     this.#holds.set(grant, hold);
     hold.renewal = { group: this, grant };
@@ -84,8 +88,8 @@ export class RenewalGroup<Grant extends RenewedGrant> {
     assert(this.#dropped.size === 0, "a client must be notified of its lost locks before the others are renewed");
     if (this.#cohorts.size === 0) return null;
     let expiresAt = Infinity;
-    for (const [renewals, { lastConfirmedAfter }] of this.#cohorts) {
-      expiresAt = Math.min(expiresAt, renewals.after(lastConfirmedAfter) ?? now.holderMs);
+    for (const [renewals, { lastConfirmedAfter, until }] of this.#cohorts) {
+      expiresAt = Math.min(expiresAt, Math.max(until, renewals.after(lastConfirmedAfter) ?? until));
     }
     const { deadline } = deadlineOf(holderMs(expiresAt), now, maxTtlMs);
     this.issued.record(deadline);

@@ -43,6 +43,26 @@ function sendReport(
   return { token: updateRow?.token ?? null, holder: updateRow?.holder ?? null, ttlMs: update.ttlMs };
 }
 
+describe("a holder's renewal (N15)", () => {
+  it.each([
+    { cause: "the lease has stretched", before: {}, after: { ttlStretchOf: () => 3 }, ttlMs: 3 * USABLE_TTL },
+    {
+      cause: "a pledge no longer limits it",
+      before: { groupLeaseEnd: holderMs(500) },
+      after: { groupLeaseEnd: holderMs(60_000) },
+      ttlMs: USABLE_TTL,
+    },
+  ])("is sent once, without waiting for a heartbeat, if $cause", ({ before, after, ttlMs }) => {
+    const fixture = leading(before);
+    expect(sendReport(fixture, 100, ONE, WAITING)?.holder).toBe(ONE.name);
+    const ttlsAt = (atMs: number) => updatesTo(fixture.step(atMs).send, ONE).map((update) => update.ttlMs);
+    expect(ttlsAt(101)).toEqual([]);
+
+    fixture.setView({ leads: after });
+    expect([ttlsAt(102), ttlsAt(103)]).toEqual([[ttlMs], []]);
+  });
+});
+
 describe("a partial report (N12)", () => {
   const HELD = { held: true, token: fencingToken(7) };
   const partial = (atMs: number, ackedSeq: number) => reportOf(atMs, HELD, { isPartial: true, ackedSeq });

@@ -101,6 +101,27 @@ describe("a hold", () => {
     expect(fixture.locks.renew(group, now)).toBe(USABLE_TTL);
   });
 
+  it("keeps its expiry in a session if a new leader's first grant is shorter", () => {
+    const fixture = holding();
+    const group = new RenewalGroup();
+    fixture.locks.member.joinRenewal(group, { name: "x", token: TOKEN }, "a", fixture.now(100));
+    fixture.setView({ leader: memberAt(2), term: term(4), round: 1 });
+    fixture.step(1_000);
+    const shortGrant = { term: term(4), ttlMs: 500 };
+    fixture.receive(1_001, memberAt(2), updateOf(1_000, GRANT, shortGrant));
+    expect(fixture.locks.renew(group, fixture.now(1_002))).toBe(USABLE_TTL);
+
+    // A lock that has only the shorter grant limits the whole session.
+    fixture.step(1_003, { kind: "request", interest: { ...lockOf("a"), name: "y" } });
+    fixture.receive(
+      1_004,
+      memberAt(2),
+      updateOf(1_003, { ...GRANT, name: "y" }, { ...shortGrant, seq: 2, baseSeq: 1 }),
+    );
+    fixture.locks.member.joinRenewal(group, { name: "y", token: TOKEN }, "a", fixture.now(1_005));
+    expect(fixture.locks.renew(group, fixture.now(1_005))).toBe(1_503);
+  });
+
   it("is not renewed by a later leadership of the same node and term (N6)", () => {
     const fixture = holding();
     fixture.receive(1_001, LEADER, updateOf(1_000, null, { firstRound: 9 }));
