@@ -101,6 +101,19 @@ describe("schedule", () => {
     );
   });
 
+  it("logs a loss only as an interruption, but a cancellation under the lock as a failure", async () => {
+    const work = (hold: Hold): Promise<void> => {
+      if (hold.token === 1) sidecar.drain("report");
+      return delay(1, undefined, { signal: AbortSignal.abort() });
+    };
+    void schedule("report", "@daily", work, { signal: stop.signal });
+    await sidecar.runSchedule("report");
+    await sidecar.runSchedule("report");
+
+    const messages = logged.map(([message]) => message);
+    expect(messages).toEqual([expect.stringContaining("was interrupted"), expect.stringContaining("has failed")]);
+  });
+
   it("lets a run finish after its signal, and then resolves", async () => {
     const events: unknown[] = [];
     const work = async (hold: Hold): Promise<void> => {

@@ -4,7 +4,7 @@ import { invalidArgument } from "./validation.ts";
 /** Has a key for every option, so that the compiler keeps the list complete. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** The options that `withLock`, `elect`, `run` and `tryRun` all accept. */
+/** The options that `withLock`, `elect`, `run`, `schedule` and `tryRun` all accept. */
 export const COMMON_OPTIONS = { maxHoldMs: true, stopMs: true, url: true } as const;
 
 export function rejectUnknownOptions(call: string, options: unknown, valid: object): void {

@@ -1,4 +1,4 @@
-import { describeError } from "./errors.ts";
+import { describeError, isCancellation } from "./errors.ts";
 import type { Hold, HoldOptions } from "./hold.ts";
 import { log } from "./log.ts";
 import { COMMON_OPTIONS, type OptionNames, rejectUnknownOptions } from "./options.ts";
@@ -60,14 +60,22 @@ export async function schedule(
     const due = new Date(dueAt);
     const run = `job ${JSON.stringify(name)} (due ${due.toISOString()}, attempt ${attempts - attemptsLeft} of ${attempts})`;
     let hasStarted = false;
-    const start = (hold: Hold): unknown => {
+    let wasCancelled = false;
+    const start = async (hold: Hold): Promise<unknown> => {
       hasStarted = true;
-      return work(hold, due);
+      try {
+        return await work(hold, due);
+      } catch (error) {
+        wasCancelled = isCancellation(error) && hold.lost.aborted;
+        throw error;
+      }
     };
 
     try {
       await runJob(name, start, { ...holdOptions, due: dueAt, attemptsLeft, plan: { transport, signal } });
     } catch (error) {
+      // The interruption has been logged.
+      if (wasCancelled) return;
       if (hasStarted) return log(`${run} has failed:`, error);
       // The sidecar plans the same run again each second.
       const problem = `${run} could not start: ${describeError(error)}`;

@@ -1,4 +1,4 @@
-/** One listener for each of SIGTERM and SIGINT, shared by all calls of `run`. */
+/** One listener for each of SIGTERM and SIGINT, shared by all calls of `run` and `schedule`. */
 
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 const callbacks = new Set<() => void>();
