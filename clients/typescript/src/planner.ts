@@ -1,4 +1,4 @@
-/** The loop of `GET /schedule`. The sidecar evaluates the schedule, so nothing here parses it or reads the wall clock. */
+/** The loop of `GET /schedule`. The sidecar evaluates the schedule, so this neither parses it nor reads the date. */
 import { SidecarError } from "./errors.ts";
 import { PersistentConnection, RESPONSE_TIMEOUT_MS, ResponseTimeoutError } from "./http.ts";
 import { Outage } from "./log.ts";

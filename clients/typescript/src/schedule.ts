@@ -58,7 +58,8 @@ export async function schedule(
   let lastProblem = "";
   const execute = async ({ dueAt, attemptsLeft }: PlannedRun): Promise<void> => {
     const due = new Date(dueAt);
-    const run = `job ${JSON.stringify(name)} (due ${due.toISOString()}, attempt ${attempts - attemptsLeft} of ${attempts})`;
+    const attempt = `attempt ${attempts - attemptsLeft} of ${attempts}`;
+    const run = `job ${JSON.stringify(name)} (due ${due.toISOString()}, ${attempt})`;
     let hasStarted = false;
     let wasCancelled = false;
     const start = async (hold: Hold): Promise<unknown> => {

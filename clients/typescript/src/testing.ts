@@ -52,8 +52,8 @@ export class FakeSidecar {
   }
 
   /**
-   * Runs an occurrence of an active `schedule` now, and resolves when that run has ended. As with a sidecar, an error of
-   * the function is only logged, and a due time that has run is skipped unless it failed and has attempts left.
+   * Runs an occurrence of an active `schedule` now, and resolves when that run has ended. As with a sidecar, an error
+   * of the function is only logged, and a due time that has run is skipped unless it failed and has attempts left.
    *
    * @param due the due time that the function receives; by default, the current time
    */
