@@ -9,4 +9,4 @@ library = import_module(sys.argv[1])
 greenlets = [library.spawn(*call) for call in [(int, "1"), (int, "a"), (library.sleep, 60), (library.sleep, 60)]]
 library.sleep(0.01)
 greenlets[2].kill()
-print(*map(outcome_of, greenlets))
+print(*(outcome_of(greenlet, []) for greenlet in greenlets))
