@@ -73,7 +73,7 @@ describe("the lease that is recommended for a singleton", () => {
     }
   });
 
-  // Their new pods at 5 s could not use the locks that a running leader grants at 2 s.
+  // Those workloads did not choose the slower failover.
   it("is not imposed on a group with other workloads", () => {
     const singleton = "--set=workload.singleton=true,workload.image=a,workload.command={a}";
     const output = install(singleton, "--set=workloads.report.serviceAccount=report");

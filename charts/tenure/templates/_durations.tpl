@@ -22,7 +22,7 @@ syntax is that of src/base/duration.ts, and test/chart/spellings.test.ts checks 
 
 {{/*
 A lost lease restarts a singleton's program, which costs more than a quick failover saves. A shared group keeps the short
-lease: its other workloads did not choose the slower failover, and a pod at 5 s cannot use the grants of a leader at 2 s.
+lease: its other workloads did not choose the slower failover.
 */}}
 {{- define "tenure.leaseDuration" -}}
 {{- $isLoneSingleton := and (not (empty .Values.workload.singleton)) (empty .Values.workloads) -}}
