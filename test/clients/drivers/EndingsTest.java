@@ -1,11 +1,15 @@
 import static java.util.logging.Level.WARNING;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
@@ -77,6 +81,22 @@ final class EndingsTest {
         sidecar.drain("export");
         assertThrows(LockLostException.class, () -> hold.step(step -> {}));
         assertThrows(LockLostException.class, hold::close);
+    }
+
+    @Test
+    void aMutexThrowsTheFailureThatItsWorkHasReported() throws Exception {
+        Hold hold = Tenure.acquire("export");
+        RuntimeException failure = new IllegalStateException("a failure that the test expects");
+        hold.fail(failure);
+        assertSame(failure, assertThrows(CompletionException.class, hold::close).getCause());
+    }
+
+    @Test
+    void aJobWhoseWorkHasReportedAFailureHasFailed() {
+        TenureLock job = new TenureLock("import").due(Instant.EPOCH).retryFailed(true);
+        RuntimeException failure = new IllegalStateException("a failure that the test expects");
+        assertSame(failure, assertThrows(IllegalStateException.class, () -> job.tryRun(hold -> hold.fail(failure))));
+        assertTrue(job.tryRun(hold -> {}));
     }
 
     /** Calls the function in a first term that is draining. The second term ends the call. */

@@ -50,8 +50,10 @@ public final class Hold implements AutoCloseable {
     /**
      * Reports that work in the background has failed. It logs the cause, signals a loss and starts a planned
      * handover, so the lock moves once the work has stopped, or at the drain timeout.
-     * An election then rejoins after a pause. {@code run} throws the cause, which it wraps
-     * in a {@link java.util.concurrent.CompletionException} unless it is a {@link RuntimeException}.
+     *
+     * <p>An election then rejoins after a pause, and a job is recorded as failed. {@code run} and {@code tryRun} throw
+     * the cause, which they wrap in a {@link java.util.concurrent.CompletionException} unless it is a
+     * {@link RuntimeException}. Closing a mutex always throws it wrapped.
      *
      * <p>Any thread may call this method. It does not wait, and only logs the cause if the hold is lost or has ended.
      *

@@ -4,7 +4,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
@@ -132,9 +131,8 @@ final class LeaderLoop {
         }
         if (!state.isLost()) return true;
 
-        Throwable failure = state.failure();
-        if (failure == null) return false;
-        throw failure instanceof RuntimeException unchecked ? unchecked : new CompletionException(failure);
+        state.throwFailure();
+        return false;
     }
 
     private <E extends Exception> boolean serve(Lease lease, Term<E> term) throws E, InterruptedException {
