@@ -44,7 +44,7 @@ final class PauseGrace {
     /** Explains a loss if a pause lasted past the deadline. Otherwise no timeout of the sidecar can be the cause. */
     void warnOfLoss() {
         Timers.Pause pause = Timers.longestPauseSince(lease.deadline());
-        if (pause == null) return;
+        if (pause == null || lease.isSimulatedExpiry()) return;
         double seconds = (double) pause.length() / Clock.SECOND;
         // Only the default lock is polled with continuous=true.
         String setting = lease.name() == null ? "TENURE_RENEWAL_TIMEOUT" : "TENURE_APPLICATION_TIMEOUT";
