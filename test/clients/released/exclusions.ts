@@ -23,6 +23,12 @@ export const EXCLUDED_FILES: readonly Exclusion[] = [
 
 /** Keyed by the name of the runner. */
 export const EXCLUDED_TESTS: Readonly<Record<string, readonly Exclusion[]>> = {
+  JUnit: [
+    {
+      name: "eachOccurrenceRunsOnceAcrossADaylightSavingChange(String, OffsetDateTime, String)[6]",
+      reason: "Corrected result: a daily job runs once, although the clocks repeat its time.",
+    },
+  ],
   Python: [
     {
       name: "test_checks.CheckTest.test_every_check_follows_the_maximum_hold_time",
