@@ -178,7 +178,7 @@ describe.skipIf(NEEDS !== "")(`tenure-run --schedule${NEEDS}`, { timeout: HANG_T
 
     const invalid = start("c", "0 30 2 * * *");
     expect(await invalid.exited).toBe(125);
-    expect(invalid.output).toContain("five fields");
+    expect(invalid.output).toContain("schedule_invalid");
 
     const haveRun = (): boolean => ["a", "b"].every((name) => output().includes(`"${name}" has ended with status 0`));
     await expect.poll(haveRun, { timeout: 150_000 }).toBe(true);
