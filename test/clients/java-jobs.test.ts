@@ -1,4 +1,4 @@
-/** Java's jobs and failures beside real sidecars, in the cases that depend on the JVM or on calls that only Java has. */
+/** Java's jobs and failures beside real sidecars, in the cases that depend on the JVM or on calls specific to Java. */
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { missingProgram } from "../support/example-worker.ts";
