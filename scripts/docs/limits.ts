@@ -58,6 +58,7 @@ const SECTIONS: Readonly<Record<string, readonly Row[]>> = {
     ["Keep time of a job", days(limits.MAX_JOB_KEEP_MS)],
     ["Job records in a group", count(limits.MAX_JOB_RECORDS)],
     ["Occurrences in a job's record", count(limits.MAX_JOB_OCCURRENCES)],
+    ["Attempts of an occurrence", count(limits.MAX_JOB_ATTEMPTS)],
   ],
   "Fixed times": [
     ["Lower rank of a pod whose application has failed as the leader", minutes(limits.FAILURE_MEMORY_MS)],

@@ -202,6 +202,28 @@ describe("an occurrence that fell due while no pod was running", () => {
   });
 });
 
+describe("a run by hand while the pods follow the schedule", () => {
+  it("does not replace an occurrence that is waiting for the lock", async () => {
+    const scheduled = await afterFirstRun(2, { calendar: MINUTELY });
+    const { pods, world } = scheduled;
+    // The first rerun spans the due time, and the second one takes the lock before a caller has asked again.
+    await world.run(scheduled.dueAt + MINUTE_MS - 500 - pods.now());
+    await pods.run(0, { workMs: 600, outcome: "succeeded" });
+    await world.until("the first rerun ends", () => pods.records(0)[0]?.state === "succeeded");
+    expect(await pods.run(0, { workMs: 600, outcome: "succeeded" })).toBe("started");
+    expect(scheduled.dueTimes).toEqual([0]);
+    await world.run(20_000);
+    expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0, MINUTE_MS], []]);
+  });
+
+  it("makes an occurrence missed that it delays for too long", async () => {
+    const scheduled = await afterFirstRun(1, { calendar: MINUTELY, maxDelayMs: 10_000 });
+    await scheduled.pods.run(0, { workMs: 80_000, outcome: "succeeded" });
+    await scheduled.world.run(100_000);
+    expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0], [[MINUTE_MS, MINUTE_MS]]]);
+  });
+});
+
 describe("a pod that could not work", () => {
   it("does not report the occurrences that others ran while it was paused", async () => {
     const scheduled = await afterFirstRun(3, { calendar: MINUTELY });
@@ -260,6 +282,18 @@ describe("a long run", () => {
     scheduled.setClocks(scheduled.dueAt + DAY_MS + 1);
     expect(scheduled.jobs(0).sample().stuckJobs).toBe(1);
   });
+});
+
+it("a pod that follows no schedule judges a long run by the next due time in its record", async () => {
+  const scheduled = await Scheduled.start(2);
+  scheduled.follow(0, { work: ENDLESS });
+  await scheduled.untilStarts(1);
+  await scheduled.world.run(D);
+  const stuckAt = (wallMs: number): number => {
+    scheduled.setClocks(wallMs, [1]);
+    return scheduled.jobs(1).sample().stuckJobs;
+  };
+  expect([DAY_MS - 1_000, DAY_MS + 1_000].map((ms) => stuckAt(scheduled.dueAt + ms))).toEqual([0, 1]);
 });
 
 describe("the attempts of an occurrence", () => {

@@ -51,7 +51,7 @@ async function parseSchedule(query: URLSearchParams): Promise<Schedule> {
     throw invalidParameter("attempts", attempts, `an integer from 1 to ${MAX_JOB_ATTEMPTS}`);
 
   const maxDelayMs = singleValue(query, "maxDelayMs") ?? String(SCHEDULE_MAX_DELAY_MS);
-  if (!(Number(maxDelayMs) >= MIN_DELAY_MS))
+  if (!/^\d+(?:\.\d+)?$/u.test(maxDelayMs) || Number(maxDelayMs) < MIN_DELAY_MS)
     throw invalidParameter("maxDelayMs", maxDelayMs, `a maximum delay of at least ${MIN_DELAY_MS} ms`);
 
   // A sidecar without schedules does not load croner.

@@ -41,6 +41,8 @@ export class StuckJobs {
     const isStuck = (record: JobRecord): boolean => {
       const calendar = calendars.get(record.name);
       if (calendar !== undefined) return calendar.next(Math.max(record.startedAt, record.dueAt ?? 0)) < wallMs;
+      const [, nextAt = 0] = record.schedule ?? [];
+      if (nextAt > record.startedAt) return nextAt < wallMs;
       return this.#observationOf(record)?.hasMissed === true || outlastsInterval(record, wallMs);
     };
     return records.filter((record) => isRunning(record.state) && isStuck(record)).length;

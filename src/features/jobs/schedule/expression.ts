@@ -1,6 +1,6 @@
 /**
- * Restricts a cron expression to the dialect of a Kubernetes CronJob, and rewrites the forms that croner would reject or
- * read differently. croner checks the values.
+ * Restricts a cron expression to the dialect of a Kubernetes CronJob, and rewrites the forms that croner would reject
+ * or read differently. croner checks the values.
  */
 import { TenureError } from "../../../base/errors.ts";
 

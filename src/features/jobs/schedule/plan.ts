@@ -87,7 +87,9 @@ function planDue(firstAt: number, schedule: Schedule, cursor: Cursor, { record, 
 
   // The occurrences that fell due during a run merge into the next one. TenureJobStuck reports a run that hangs.
   const endedAt = record !== undefined && hasRun(record, now) ? record.startedAt + (record.durationMs ?? 0) : 0;
-  const missedAt = endedAt < firstAt ? firstAt : calendar.next(endedAt);
+  const mergedAt = endedAt < firstAt ? firstAt : calendar.next(endedAt);
+  // A run by hand may have been for another date, so an occurrence that it has delayed for too long is missed.
+  const missedAt = isTooLate && record?.dueAt === null ? Math.min(mergedAt, dueAt) : mergedAt;
   const missedUntil = isTooLate ? dueAt : dueAt - 1;
   const missed = missedAt <= missedUntil && {
     missed: [missedAt, latestOccurrence(calendar, missedAt, missedUntil)] as const,
@@ -128,9 +130,9 @@ function settledUntil(calendar: Calendar, { since, seen }: Cursor, { record, now
   const startedUntil = Math.max(seen, isUnchanged ? Math.min(nextAt - 1, since) : since);
   if (!hasRun(record, now) || isOnSchedule(calendar, record)) return startedUntil;
 
-  // A run by hand makes up for whatever was due before it. So does a run for another due time, as under the job's
-  // earlier scheduler, but not after the caller's start, because it could then be a rerun of an old date.
-  return Math.max(startedUntil, record.dueAt === null ? record.startedAt : Math.min(record.startedAt, since));
+  // A run by hand, or under the job's earlier scheduler, makes up for whatever was due before it. That excludes what
+  // fell due after the caller's start, because a series of reruns of old dates would otherwise swallow an occurrence.
+  return Math.max(startedUntil, Math.min(record.startedAt, since));
 }
 
 /** A start that is dated far ahead comes from a wrong clock (J6). */
