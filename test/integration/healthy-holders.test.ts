@@ -1,6 +1,9 @@
 /** A healthy pod keeps its locks, shares and jobs when any one other pod crashes, whenever that pod returns. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { present } from "../../src/base/assert.ts";
+import { DEFAULT_TIMING } from "../simulation/configuration/scenario.ts";
 import { outsideMicrotasks } from "../simulation/engine/microtasks.ts";
+import { NodeWorld } from "../simulation/engine/node-world.ts";
 import { type KnownLimit, playTrial, type Trial } from "../simulation/episodes/healthy-holders.ts";
 import { IS_FULL_SIZE } from "../support/full-size.ts";
 
@@ -98,3 +101,17 @@ describe.each([2, 3])(
     });
   },
 );
+
+// Otherwise the first step after the start of the write could begin an election, which would extend the pledge.
+it("the survivor of a pair pauses its elections as soon as it sends its bootstrap write", async () => {
+  const world = await NodeWorld.formed(2, { timing: DEFAULT_TIMING });
+  await world.until("both tickets are published", () => world.groupLease.object?.record?.tickets?.length === 2);
+  const survivor = world.follower();
+  const { groupLease, replica } = world.node(survivor);
+  const updatePolicy = vi.spyOn(present(replica, "the pod is a member").groupLease, "updateTicketPolicy");
+  world.setApiTiming(survivor, { requestMs: 100, responseMs: 100, timeoutMs: 20_000 });
+
+  await world.kill(world.leader());
+  await world.until("the write is sent", () => groupLease.isTicketInUse);
+  expect(updatePolicy).toHaveBeenLastCalledWith(false, true);
+});

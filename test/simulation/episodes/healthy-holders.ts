@@ -122,12 +122,17 @@ export function playTrial(trial: Trial): Result {
     const holders = [sessionHolder(`session-${machine.position}`), pollingHolder];
     work.push(...holders.map((holder) => new LibraryWork(machine, env, holder)));
   };
+  const newWork = (prefix: string): readonly LibraryWork[] =>
+    healthy.map((machine) => new LibraryWork(machine, env, sessionHolder(`${prefix}-${machine.position}`)));
   for (const machine of env.machines) if (history !== "a longer lease" || machine !== newcomer) startWork(machine);
   untilStarted(world, "the work starts", work);
   run(world, env.prng.between(0.5, 1) * leaseMs);
 
   if (hasHandover(trial)) world.after(0, () => founder.requests.resign(newcomer.name));
   else if (history === "a longer lease") startWork(newcomer);
+  // These locks have no grant of the predecessor to fall back on (L13).
+  if (hasHandover(trial) && trial.delayMs > FIRST_COMMIT_MS)
+    world.after(FIRST_COMMIT_MS, () => work.push(...newWork("handover")));
   run(world, trial.delayMs);
 
   const { begin, end } = FAILURES[trial.failure];
@@ -138,8 +143,7 @@ export function playTrial(trial: Trial): Result {
   const stretch = history === "nothing" || history === "a handover" ? 1 : (DEFAULT_TIMING.maxLeaseStretch ?? 1);
   run(world, (returnMs ?? 2 * leaseMs) + 3.5 * stretch * leaseMs);
 
-  const laterWork = healthy.map((machine) => new LibraryWork(machine, env, sessionHolder(`later-${machine.position}`)));
-  untilStarted(world, "new work starts after the failure", laterWork);
+  untilStarted(world, "new work starts after the failure", newWork("later"));
   const margins = work.filter(({ machine }) => machine !== victim).map(({ leastMarginMs }) => leastMarginMs);
   return { leastMarginMs: Math.min(...margins), knownLimit: knownLimit() };
 }
