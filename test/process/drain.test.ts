@@ -192,3 +192,20 @@ describe("a signal to a sidecar that is not the leader", () => {
     expect(await lonely.exited).toStrictEqual({ code: 0, signal: null });
   });
 });
+
+it("lets a holder that has reported a failure extend for 30 s by default", async () => {
+  const group = await startGroup({ size: 1, leaseDuration: "10s" });
+  const holder = await group.untilAgreed();
+  const body = { token: (await holder.leader()).token };
+
+  expect((await holder.request("POST", "/fail", { body })).status).toBe(200);
+  const { drainRemainingMs } = JSON.parse(
+    (await holder.request("POST", "/extend", { body })).text,
+  ) as ExtensionResponse;
+
+  expect(drainRemainingMs).toBeGreaterThan(10_000);
+  expect(drainRemainingMs).toBeLessThanOrEqual(30_000);
+  expect(await holder.metric('tenure_application_failure_streak{cause="error"}')).toBe(1);
+  await holder.request("POST", "/resign?failed=true", { body });
+  expect(await holder.metric('tenure_application_failure_streak{cause="error"}')).toBe(1);
+});

@@ -358,7 +358,7 @@ export class FaultInjector {
   /** An operator transfers the lock without the application's involvement, or the application reports a failure. */
   #transfer(target: Machine, to: number | null): boolean {
     if (target.paused || !target.leads || target.sidecar?.lastView?.held === null) return false;
-    if (to === null && this.#env.swarm.failedResignation > 0) target.requests.fail();
+    if (to === null && target.variant % 3 !== 1) target.requests.fail();
     else target.requests.transfer(to === null ? null : (this.#env.machines[to]?.name ?? null));
     return true;
   }
