@@ -326,10 +326,12 @@ export const VARIABLES = {
   drainTimeoutMs: setting({
     name: "TENURE_DRAIN_TIMEOUT",
     type: duration(0, limits.MAX_DRAIN_TIMEOUT_MS),
-    default: text("10s"),
+    default: derived(
+      "10s; 30s for a holder that keeps extending its deadline, unless the sidecar has received SIGTERM",
+      () => limits.DEFAULT_DRAIN_TIMEOUT_MS,
+    ),
     description:
-      "How long the application has to finish its work in a handover. If this variable is not set, a holder that " +
-      "keeps extending its deadline gets up to 30s, except after the sidecar's SIGTERM.",
+      "How long the application has to finish its work in a handover. The lock also waits for its last deadline.",
   }),
   httpHost: setting({
     name: "TENURE_HTTP_HOST",
