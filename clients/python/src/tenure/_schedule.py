@@ -211,7 +211,7 @@ class ActiveSchedule:
             return await result if isawaitable(result) else result
 
         with self._ending():
-            while run := await suspend(self._next_run()):
+            while run := await suspend(self._next_run(), is_idle=True):
                 with self._logging_errors(run):
                     if request := self._open(run):
                         await run_job_async(request, work, (self._due_time(run),), {})

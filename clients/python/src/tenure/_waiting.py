@@ -136,8 +136,11 @@ def block(operation: Operation[T]) -> T:
                     notifier.unsubscribe(gate.release)
 
 
-async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
-    """With `shield`, a cancellation is raised only after the operation has completed."""
+async def suspend(operation: Operation[T], *, shield: bool = False, is_idle: bool = False) -> T:
+    """With `shield`, a cancellation is raised only after the operation has completed.
+
+    With `is_idle`, it sets no timer in the background thread, which would then keep waking up to detect pauses.
+    """
     notice_fork()
     loop = asyncio.get_running_loop()
     cancellation: asyncio.CancelledError | None = None
@@ -153,7 +156,8 @@ async def suspend(operation: Operation[T], *, shield: bool = False) -> T:
             wake = partial(_resolve_threadsafe, future)
             notifier.subscribe(condition, wake)
             timer: Timer | asyncio.TimerHandle | None = None
-            if deadline < inf and reactor.is_started:  # The event loop's own timers stop when a test freezes time.
+            # The event loop's own timers stop when a test freezes time.
+            if deadline < inf and reactor.is_started and not is_idle:
                 timer = reactor.call_at(deadline, wake)
             elif deadline < inf:
                 timer = loop.call_later(deadline - monotonic(), _resolve, future)
