@@ -331,7 +331,7 @@ export const VARIABLES = {
       () => limits.DEFAULT_DRAIN_TIMEOUT_MS,
     ),
     description:
-      "How long the application has to finish its work in a handover. The lock also waits for its last deadline.",
+      "How long the application has to finish its work in a handover. Its last deadline always remains valid.",
   }),
   httpHost: setting({
     name: "TENURE_HTTP_HOST",
