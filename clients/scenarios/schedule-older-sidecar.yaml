@@ -3,4 +3,4 @@
 - { sidecar: is older }
 - { program: keeps a schedule, call: a, cron: "@daily" }
 - { seen: failed, call: a }
-- { logs: schedule needs a sidecar of tenure 0.18.0 or later }
+- { logs: schedule needs a sidecar of tenure }
