@@ -66,7 +66,8 @@ describe.skipIf(missingProgram(["javac"]) !== null)("a Java program (needs javac
   });
 
   it.for(["acquire", "tryRun"])("keeps the lock of %s after hold.fail only until the drain timeout", async (call) => {
-    const drainTimeoutMs = 2 * LEASE_MS;
+    // Without extensions, a named lock would move after about two leases.
+    const drainTimeoutMs = 4 * LEASE_MS;
     const start = await startPod({ TENURE_DRAIN_TIMEOUT: `${drainTimeoutMs}ms` });
     const stuck = start(call, "export");
     await expectEvents(stuck, "working");

@@ -10,6 +10,8 @@ public final class JobProgram {
     private JobProgram() {}
 
     public static void main(String[] args) throws Exception {
+        // The shutdown removes only the log handlers that already exist.
+        System.getLogger("program").log(System.Logger.Level.INFO, "starting");
         TenureLock lock = new TenureLock(args[1]).interruptOnLoss(false);
         switch (args[0]) {
             case "schedule" -> lock.schedule(args[2]).timeZone(ZoneOffset.UTC).start((hold, due) -> work(hold));
