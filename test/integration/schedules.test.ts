@@ -216,9 +216,14 @@ describe("a run by hand while the pods follow the schedule", () => {
     expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0, MINUTE_MS], []]);
   });
 
-  it("makes an occurrence missed that it delays for too long", async () => {
+  it.each([
+    ["no due time", null],
+    ["an earlier occurrence", -10 * MINUTE_MS],
+    ["a due time that is not on the schedule", 5_000],
+  ])("makes an occurrence missed that it delays for too long: %s", async (_, offsetMs) => {
     const scheduled = await afterFirstRun(1, { calendar: MINUTELY, maxDelayMs: 10_000 });
-    await scheduled.pods.run(0, { workMs: 80_000, outcome: "succeeded" });
+    const due = offsetMs !== null && { dueAt: scheduled.dueAt + offsetMs };
+    await scheduled.pods.run(0, { ...due, workMs: 80_000, outcome: "succeeded" });
     await scheduled.world.run(100_000);
     expect([scheduled.dueTimes, scheduled.missed]).toEqual([[0], [[MINUTE_MS, MINUTE_MS]]]);
   });
