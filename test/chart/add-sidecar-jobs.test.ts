@@ -130,6 +130,23 @@ describe.each(["helm3", "helm"] as const)("under %s, tenure.addSidecar", (tool) 
     expect(rendering.get("Job", "app-tenure-hook-certs").metadata.annotations).toMatchObject(PRE_INSTALL);
   });
 
+  it("refuses a pre-upgrade hook too, because the upgrade that adds tenure runs it first", () => {
+    const text = hook({}, { "helm.sh/hook": "post-install,pre-upgrade" });
+    const workloads = parse(refuse("Job migrate is a pre-upgrade hook", text)) as object;
+    expect(accept(text, { workloads }).get("Job", "app-tenure-hook-certs").metadata.annotations).toMatchObject(
+      PRE_INSTALL,
+    );
+  });
+
+  it("accepts the account `default` for a Job, beside a Deployment that has its own", () => {
+    const text = documents(workload("web"), job("once", { pod: { ...LOCKED, serviceAccountName: undefined } }));
+    refuse("set tenure.serviceAccount.name to `default`", text);
+
+    const rendering = accept(text, { serviceAccount: { name: "default" } });
+    expect(at(rendering.get("RoleBinding", "app-tenure"), "subjects")).toMatchObject([{ name: "default" }]);
+    expect(at(rendering.get("RoleBinding", "app-tenure:web:own"), "subjects")).toMatchObject([{ name: "own" }]);
+  });
+
   it("gives a hook without an account one that exists in time", () => {
     const line = refuse("uses the service account `default`", hook({ serviceAccountName: undefined }), HOOKS);
     const text = hook().replace("serviceAccountName: own", () => line);

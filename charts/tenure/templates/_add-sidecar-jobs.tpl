@@ -55,14 +55,18 @@ native: true
 {{- end -}}
 {{- end -}}
 
-{{/* One entry suffices for all Jobs, because the hooks that it enables belong to the whole group. */}}
+{{/*
+One entry suffices for all Jobs, because the hooks that it enables belong to the whole group. A pre-upgrade hook is as
+early in the upgrade that adds tenure or the Job's account. With cert-manager, no earlier certificate is possible.
+*/}}
 {{- define "tenure.checkEarlyHook" -}}
 {{- $t := first . -}}
 {{- $annotations := (index . 1).metadata.annotations | default dict -}}
 {{- $phases := print (get $annotations "helm.sh/hook") "," (get $annotations "argocd.argoproj.io/hook") -}}
 {{- $phase := regexFind "pre-install|PreSync" $phases -}}
+{{- if ne $t.Values.tls.mode "cert-manager" }}{{ $phase = $phase | default (regexFind "pre-upgrade" $phases) }}{{ end -}}
 {{- if and $phase (not (include "tenure.hookAccounts" $t)) -}}
-is a {{ $phase }} hook, so its sidecar would wait for a certificate and permissions that do not exist yet.
+is a {{ $phase }} hook, so its sidecar could wait for a certificate and permissions that do not exist yet.
 {{- if eq $t.Values.tls.mode "cert-manager" }}
 cert-manager issues the certificate only during the installation, so run the Job later, with this annotation:
 
