@@ -87,12 +87,11 @@ describe.skipIf(missingProgram(["javac"]) !== null)("a Java program (needs javac
     first.send("returns");
     await expectEvents(first, "returned", 0);
     await expectEvents(start("tryHold", "mailing"), "returned", 0);
-    await expectEvents(start("tryRun", "mailing"), "returned", 0);
   });
 
-  it("does not complete a Job whose only run has failed under tryRun", async () => {
+  it.for(["tryRun", "tryHold"])("fails tryRun in a Job's pod if the only run has failed under %s", async (call) => {
     const start = await startPod(JOB_POD);
-    const first = start("tryRun", "mailing");
+    const first = start(call, "mailing");
     await expectEvents(first, "working");
     first.send("fails");
     await expectEvents(first, 1);
